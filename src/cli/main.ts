@@ -18,7 +18,7 @@ import {
   UnknownCommandError,
 } from './framework/arguments/resolve-command.js'
 import { hideSecretArguments, shortenArguments } from './framework/arguments/secret-arguments.js'
-import { type CommandLine, UsageError } from './framework/command.js'
+import { type CommandContext, type CommandLine, UsageError } from './framework/command.js'
 import { colorizeError, isTsctl } from './framework/command-run/appearance.js'
 import type { OutputState } from './framework/command-run/io.js'
 import { findLineMistake, findStrictOrigin } from './framework/command-run/mistakes.js'
@@ -136,6 +136,7 @@ async function runCommandLine(
   const {
     context: ctx,
     checkRowFlags,
+    checkRowCount,
     finish,
     close,
   } = createCommandRun(parsed, io, {
@@ -143,6 +144,7 @@ async function runCommandLine(
     getCurrentContext,
     isTsctlOnly,
     strictOrigin: isServer ? undefined : findStrictOrigin(resolved, parsed, env),
+    countFlags: command.countFlags,
     loadRows: () => command.loadRows(flags),
   })
   const stopKeepingAlive = io.stayAwake()
@@ -150,8 +152,9 @@ async function runCommandLine(
     await checkRowFlags(argv)
     const mistake = ctx.isStrict && findLineMistake(resolved, parsed)
     if (mistake) ctx.mistake(mistake)
-    await run(ctx)
+    await (values.exitCode ? runAsGate(ctx, run) : run(ctx))
     await finish()
+    checkRowCount()
   } catch (thrown) {
     const error = originalError(thrown)
     const isExplainable =
@@ -165,6 +168,15 @@ async function runCommandLine(
     await close()
     stopKeepingAlive()
   }
+}
+
+/** Runs a command with --exit-code, whose 0 or 7 must not come from a mistyped condition. */
+async function runAsGate(ctx: CommandContext, run: (ctx: CommandContext) => Promise<void>) {
+  await run(ctx).catch((error: unknown) => {
+    if (exitCodeOf(error) === ExitCode.conditionNotMet) ctx.refuseMistypedConditions()
+    throw error
+  })
+  ctx.refuseMistypedConditions()
 }
 
 /**

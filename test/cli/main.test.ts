@@ -74,7 +74,7 @@ describe('command lookup', () => {
     [['restore', '/app'], 'rollback\n\tsnapshot restore'],
     [['apply'], 'import'],
     [['logs'], 'history\n\twatch'],
-    [['count'], 'get --prefix --count-only --columns count\n\tls -l'],
+    [['count'], 'get --prefix --count-only\n\tls -l'],
     [['mv', 'a', 'b'], 'copy --move'],
     [['use-context'], 'context use'],
     [['import', 'a', '--prefix=b'], '--to-prefix'],
@@ -171,7 +171,7 @@ describe('help', () => {
 
   test('shows the flags that a subcommand inherits from its group', async () => {
     const text = `${(await run(['help', 'endpoint', 'hashkv'])).stdout}`
-    expect(text).toContain('Flags:\n  -h, --help              help for hashkv\n      --rev int')
+    expect(text).toContain('\n  -h, --help              help for hashkv\n      --rev int')
     expect(text).toContain('Global Flags:\n      --cluster   ')
   })
 

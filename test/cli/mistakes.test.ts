@@ -112,26 +112,13 @@ const failures: [string, number, string, string, string][] = [
   ['get /app/a -pc2VjcmV0', 1, '\t--password\n', 'get /app/a --password c2VjcmV0', '2'],
   ['get /app/a --rev PEM', 1, '"-----BEGIN EXAMPLE KEY-----..."', 'get /app/a --rev 6', '2'],
   [
-    'get /app/ --prefix --count-only',
-    128,
-    '--columns count',
-    'get /app/ --prefix --count-only --columns count',
-    '2\n',
-  ],
-  [
     'get /app/a --count-only -w json',
     128,
     '--columns count with -w jsonl',
     'get /app/a --count-only --columns count -w jsonl',
     '{"count":1}',
   ],
-  [
-    'count /app/',
-    1,
-    '\tget --prefix --count-only --columns count',
-    'get --prefix --count-only --columns count /app/',
-    '2\n',
-  ],
+  ['count /app/', 1, '\tget --prefix --count-only', 'get --prefix --count-only /app/', '2\n'],
   [
     'get /app/ --sort-by modRevision',
     4,

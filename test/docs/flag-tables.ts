@@ -13,7 +13,8 @@ export function globalFlagsSection(): string {
   return `## Flags of every command
 
 Each of these flags has a variable, such as \`${envVariableName('write-out')}\` for \`--write-out\`.
-The variable for \`--context\` is \`${envVariableName('context')}\`.
+Those of \`--context\` and \`--strict\` are \`${envVariableName('context')}\`
+and \`${envVariableName('strict')}\`.
 
 ${formatTable(rows)}`
 }

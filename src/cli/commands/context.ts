@@ -22,7 +22,7 @@ import type { Settings } from '../framework/flags/global-flags.js'
 import { describeOrigin, formatSetting } from '../framework/flags/settings.js'
 import { formatSuggestedCommand } from '../framework/hints/suggested-command.js'
 import { printRowsWithHeader } from '../framework/terminal/header-line.js'
-import type { Column } from '../output/column.js'
+import { booleanKind, type Column, listKind } from '../output/column.js'
 import { fieldsFromEnv, fieldsFromFlags } from './context/fields.js'
 import { kubeadmFolder, readKubeadmFields } from './context/kubeadm.js'
 
@@ -145,14 +145,20 @@ const listColumns: readonly Column<ListRow>[] = [
   { name: 'name', isLeftAligned: true, value: ({ name }) => name },
   {
     name: 'current',
+    kind: booleanKind,
     isLeftAligned: true,
     value: ({ isCurrent }) => isCurrent,
     cell: ({ isCurrent }) => (isCurrent ? '*' : ''),
   },
-  { name: 'endpoints', isLeftAligned: true, value: ({ endpoints }) => endpoints },
+  { name: 'endpoints', kind: listKind, isLeftAligned: true, value: ({ endpoints }) => endpoints },
   { name: 'user', isLeftAligned: true, value: ({ user }) => user },
-  { name: 'readOnly', isLeftAligned: true, value: ({ isReadOnly }) => isReadOnly },
-  { name: 'protect', isLeftAligned: true, value: (row) => row.protectedPrefixes },
+  {
+    name: 'readOnly',
+    kind: booleanKind,
+    isLeftAligned: true,
+    value: ({ isReadOnly }) => isReadOnly,
+  },
+  { name: 'protect', kind: listKind, isLeftAligned: true, value: (row) => row.protectedPrefixes },
 ]
 
 async function runList(ctx: CommandContext): Promise<void> {

@@ -125,6 +125,7 @@ export const diffCommand = defineCommand({
     const comparer = keysOnly ? undefined : await loadValueComparer()
     return { columns: changeColumns({ names: changeNames, comparer }) }
   },
+  countFlags: ['count-only'],
   async run(ctx, options) {
     const { keysOnly, failsOnDifference } = options
     const { decode, decodeForDisplay } = (await ctx.loadDecoder()) ?? {}

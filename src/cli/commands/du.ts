@@ -2,8 +2,12 @@
 // first. When --from names a database file, it also prints the space used by old revisions, which a
 // compaction would free.
 
-import { type EntryUsage, measureDirectory } from '../../data/keyspace/listing/directory-usage.js'
-import { parseWholeNumber } from '../framework/arguments/flag-values.js'
+import {
+  type EntryUsage,
+  measureDirectory,
+  usageOrders,
+} from '../../data/keyspace/listing/directory-usage.js'
+import { parseChoice, parseWholeNumber } from '../framework/arguments/flag-values.js'
 import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
 import { separatorFlag } from '../framework/flags/source-flag.js'
 import { fromFlag, parseSeparator, reportNoKeys, withSource } from '../framework/sources/sources.js'
@@ -16,6 +20,11 @@ export const duCommand = defineCommand({
     command
       .argument('[prefix]', 'key')
       .option('--depth <int>', 'number of levels to print', parseWholeNumber, 1)
+      .option(
+        '--sort-by <order>',
+        'sort by size (the default) or number of keys',
+        parseChoice(usageOrders),
+      )
       .option(...fromFlag)
       .option(...separatorFlag),
   options(flags, args) {
@@ -24,22 +33,25 @@ export const duCommand = defineCommand({
     const { depth: depthMax, from } = flags
     if (depthMax < 1) throw new UsageError(`--depth must be at least 1, not ${depthMax}`)
     const directory = { prefix: argToBytes(prefix), separator: parseSeparator(flags.separator) }
-    return { directory, depthMax, from }
+    return { directory, depthMax, from, order: flags.sortBy }
   },
   formats: 'rows',
   rows: () => ({ columns: usageColumns({ hasOldRevisions: true }) }),
   async run(ctx, options) {
-    const { directory, depthMax } = options
+    const { directory, depthMax, order } = options
+    const { matches: isWanted } = await ctx.selectRows(usageColumns({ hasOldRevisions: true }))
     await withSource(ctx, options.from, async (source) => {
       const { entries, omittedCount, total } = await measureDirectory(source, directory, {
         depthMax,
+        order,
+        isWanted,
       })
       const hasOldRevisions = total.pastBytes !== undefined
       const columns = usageColumns({ hasOldRevisions })
       const header = `    SIZE ${hasOldRevisions ? '     OLD ' : ''}    KEYS  NAME`
       await printRowsWithHeader(
         ctx,
-        { columns, header },
+        { columns, header, omittedCount },
         [entries],
         (out, { path, keyCount, ...sizes }) => {
           const cells = [
@@ -51,7 +63,8 @@ export const duCommand = defineCommand({
           out.text(' ').line(path)
         },
       )
-      if (entries.length === 0) return reportNoKeys(ctx, source, directory)
+      if (total.keyCount === 0 && !total.pastBytes && entries.length === 0)
+        return reportNoKeys(ctx, source, directory)
       if (ctx.isTerminal && ['simple', 'table'].includes(ctx.outputFormat))
         await ctx.write(`${formatTotal(total)}\n`)
       if (omittedCount > 0) ctx.warning(`${omittedCount} smaller entries are not listed`)

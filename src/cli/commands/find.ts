@@ -119,7 +119,9 @@ export const findCommand = defineCommand({
   async run(ctx, options) {
     const { directory, endsWithNul, isLong, order, limit } = options
     if (endsWithNul && ctx.outputFormat === tabSeparated) {
-      throw new UsageError('-0 prints only keys, so it cannot be used with --columns')
+      throw new UsageError(
+        '-0 prints only keys, so it cannot be used with --columns or --count-only',
+      )
     }
     const decoding = await ctx.loadDecoder()
     let unreadableCount = 0

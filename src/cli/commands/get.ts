@@ -25,7 +25,7 @@ import {
 import { consistency, etcdctlChoice } from '../framework/flags/etcdctl-choice.js'
 import { checkRangeFlags, keyRangeFromArgs, toKeyArgs } from '../framework/flags/range-flags.js'
 import { fromFlag } from '../framework/flags/source-flag.js'
-import { hasColumns } from '../output/result.js'
+import { hasColumns, tabSeparated } from '../output/result.js'
 import { type HintOptions, withHints } from './get/hints.js'
 import { checkRawFlags, printRawValue } from './get/raw.js'
 import {
@@ -60,7 +60,7 @@ const declareArgs = (command: ArgsDeclaration) =>
     .option('--from-key', 'select all keys greater than or equal to the given key', false)
     .option('--rev <int>', 'read the keys at this revision', parseInt64, 0n)
     .option('--keys-only', 'print only the keys', false)
-    .option('--count-only', 'print only the number of keys (use with --columns count)', false)
+    .option('--count-only', 'print only the number of keys', false)
     .option('--print-value-only', 'print only values (simple format)', false)
     .option('--raw', 'print the exact bytes of one value; exit with code 7 if it is missing', false)
     .option('--exit-code', 'exit with code 7 if no key matches', false)
@@ -111,9 +111,17 @@ export const getCommand = defineCommand({
   options: parseCommandOptions,
   formats: ({ mode }) => (mode === 'raw' ? ['simple'] : 'etcdctl'),
   rows: async (flags) => (await import('./get/rows.js')).declareRows(flags),
+  countFlags: [],
   async run(ctx, options) {
     // The options lack the format, because it may come from a variable or a context.
-    const mode = options.mode !== 'raw' && hasColumns(ctx.outputFormat) ? 'rows' : options.mode
+    const hasRows = hasColumns(ctx.outputFormat) || printsBareCount(ctx, options)
+    const mode = options.mode !== 'raw' && hasRows ? 'rows' : options.mode
+    if (mode !== 'rows' && options.exitCode && options.countOnly && options.hasRevisionFilter) {
+      throw new UsageError(
+        '--exit-code cannot be combined with both --count-only and a revision filter, because ' +
+          "etcd's count ignores the filter; remove --write-out",
+      )
+    }
     const get = { plain: getPlain, chunked: getChunked, rows: getRows, raw: printRawValue }[mode]
     const hasMatch = await withHints(ctx, options, (inspect) => get(ctx, options, inspect))
     if (!hasMatch && (options.exitCode || mode === 'raw')) throw noMatchError(options)
@@ -147,12 +155,17 @@ function getChunked(ctx: CommandContext, options: GetOptions, inspect: Inspect) 
 
 async function getRows(ctx: CommandContext, options: GetOptions, inspect: Inspect) {
   const { printKeyRows } = await import('./get/rows.js')
-  const rowCount = await printKeyRows(ctx, options, (response, request) => {
+  const isBareCount = printsBareCount(ctx, options)
+  const rowCount = await printKeyRows(ctx, { ...options, isBareCount }, (response, request) => {
     checkFormat(ctx, options)
     inspect(response, request)
   })
   return rowCount > 0
 }
+
+/** etcdctl refuses --count-only in these formats. With --columns or --where, a count is a row. */
+const printsBareCount = (ctx: CommandContext, { countOnly, hasRowFlags }: GetOptions): boolean =>
+  countOnly && !hasRowFlags && ctx.program === 'tsctl' && /^(simple|table)$/.test(ctx.outputFormat)
 
 /** With --exit-code, the caller expects that the key may be missing, so there is no message. */
 function noMatchError({ exitCode, request }: GetOptions): CommandError {
@@ -168,12 +181,10 @@ function parseCommandOptions(flags: GetFlags, args: readonly string[], line: Com
   const hasRevisionFilter = Object.values(parseRevisionFilters(flags)).some(
     (bound) => bound !== '0',
   )
-  if (exitCode && flags.countOnly && hasRevisionFilter) {
-    throw new UsageError(
-      '--exit-code cannot be combined with both --count-only and a revision filter, because ' +
-        "etcd's count ignores the filter; use --keys-only --limit 1 instead of --count-only",
-    )
-  }
+  const { columns } = line.values
+  const isValue = (name: string): boolean => /^value(\.|$)/i.test(name)
+  if (options.valuesOnly && Array.isArray(columns) && !columns.every(isValue))
+    throw new UsageError('with --print-value-only, --columns may name only value and its fields')
   const hasConditions = explicitFlags.has('where')
   const hasRowFlags = hasConditions || explicitFlags.has('columns')
   const selection = { keyArgs: toKeyArgs(flags, args), hasRevisionFilter, hasConditions }
@@ -269,12 +280,17 @@ const revisionOrZero = (revision: bigint): string => (revision > 0n ? String(rev
 function checkFormat(ctx: CommandContext, options: GetOptions): void {
   const { outputFormat } = ctx
   const isEtcdctlText = /^(simple|table|json|protobuf)$/.test(outputFormat)
-  if (options.countOnly && isEtcdctlText && !options.hasRowFlags) {
+  if (
+    options.countOnly &&
+    isEtcdctlText &&
+    !options.hasRowFlags &&
+    !printsBareCount(ctx, options)
+  ) {
     const format = /^(simple|table)$/.test(outputFormat) ? '' : ' with -w jsonl'
     const hint = `to print the number, add --columns count${format}`
     throw new UsageError('--count-only is only for `--write-out=fields`', 'invalidArguments', hint)
   }
-  if (options.valuesOnly && outputFormat !== 'simple') {
+  if (options.valuesOnly && outputFormat !== 'simple' && outputFormat !== tabSeparated) {
     throw new UsageError('print-value-only is only for `--write-out=simple`')
   }
 }

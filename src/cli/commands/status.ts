@@ -34,12 +34,13 @@ import { createTableCellRenderer } from '../output/table-cells.js'
 import { loadTerminal, type Terminal } from '../output/terminal.js'
 import { readQuotas } from './status/quotas.js'
 import { buildStatusRows, type StatusRow, statusColumns } from './status/rows.js'
+import type { HealthWait } from './status/wait.js'
 
 export const statusCommand = defineCommand({
   declareArgs: (command) =>
     command
       .option('--watch', 'refresh every 2 seconds until interrupted', false)
-      .conflicts('watch', ['wait'])
+      .conflicts('watch', ['wait', 'exit-code', 'count-only'])
       .option(
         '--wait <duration>',
         'wait until the cluster is healthy; exit with code 7 after this time',
@@ -56,16 +57,22 @@ export const statusCommand = defineCommand({
       ),
   options({ watch: isWatch, wait: waitMs, timeout: timeoutMs }, _args, line) {
     if (waitMs !== undefined && waitMs < 0) throw new UsageError('--wait must not be negative')
-    return { isWatch, waitMs, timeout: timeoutFromFlag(timeoutMs, line) }
+    const waitsForRow = line.values.exitCode === true
+    return { isWatch, waitMs, waitsForRow, timeout: timeoutFromFlag(timeoutMs, line) }
   },
   formats: 'rows',
   rows: { columns: statusColumns },
-  async run(ctx, { isWatch, waitMs, timeout }) {
+  async run(ctx, { isWatch, waitMs, waitsForRow, timeout }) {
     if (isWatch) return watchStatus(ctx, timeout)
-    const health = await withQuotas(ctx, await readHealth(ctx, timeout, waitMs), timeout)
-    await printStatus(ctx, health)
+    const survey = await readHealth(ctx, { timeout, waitMs, waitsForRow })
+    const health = await withQuotas(ctx, survey, timeout)
+    const rowCount = await printStatus(ctx, health)
     await printBackupHealth(ctx, await readBackup(ctx, health, timeout))
-    if (health.verdict === 'healthy') return
+    if (health.verdict === 'healthy') {
+      if (!waitsForRow || waitMs === undefined || rowCount > 0) return
+      const problem = `no member matches --where after ${waitMs / 1000}s`
+      throw new CommandError(problem, { code: 'conditionNotMet' })
+    }
     const hint = describeRouteRemedy(health)
     if (hint !== undefined) ctx.hint(hint)
     if (!health.hasQuorum && health.members.every(({ isTimedOut }) => isTimedOut))
@@ -87,10 +94,13 @@ const refreshIntervalMs = 2000
 /** Reading a backup costs more than polling the members, so --watch does it less often. */
 const refreshesPerBackupRead = 15
 
-async function readHealth(ctx: CommandContext, timeout: MemberTimeout, waitMs: number | undefined) {
-  if (waitMs === undefined) return surveyHealth(ctx, timeout)
+async function readHealth(
+  ctx: CommandContext,
+  { waitMs, ...options }: Omit<HealthWait, 'waitMs'> & { waitMs: number | undefined },
+) {
+  if (waitMs === undefined) return surveyHealth(ctx, options.timeout)
   const { waitForHealth } = await import('./status/wait.js')
-  return waitForHealth(ctx, { waitMs, timeout })
+  return waitForHealth(ctx, { waitMs, ...options })
 }
 
 async function watchStatus(ctx: CommandContext, timeout: MemberTimeout): Promise<void> {
@@ -140,15 +150,19 @@ const clearScreen = '\x1b[H\x1b[2J'
 const printsHealthSummary = ({ outputFormat }: CommandContext): boolean =>
   ['simple', 'table', 'markdown'].includes(outputFormat)
 
-async function printStatus(ctx: CommandContext, health: ClusterHealth): Promise<void> {
-  const rows = buildStatusRows(health)
+/** Returns the number of members that match --where. */
+async function printStatus(ctx: CommandContext, health: ClusterHealth): Promise<number> {
+  const rows = await ctx.filterRows(statusColumns, buildStatusRows(health))
   if (ctx.outputFormat === 'simple') {
-    const shown = rows.filter((await ctx.selectRows(statusColumns)).matches)
-    const { text, notice } = formatStatusTable(shown, await loadTerminal(ctx.tableWidth))
+    const { text, notice } = formatStatusTable(rows, await loadTerminal(ctx.tableWidth))
     await ctx.writeStyled(text)
     if (notice !== undefined) ctx.hint(notice.text)
-  } else await ctx.printRows(statusColumns, [rows], () => undefined)
-  if (!printsHealthSummary(ctx)) return
+  } else await ctx.printRows(statusColumns, [rows], () => undefined, { isFiltered: true })
+  if (printsHealthSummary(ctx)) await printSummary(ctx, health)
+  return rows.length
+}
+
+async function printSummary(ctx: CommandContext, health: ClusterHealth): Promise<void> {
   // In Markdown, a line directly below a table would become a row of that table.
   const gap = ctx.outputFormat === 'markdown' ? '\n' : ''
   const isHealthy = health.verdict === 'healthy'

@@ -61,6 +61,7 @@ export const topCommand = defineCommand({
   },
   formats: 'rows',
   rows: { columns: flatColumns, isSimpleText: true },
+  countFlags: [],
   async run(ctx, { past, durationMs, ...options }) {
     await checkReportFormat(ctx)
     if (past !== undefined) {

@@ -55,6 +55,7 @@ export const waitCommand = defineCommand({
   },
   formats: 'any',
   rows: { columns: [], comparable: keyValueColumns() },
+  countFlags: [],
   async run(ctx, options) {
     const { key, timeoutMs } = options
     const tally = new KeyTally(await loadConditions(ctx, options))
@@ -81,7 +82,7 @@ export const waitCommand = defineCommand({
     try {
       const waitMs = timeoutMs > 0 ? timeoutMs : Number.POSITIVE_INFINITY
       await waitForLogin(connection, { waitMs, dialTimeoutMs: ctx.globals.dialTimeoutMs })
-      if (await waitForGoal(connection, options, { tally, signal, progress })) {
+      if (await waitForGoal(connection, options, { tally, signal, progress, ctx })) {
         // With --deleted, a mistaken key succeeds at once, so a script gets the hint too. Under
         // --strict, `_hint` gives it.
         if (tally.hadKeys || ctx.program !== 'tsctl' || ctx.isStrict) return
@@ -116,6 +117,7 @@ async function loadConditions(ctx: CommandContext, goal: WaitGoal): Promise<Desc
 }
 
 interface WaitState {
+  readonly ctx: Pick<CommandContext, 'refuseMistypedConditions'>
   readonly tally: KeyTally
   readonly signal: AbortSignal
   readonly progress: { hasResponse: boolean; isTimedOut: boolean }
@@ -125,8 +127,12 @@ interface WaitState {
 async function waitForGoal(
   connection: Connection,
   goal: WaitGoal,
-  { tally, signal, progress }: WaitState,
+  { ctx, tally, signal, progress }: WaitState,
 ): Promise<boolean> {
+  function isDone(): boolean {
+    ctx.refuseMistypedConditions()
+    return isReached(goal, tally)
+  }
   const key = argToBytes(goal.key)
   const range = goal.isPrefix ? prefixRange(key) : { key }
   const keys_only = goal.isPrefix && goal.value === undefined && !goal.hasConditions
@@ -134,7 +140,7 @@ async function waitForGoal(
     const { kvs, header } = await connection.kv.range({ ...range, keys_only }, { signal })
     progress.hasResponse = true
     tally.reset(kvs)
-    if (isReached(goal, tally)) return true
+    if (isDone()) return true
     if (progress.isTimedOut) return false
     const revision = BigInt(header?.revision ?? '0')
     let isIncomplete = false
@@ -148,7 +154,7 @@ async function waitForGoal(
         else tally.put(kv)
         // The cluster never had the state between two events of one transaction.
         const endsRevision = response.events[index + 1]?.kv?.mod_revision !== kv.mod_revision
-        if (endsRevision && isReached(goal, tally)) return true
+        if (endsRevision && isDone()) return true
       }
       isIncomplete = needsReread(response)
       if (response.canceled && !isIncomplete) throw new CommandError(response.cancel_reason)

@@ -86,6 +86,7 @@ export const watchCommand = defineCommand({
   declareArgs: declareFlags,
   options: parseOptions,
   rows: async (flags) => (await import('./watch/rows.js')).declareRows(flags),
+  countFlags: [],
   startsChildren: ({ mode }) => mode === 'interactive', // Each input line may have a command.
   async run(ctx, options) {
     const rows = options.hasConditions ? await import('./watch/rows.js') : undefined

@@ -4,7 +4,7 @@
 import { setMaxListeners } from 'node:events'
 import type { ParsedArgs } from './arguments/parse.js'
 import type { ResolvedCommand } from './arguments/resolve-command.js'
-import type { CommandContext, DeclaredRows } from './command.js'
+import type { CommandContext, CountFlag, DeclaredRows } from './command.js'
 import { tableWidth, terminalWidth } from './command-run/appearance.js'
 import { createClusterOptions } from './command-run/cluster-options.js'
 import { createRunConnections } from './command-run/connections.js'
@@ -26,6 +26,8 @@ export interface CommandRun {
   checkRowFlags(argv: readonly string[]): Promise<void>
   /** Prints the output format's trailer, if any. Call it only after the command has succeeded. */
   finish(): Promise<void>
+  /** Throws if --exit-code has found no row. Call it after `finish()`. */
+  checkRowCount(): void
   /**
    * Prints the last warnings, releases standard input and the signal handlers, and closes the
    * connections unless `Io.leavesConnections` is set.
@@ -37,6 +39,7 @@ interface CommandRunOptions extends Pick<ResolvedCommand, 'isTsctlOnly'> {
   output: OutputState
   getCurrentContext: ContextGetter
   strictOrigin: StrictOrigin | undefined
+  countFlags: readonly CountFlag[]
   loadRows(): Promise<DeclaredRows | undefined>
 }
 
@@ -47,7 +50,7 @@ interface CommandRunOptions extends Pick<ResolvedCommand, 'isTsctlOnly'> {
 export function createCommandRun(
   parsed: ParsedArgs,
   io: Io,
-  { output, getCurrentContext, isTsctlOnly, strictOrigin, loadRows }: CommandRunOptions,
+  { output, getCurrentContext, isTsctlOnly, strictOrigin, ...rowDeclaration }: CommandRunOptions,
 ): CommandRun {
   const { env, clock, random, lookup, onInterrupt } = io
   const abortController = new AbortController()
@@ -83,8 +86,8 @@ export function createCommandRun(
     return context.withTerminalReleased?.(runPrompt) ?? runPrompt()
   }
 
-  const { format, formatName, checkRowFlags, reportOnRows, finish, ...printer } =
-    createResultPrinter(io, { parsed, output, globals, loadRows, mistake })
+  const { format, formatName, checkRowFlags, checkRowCount, finish, ...printer } =
+    createResultPrinter(io, { parsed, output, globals, mistake, ...rowDeclaration })
   const { resolve, ...clusters } = createClusterOptions(io, {
     parsed,
     settings,
@@ -171,7 +174,7 @@ export function createCommandRun(
 
   async function close(): Promise<void> {
     try {
-      reportOnRows()
+      printer.reportOnRows()
     } finally {
       stopCatchingInterrupts?.()
       input.close()
@@ -179,5 +182,5 @@ export function createCommandRun(
     }
   }
 
-  return { context, checkRowFlags, finish, close }
+  return { context, checkRowFlags, checkRowCount, finish, close }
 }

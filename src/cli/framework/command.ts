@@ -120,7 +120,7 @@ export interface CommandContext extends HostDeps {
     columns: readonly Column<Row>[],
     batches: Batches<Row>,
     writeSimpleRow: SimpleRowWriter<Row>,
-    options?: Pick<RowList<Row>, 'emptyReport' | 'isFiltered' | 'limit'>,
+    options?: Pick<RowList<Row>, 'emptyReport' | 'isFiltered' | 'limit' | 'omittedCount'>,
   ): Promise<number>
   /**
    * Returns what --columns and --where select, for a command that reads only what they use, or
@@ -130,9 +130,18 @@ export interface CommandContext extends HostDeps {
     columns: readonly Column<Row>[],
     comparable?: readonly Column<Row>[],
   ): Promise<RowSelection<Row>>
+  /**
+   * Returns the rows that match --where, for a command that prints them by itself. Like
+   * `printRows()`, it counts them for --exit-code.
+   */
+  filterRows<Row>(columns: readonly Column<Row>[], rows: readonly Row[]): Promise<Row[]>
+  /** Prints the warnings about --where and --columns now, for a command that may never end. */
+  reportOnRows(): void
+  /** For a command that waits for a condition: see `RowQuery.refuseMistyped()`. */
+  refuseMistypedConditions(): void
   /** Returns the columns of the declared `rows` that --columns or --where names. */
   namedColumns(): Promise<ReadonlySet<string>>
-  /** The name of the --write-out format, or `tabSeparated` for the simple one with --columns. */
+  /** The name of the --write-out format, or `tabSeparated` if only rows or their number are due. */
   readonly outputFormat: string
   /** Writes raw data to standard output. Resolves when the stream can accept more data. */
   write(data: string | Uint8Array): Promise<void>
@@ -297,6 +306,11 @@ export interface CommandSpec<Flags, Options> {
   readonly formats?: SupportedFormats | ((options: Options) => SupportedFormats)
   /** The rows of a command that only reads. It then has the flag --where. */
   readonly rows?: RowsDeclaration<Flags>
+  /**
+   * The flags that count the `rows`, by default both. A command leaves one out if its rows never
+   * end, or if it declares the flag itself.
+   */
+  readonly countFlags?: readonly CountFlag[]
   /** The rows in which a command that changes data prints its outcome or its preview. */
   readonly outcome?: RowsDeclaration<Flags>
   run(ctx: CommandContext, options: Options): Promise<void>
@@ -316,6 +330,13 @@ export type DeclaredRows = (
   readonly isSimpleText?: boolean
 }
 
+const countFlagHelp = {
+  'count-only': 'print only the number of rows',
+  'exit-code': 'exit with code 7 if there is no row',
+}
+
+export type CountFlag = keyof typeof countFlagHelp
+
 /** A function may load the columns lazily, and returns undefined if these flags print no rows. */
 type RowsDeclaration<Flags> =
   | DeclaredRows
@@ -330,6 +351,7 @@ export interface DefinedCommand {
   readonly isServer: boolean
   readonly isPaged: boolean
   readonly declareArgs: ArgsDeclarer
+  readonly countFlags: readonly CountFlag[]
   loadRows(flags: Readonly<Record<string, unknown>>): Promise<DeclaredRows | undefined>
   prepare(
     flags: Readonly<Record<string, unknown>>,
@@ -359,13 +381,17 @@ export interface Subcommand {
 
 /** Turns a `CommandSpec` into a command that can be put in the command table. */
 export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>): DefinedCommand {
+  const countFlags = spec.rows ? (spec.countFlags ?? (['count-only', 'exit-code'] as const)) : []
   return {
     kind: 'command',
+    countFlags,
     isServer: spec.isServer === true,
     isPaged: spec.isPaged === true,
     declareArgs: toArgsDeclarer((command) => {
       spec.declareArgs?.(command)
-      return spec.rows === undefined ? command : command.option(...whereFlag)
+      if (spec.rows !== undefined) command.option(...whereFlag)
+      for (const name of countFlags) command.option(`--${name}`, countFlagHelp[name], false)
+      if (countFlags.includes('count-only')) command.conflicts('count-only', ['columns'])
     }),
     // The casts are safe: the parser sets exactly the flags that `declareArgs()` declares, with
     // their declared types.

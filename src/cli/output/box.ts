@@ -24,7 +24,7 @@ export interface TableText {
 }
 
 export const toTableText = (columns: readonly TextColumn[]): TableText => ({
-  titles: columns.map(({ title }) => title),
+  titles: columns.map(({ title, wrappedTitle = title }) => wrappedTitle),
   isLeftAligned: columns.map(({ isLeftAligned }) => isLeftAligned),
   rows: columns[0]?.cells.map((_, row) => columns.map(({ cells }) => cells[row] ?? '')) ?? [],
 })
@@ -143,7 +143,7 @@ export function* drawStreaming(
   const cellWidth = (cell = ''): number =>
     cell.split('\n').reduce((width, line) => Math.max(width, widthOf(line)), 0)
   const widths = titles.map((title, columnIndex) =>
-    rows.reduce((width, row) => Math.max(width, cellWidth(row[columnIndex])), widthOf(title)),
+    rows.reduce((width, row) => Math.max(width, cellWidth(row[columnIndex])), cellWidth(title)),
   )
   const drawer = createBoxDrawer({ titles, widths, isLeftAligned, widthOf }, appearance)
   yield drawer.header
@@ -195,11 +195,16 @@ export function createBoxDrawer(
   const border = ([left, junction, right]: string): string =>
     `${left}${widths.map((width) => line.repeat(width + cellPadding)).join(junction)}${right}\n`
   const joinCells = (cells: Row): string => `${bar} ${cells.join(` ${bar} `)} ${bar}\n`
-  const centeredTitles = titles.map((title, columnIndex) => {
+  const centerTitle = (title: string, columnIndex: number): string => {
     const freeWidth = (widths[columnIndex] ?? 0) - widthOf(title)
     const [before, after] = [Math.floor(freeWidth / 2), Math.ceil(freeWidth / 2)]
     return ' '.repeat(before) + appearance.paint('heading', title) + ' '.repeat(after)
-  })
+  }
+  const titleLines = titles.map((title) => title.split('\n'))
+  const headerHeight = Math.max(1, ...titleLines.map(({ length }) => length))
+  const headerLines = Array.from({ length: headerHeight }, (_, lineIndex) =>
+    joinCells(titleLines.map((lines, index) => centerTitle(lines[lineIndex] ?? '', index))),
+  )
   const alignCell = (plain: string, styled: string, columnIndex: number): string => {
     const space = ' '.repeat((widths[columnIndex] ?? 0) - widthOf(plain))
     return isLeftAligned[columnIndex] ? styled + space : space + styled
@@ -227,7 +232,7 @@ export function createBoxDrawer(
     ).join('')
   }
   return {
-    header: border(top) + joinCells(centeredTitles),
+    header: border(top) + headerLines.join(''),
     separator: border(middle),
     drawRow: row,
     bottom: border(bottom),

@@ -2,7 +2,7 @@
 // format prints the same cells on one line, separated by commas.
 import type { StatusResponse } from '../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../protocol/etcd/ids.js'
-import type { Column } from './column.js'
+import { booleanKind, type Column, listKind } from './column.js'
 import { humanSize, notInUsePercent } from './numbers.js'
 import type { ResultOf } from './result.js'
 import { parseInteger } from './value.js'
@@ -47,8 +47,13 @@ const statusColumns: readonly Column<StatusRow>[] = [
   },
   // Before etcd 3.6, the response has no quota.
   { ...sizeColumn('quota', 'QUOTA', 'dbSizeQuota'), fit: { minorRank: 4, defaultCell: '0 B' } },
-  { name: 'isLeader', value: (row) => row.response.leader === memberId(row) },
-  { name: 'isLearner', fit: { defaultCell: 'false' }, value: ({ response }) => response.isLearner },
+  { name: 'isLeader', kind: booleanKind, value: (row) => row.response.leader === memberId(row) },
+  {
+    name: 'isLearner',
+    kind: booleanKind,
+    fit: { defaultCell: 'false' },
+    value: ({ response }) => response.isLearner,
+  },
   {
     name: 'raftTerm',
     fit: { minorRank: 6 },
@@ -64,13 +69,19 @@ const statusColumns: readonly Column<StatusRow>[] = [
     fit: { minorRank: 3 },
     value: ({ response }) => parseInteger(response.raftAppliedIndex),
   },
-  { name: 'errors', fit: { narrowing: 'wrap' }, value: ({ response }) => response.errors },
+  {
+    name: 'errors',
+    kind: listKind,
+    fit: { narrowing: 'wrap' },
+    value: ({ response }) => response.errors,
+  },
   {
     name: 'downgradeTargetVersion',
     value: ({ response }) => response.downgradeInfo?.targetVersion ?? '',
   },
   {
     name: 'downgradeEnabled',
+    kind: booleanKind,
     fit: { defaultCell: 'false' },
     value: ({ response }) => response.downgradeInfo?.enabled ?? false,
   },

@@ -24,6 +24,8 @@ export interface Column<Row> {
   /** Whether the column's bytes are stored values, which are displayed less strictly than keys. */
   readonly isStoredValue?: boolean
   readonly fit?: ColumnFit
+  /** What the column can hold, if that is not any single text. --where follows it. */
+  readonly kind?: ColumnKind
   value(row: Row): Value
   /** Returns the human-readable form of the value. Bytes are rendered like any key or value. */
   cell?(row: Row): Value
@@ -37,6 +39,19 @@ export interface Column<Row> {
   /** For a column whose fields are the columns `NAME.PATH`: returns the value that has them. */
   fieldSource?(row: Row): StoredValue | undefined
 }
+
+export interface ColumnKind {
+  /** The only words that the column can have. They match in any letter case. */
+  readonly words?: readonly string[]
+  /** Maps other spellings, in lower case, to the text that the column has. */
+  readonly synonyms?: Readonly<Record<string, string>>
+  /** Whether the value is a list, which equals each of its items. */
+  readonly isList?: boolean
+}
+
+export const booleanKind = { words: ['true', 'false'] } satisfies ColumnKind
+
+export const listKind: ColumnKind = { isList: true }
 
 export interface StoredValue {
   readonly key: Uint8Array
@@ -69,8 +84,13 @@ export interface RowQuery {
   findField<Row>(offered: readonly Column<Row>[], name: string): Column<Row> | undefined
   /** Returns the filter for rows with these columns. With `'none'`, every row matches. */
   createFilter<Row>(comparable: readonly Column<Row>[] | 'none'): RowFilter<Row>
-  /** Warns of the fields that no row has had. */
-  finish(): void
+  /** Warns of the fields and conditions that the rows so far make doubtful, once for each. */
+  reportDoubts(): void
+  /**
+   * Throws if no row has had the text of a condition, and reading its quotes or commas as syntax
+   * would have selected other rows. An exit code must not depend on such a condition.
+   */
+  refuseMistyped(): void
 }
 
 export interface RowFilter<Row> {
@@ -104,6 +124,8 @@ export interface ColumnFit {
 export interface TextColumn {
   readonly name: string
   readonly title: string
+  /** The title on as many lines as a narrowed column needs. */
+  readonly wrappedTitle?: string
   readonly isLeftAligned: boolean
   readonly fit: ColumnFit
   readonly cells: readonly string[]

@@ -3,7 +3,7 @@ import { type Event, KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import type { Change } from '../../protocol/etcd/key-value-view.js'
 import { previewBytes, type ValueChange, type ValueComparer } from './changes/value-change.js'
-import { type Column, columnOfPart, renderStoredValue } from './column.js'
+import { type Column, type ColumnKind, columnOfPart, renderStoredValue } from './column.js'
 import { maxCellLength } from './display-text.js'
 import { humanSize, zeroPaddedId } from './numbers.js'
 import { eventName, progressRevision } from './response-text.js'
@@ -64,8 +64,12 @@ export const valueColumn = (settings: KeyValueSettings): Column<KeyValueRow> => 
   fieldSource: (row) => row,
 })
 
+/** etcd and `find --lease` write 0 for a key without a lease. */
+export const leaseKind: ColumnKind = { synonyms: { '0': '' } }
+
 export const leaseColumn: Column<KeyValueRow> = {
   name: 'lease',
+  kind: leaseKind,
   fit: { minorRank: 2 },
   value: ({ lease }) => (lease === 0n ? undefined : zeroPaddedId(String(lease))),
 }
@@ -139,7 +143,12 @@ export function eventColumns({
     },
   })
   const columns: Column<EventRow>[] = [
-    { name: 'event', isLeftAligned: true, value: ({ event }) => event },
+    {
+      name: 'event',
+      kind: { words: ['PUT', 'DELETE', 'PROGRESS'] },
+      isLeftAligned: true,
+      value: ({ event }) => event,
+    },
     ...keyValueColumns(settings).map(({ name, ...column }) => ({
       ...columnOfPart({ name, ...column }, ({ event, kv }: EventRow) =>
         eventHasField(event, name) ? kv : undefined,

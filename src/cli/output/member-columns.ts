@@ -1,7 +1,7 @@
 // This module defines the columns of `member list`, which match those of etcdctl.
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../protocol/etcd/ids.js'
-import type { Column } from './column.js'
+import { booleanKind, type Column, listKind } from './column.js'
 
 export const memberColumns: readonly Column<Member>[] = [
   { name: 'id', value: ({ ID }) => hexId(ID) },
@@ -9,6 +9,7 @@ export const memberColumns: readonly Column<Member>[] = [
   // has not started yet.
   {
     name: 'status',
+    kind: { words: ['started', 'unstarted'] },
     fit: { defaultCell: 'started' },
     value: ({ name }) => (name === '' ? 'unstarted' : 'started'),
   },
@@ -18,7 +19,12 @@ export const memberColumns: readonly Column<Member>[] = [
     fit: { narrowing: 'middle', minorRank: 1 },
   },
   urlsColumn('clientUrls', 'CLIENT ADDRS', ({ clientURLs }) => clientURLs),
-  { name: 'isLearner', fit: { defaultCell: 'false' }, value: ({ isLearner }) => isLearner },
+  {
+    name: 'isLearner',
+    kind: booleanKind,
+    fit: { defaultCell: 'false' },
+    value: ({ isLearner }) => isLearner,
+  },
 ]
 
 function urlsColumn(
@@ -29,6 +35,7 @@ function urlsColumn(
   return {
     name,
     title,
+    kind: listKind,
     fit: { narrowing: 'middle' },
     value,
     cell: (member) => value(member).join(','),

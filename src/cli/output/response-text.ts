@@ -37,6 +37,15 @@ export const permissionName = enumNamer({
   [permissionTypes.READWRITE]: 'READWRITE',
 })
 
+/** Returns the --initial-cluster with which a member that has just been added must start. */
+export const initialClusterOf = ({
+  response: { member: added, members },
+  name,
+}: Pick<ResultOf<'memberAdd'>, 'response' | 'name'>): string =>
+  members
+    .flatMap((it) => it.peerURLs.map((url) => `${it.ID === added?.ID ? name : it.name}=${url}`))
+    .join(',')
+
 /** Writes `key`, `[key, end)` or `[key, <open ended>`, without the "(prefix ...)" suffix. */
 export function writeKeyRange(
   out: OutputBuffer,

@@ -9,6 +9,7 @@ import type {
   AlarmMember,
   AuthRoleGetResponse,
   LeaseTimeToLiveResponse,
+  Member,
 } from '../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../protocol/etcd/ids.js'
 import { isOpenEnd } from '../../protocol/etcd/key-order.js'
@@ -19,7 +20,7 @@ import {
   snapshotStatusColumns,
   statusColumnsOf,
 } from './cluster-columns.js'
-import { type Column, columnOfPart } from './column.js'
+import { booleanKind, type Column, columnOfPart, listKind } from './column.js'
 import { displayText } from './display-text.js'
 import {
   eventRows,
@@ -32,7 +33,7 @@ import { memberColumns } from './member-columns.js'
 import { zeroPaddedId } from './numbers.js'
 import { alarmName, permissionName, rolePermissions } from './response-text.js'
 import type { EndpointHealth, FormatSettings, Result, ResultKind, ResultOf } from './result.js'
-import { selectRows } from './selection/select-rows.js'
+import { isSameName, selectRows } from './selection/select-rows.js'
 import { isSingleRowKind, type SingleRowKind, singleRowColumns } from './single-row-results.js'
 import { parseInteger } from './value.js'
 
@@ -68,11 +69,25 @@ export function buildResultTable(
 ): ResultTable {
   const definition = definitionOf(result.kind)
   const ignoresNames = printsAllColumns(result) && settings.formatName !== 'simple'
+  const offered = definition.columns(result, settings)
   const { columns, matches } = selectRows(
-    definition.columns(result, settings),
-    ignoresNames ? { ...settings, columns: [] } : settings,
+    offered,
+    ignoresNames ? { ...settings, columns: allAndNamed(offered, settings) } : settings,
   )
   return { columns, rows: definition.rows(result).filter(matches) }
+}
+
+/** Returns the names of the default columns, and of the others that --columns names. */
+const allAndNamed = (offered: readonly Column<never>[], { columns = [] }: FormatSettings) =>
+  offered
+    .filter(({ name, isNamedOnly }) => !isNamedOnly || columns.some((it) => isSameName(it, name)))
+    .map(({ name }) => name)
+
+/** Returns the number of rows that match --where, for --count-only and --exit-code. */
+export function countResultRows(result: Result, settings: FormatSettings): number {
+  if (result.kind === 'leaseKeepAliveEnd') return 0
+  if (result.kind === 'leaseTimeToLive' && isExpired(result.response)) return 0
+  return buildResultTable(result, { ...settings, columns: [], formatName: 'simple' }).rows.length
 }
 
 /**
@@ -125,7 +140,7 @@ const definitions: {
   [K in Exclude<RowResultKind, SingleRowKind>]: TableDefinition<ResultOf<K>, unknown>
 } = {
   memberList: table({
-    columns: () => memberColumns,
+    columns: () => [...memberColumns, hostsColumn],
     rows: ({ response }) => response.members,
     withRows: (result, members) => withResponse(result, { members }),
   }),
@@ -190,9 +205,26 @@ const definitions: {
   }),
 }
 
+/** The distinct hosts of a member's peer and client URLs, without scheme and port. */
+const hostsColumn: Column<Member> = {
+  name: 'hosts',
+  kind: listKind,
+  isNamedOnly: true,
+  value: ({ peerURLs, clientURLs }) => [...new Set([...peerURLs, ...clientURLs].map(hostOf))],
+}
+
+const hostOf = (url: string): string =>
+  url.replace(/^\w+:\/\/|:\d+\/?$/g, '').replace(/^\[(.*)\]$/, '$1')
+
 export const healthColumns: readonly Column<EndpointHealth>[] = [
   endpointColumn,
-  { name: 'health', fit: { isRequired: true }, value: ({ health }) => health },
+  {
+    name: 'health',
+    // `status` has the word `healthy` in its column of this name.
+    kind: { ...booleanKind, synonyms: { healthy: 'true', unhealthy: 'false' } },
+    fit: { isRequired: true },
+    value: ({ health }) => health,
+  },
   {
     name: 'tookMs',
     title: 'TOOK',
@@ -212,7 +244,7 @@ interface FindingRow {
 }
 
 const findingColumns: readonly Column<FindingRow>[] = [
-  { name: 'digest', value: ({ digest }) => digest },
+  { name: 'digest', kind: { words: ['valid', 'wrong', 'missing'] }, value: ({ digest }) => digest },
   { name: 'offset', value: ({ finding }) => finding?.offset },
   {
     name: 'finding',
@@ -257,6 +289,7 @@ const timeToLiveColumns: readonly Column<LeaseTimeToLiveResponse>[] = [
 
 const keysColumn: Column<LeaseTimeToLiveResponse> = {
   name: 'keys',
+  kind: listKind,
   isLeftAligned: true,
   value: ({ keys }) => keys,
 }
@@ -276,7 +309,12 @@ const leaseListColumns: readonly Column<LeaseRow>[] = [
 
 const alarmColumns: readonly Column<AlarmMember>[] = [
   { name: 'memberId', value: ({ memberID }) => hexId(memberID) },
-  { name: 'alarm', fit: { isRequired: true }, value: ({ alarm }) => alarmName(alarm) },
+  {
+    name: 'alarm',
+    kind: { words: ['NOSPACE', 'CORRUPT'] },
+    fit: { isRequired: true },
+    value: ({ alarm }) => alarmName(alarm),
+  },
 ]
 
 /**
@@ -296,6 +334,7 @@ const permissionColumns: readonly Column<PermissionRow>[] = [
   textColumn('role', ({ role }) => role),
   {
     name: 'permission',
+    kind: { words: ['READ', 'WRITE', 'READWRITE'] },
     isLeftAligned: true,
     value: ({ permission }) => permissionName(permission.permType),
   },
@@ -317,6 +356,7 @@ const userColumns: readonly Column<{ user: string; roles: readonly string[] }>[]
   textColumn('user', ({ user }) => user),
   {
     name: 'roles',
+    kind: listKind,
     isLeftAligned: true,
     value: ({ roles }) => roles,
     cell: ({ roles }) => roles.map((role) => displayText(Buffer.from(role))),

@@ -41,6 +41,8 @@ export interface RowList<Row> {
   isFiltered?: boolean
   /** The number of rows after which no further batch is requested, or 0 for no limit. */
   limit?: number | undefined
+  /** The number of further matching rows, which are counted but too many to list. */
+  omittedCount?: number
   /** Receives the number of rows that were printed. */
   onEnd?(rowCount: number): void
 }

@@ -26,6 +26,7 @@ import {
   alarmName,
   eventName,
   formatUserDetail,
+  initialClusterOf,
   isPrefixPermission,
   permissionName,
   progressLine,
@@ -232,13 +233,10 @@ function writeMemberAdd(
   const id = response.member?.ID ?? '0'
   const change = response.member?.isLearner ? 'added as learner to' : 'added to'
   out.text(formatMemberChange({ response, memberId: id }, change))
-  const initialCluster = response.members.flatMap((member) =>
-    member.peerURLs.map((url) => `${member.ID === id ? name : member.name}=${url}`),
-  )
   // Print the settings for starting the new member, in a form that a shell can source.
   out.text(
     `\nETCD_NAME=${quoteGoString(name)}\n` +
-      `ETCD_INITIAL_CLUSTER=${quoteGoString(initialCluster.join(','))}\n` +
+      `ETCD_INITIAL_CLUSTER=${quoteGoString(initialClusterOf({ response, name }))}\n` +
       `ETCD_INITIAL_ADVERTISE_PEER_URLS=${quoteGoString(peerUrls)}\n` +
       'ETCD_INITIAL_CLUSTER_STATE="existing"\n',
   )

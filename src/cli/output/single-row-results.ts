@@ -8,9 +8,10 @@ import type {
   TxnResponse,
 } from '../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../protocol/etcd/ids.js'
-import type { Column } from './column.js'
+import { booleanKind, type Column } from './column.js'
 import { type KeyValueSettings, toKeyValueObject } from './key-value-columns.js'
 import { zeroPaddedId } from './numbers.js'
+import { initialClusterOf } from './response-text.js'
 import type { Result, ResultKind, ResultOf } from './result.js'
 import { parseInteger, type Value } from './value.js'
 
@@ -30,7 +31,13 @@ export function singleRowColumns(
   return Object.entries(fields).map(([name, field]) => ({
     name,
     value: (result) => field(result, settings),
+    ...columnTraits[name],
   }))
+}
+
+const columnTraits: Readonly<Record<string, Pick<Column<never>, 'kind' | 'isNamedOnly'>>> = {
+  enabled: { kind: booleanKind },
+  initialCluster: { isNamedOnly: true },
 }
 
 const revision: Field<{ response: { header: ResponseHeader | undefined } }> = ({ response }) =>
@@ -58,6 +65,7 @@ const fieldsByKind = {
     name: ({ name }) => name,
     peerUrls: ({ peerUrls }) => peerUrls.split(','),
     isLearner: ({ response }) => response.member?.isLearner ?? false,
+    initialCluster: initialClusterOf,
   },
   memberRemove: { id },
   memberUpdate: { id },

@@ -53,11 +53,12 @@ export function fitTable(
     const { title, cells, fit } = column
     const isNarrowable = narrowingOf(column) !== 'none'
     const isRequired = fit.isRequired ?? (fit.minorRank === undefined && isNarrowable)
+    const cellWidth = widest(cells, '\n', reservedWidth?.(column) ?? 0)
     return {
       column,
       name: column.name,
-      width: widest(cells, '\n', Math.max(textWidth(title), reservedWidth?.(column) ?? 0)),
-      minWidth: isNarrowable ? minWidthOf(column) : undefined,
+      width: Math.max(cellWidth, textWidth(title)),
+      minWidth: isNarrowable ? minWidthOf(column, cellWidth) : undefined,
       isRequired: isSelection || index === 0 || isRequired,
     }
   })
@@ -104,9 +105,24 @@ function widest(cells: readonly string[], separator: string | RegExp, minimum: n
   return width
 }
 
-function minWidthOf(column: TextColumn): number {
+/** The title of a field, such as `value.db.host`, may be wrapped after each dot. */
+const titleBreakPattern = /(?<=\.)/
+
+function wrapTitle(title: string, width: number): string {
+  const lines: string[] = []
+  for (const part of title.split(titleBreakPattern)) {
+    const joined = (lines.at(-1) ?? '') + part
+    if (textWidth(joined) <= width) lines.splice(-1, 1, joined)
+    else lines.push(part)
+  }
+  return lines.join('\n')
+}
+
+function minWidthOf(column: TextColumn, cellWidth: number): number {
   const wordWidth = narrowingOf(column) === 'wrap' ? widest(column.cells, /[ \n]/, 0) : 0
-  return Math.max(minTextWidth, textWidth(column.title), Math.min(wordWidth, maxUnbrokenWordWidth))
+  const titleWidth = widest([column.title], titleBreakPattern, 0)
+  const readableWidth = Math.min(minTextWidth, cellWidth)
+  return Math.max(readableWidth, titleWidth, Math.min(wordWidth, maxUnbrokenWordWidth))
 }
 
 function narrowColumn(
@@ -131,7 +147,8 @@ function narrowColumn(
   })
   const isShortened =
     narrowing !== 'wrap' && narrowedLines.some((line, index) => line !== lines[index])
-  return { column: { ...column, cells, width }, isShortened }
+  const wrappedTitle = wrapTitle(column.title, width)
+  return { column: { ...column, cells, width, wrappedTitle }, isShortened }
 }
 
 /**

@@ -81,7 +81,7 @@ describe('get --stream is rejected', () => {
   })
 
   test.each([
-    [['--count-only'], 128, 'Error: --count-only is only for `--write-out=fields`'],
+    [['--count-only', '-w', 'json'], 128, 'Error: --count-only is only for `--write-out=fields`'],
     [
       ['--print-value-only', '-w', 'json'],
       128,

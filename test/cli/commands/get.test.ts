@@ -77,7 +77,6 @@ test.each<[Partial<GetFlags>, string[], object]>([
 const message = Buffer.from(RangeResponse.encode(RangeResponse.fromPartial({})).finish())
 const connection = () => ({ rangeRaw: async () => message })
 test.each([
-  [['--count-only'], '--count-only is only for `--write-out=fields`'],
   [['--count-only', '-w', 'json'], '--count-only is only for `--write-out=fields`'],
   [['--print-value-only', '-w', 'json'], 'print-value-only is only for `--write-out=simple`'],
 ])('rejects %j after sending the request', async (flags, message) => {

@@ -21,7 +21,12 @@ export interface AccessRow {
 }
 
 export const accessColumns: readonly Column<AccessRow>[] = [
-  { name: 'kind', isLeftAligned: true, value: ({ kind }) => kind },
+  {
+    name: 'kind',
+    kind: { words: ['role', 'user', 'authentication'] },
+    isLeftAligned: true,
+    value: ({ kind }) => kind,
+  },
   { name: 'name', isLeftAligned: true, value: ({ name }) => name },
   { name: 'detail', isLeftAligned: true, value: ({ detail }) => detail },
 ]

@@ -21,7 +21,7 @@ import {
   keyRangeFromArgs,
   type RangeFlags,
 } from '../../framework/flags/range-flags.js'
-import type { Column } from '../../output/column.js'
+import { booleanKind, type Column } from '../../output/column.js'
 
 export interface PermissionQuery {
   operation: 'read' | 'write'
@@ -50,7 +50,7 @@ export const createPermissionQueryParser =
   }
 
 const columns: readonly Column<PermissionQuery & { isAllowed: boolean }>[] = [
-  { name: 'operation', value: ({ operation }) => operation },
+  { name: 'operation', kind: { words: ['read', 'write'] }, value: ({ operation }) => operation },
   { name: 'key', isLeftAligned: true, value: ({ range }) => range.key },
   {
     name: 'rangeEnd',
@@ -58,7 +58,12 @@ const columns: readonly Column<PermissionQuery & { isAllowed: boolean }>[] = [
     isOptional: true,
     value: ({ range }) => (range.range_end.length === 0 ? undefined : range.range_end),
   },
-  { name: 'allowed', fit: { isRequired: true }, value: ({ isAllowed }) => isAllowed },
+  {
+    name: 'allowed',
+    kind: booleanKind,
+    fit: { isRequired: true },
+    value: ({ isAllowed }) => isAllowed,
+  },
 ]
 
 async function hasPermission(ctx: CommandContext, { operation, range }: PermissionQuery) {

@@ -36,6 +36,15 @@ function toJumpRow({ revision, fromTime, toTime }: ClockJump): Omit<RangeRow, 'h
 
 const formatIsoTime = (time: number): string => new Date(time).toISOString()
 
+const stateNames: Readonly<Record<RangeRow['state'], string>> = {
+  restorable: 'restorable',
+  gap: 'gap',
+  missing: 'missing file',
+  damaged: 'damage',
+  noSnapshot: 'not restorable',
+  clockJump: 'unreliable clock',
+}
+
 /** Public format: the fields of `backup status --ranges`. */
 export const rangeColumns: readonly Column<RangeRow>[] = [
   { name: 'history', value: ({ history }) => history },
@@ -43,7 +52,12 @@ export const rangeColumns: readonly Column<RangeRow>[] = [
   { name: 'to', isLeftAligned: true, value: ({ toTime }) => formatIsoTime(toTime) },
   { name: 'fromRevision', value: ({ from }) => from },
   { name: 'toRevision', value: ({ to }) => to },
-  { name: 'state', isLeftAligned: true, value: ({ state }) => state },
+  {
+    name: 'state',
+    kind: { words: Object.keys(stateNames) },
+    isLeftAligned: true,
+    value: ({ state }) => state,
+  },
   { name: 'cause', isLeftAligned: true, isOptional: true, value: ({ cause }) => cause },
 ]
 
@@ -52,15 +66,6 @@ export async function printRanges(ctx: CommandContext, chain: Chain, now: number
   if (ctx.outputFormat === 'simple')
     return ctx.write(formatRangesTable(chain, now, await loadTerminal(ctx.tableWidth)))
   await ctx.printRows(rangeColumns, [toRows(chain)], () => {})
-}
-
-const stateNames: Readonly<Record<RangeRow['state'], string>> = {
-  restorable: 'restorable',
-  gap: 'gap',
-  missing: 'missing file',
-  damaged: 'damage',
-  noSnapshot: 'not restorable',
-  clockJump: 'unreliable clock',
 }
 
 const describeHistoryStart = ({ histories }: Chain, number: number): string =>

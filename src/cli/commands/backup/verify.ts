@@ -15,7 +15,7 @@ import {
   explicitFormat,
 } from '../../framework/command.js'
 import { startProgressLine } from '../../framework/terminal/progress-line.js'
-import type { Column } from '../../output/column.js'
+import { booleanKind, type Column, listKind } from '../../output/column.js'
 import { openFolder, optionalFolderArg } from './folder.js'
 import { formatRangesTable } from './ranges.js'
 
@@ -29,6 +29,7 @@ export const verifyCommand = defineCommand({
     isLive: live,
     printsRow:
       (explicitFormat(line) ?? 'simple') !== 'simple' ||
+      line.values.countOnly === true ||
       ['columns', 'where'].some((name) => line.explicitFlags.has(name)),
   }),
   formats: 'rows',
@@ -91,10 +92,15 @@ interface VerifyRow {
 
 /** Public format: the fields of `backup verify`. */
 const columns: readonly Column<VerifyRow>[] = [
-  { name: 'intact', isLeftAligned: true, value: ({ problems }) => problems.length === 0 },
+  {
+    name: 'intact',
+    kind: booleanKind,
+    isLeftAligned: true,
+    value: ({ problems }) => problems.length === 0,
+  },
   { name: 'snapshots', value: ({ snapshotCount }) => snapshotCount },
   { name: 'rebuiltSnapshots', value: ({ comparedCount }) => comparedCount },
-  { name: 'problems', isLeftAligned: true, value: ({ problems }) => problems },
+  { name: 'problems', kind: listKind, isLeftAligned: true, value: ({ problems }) => problems },
   { name: 'liveRevision', value: ({ liveRevision }) => liveRevision },
   { name: 'liveProblem', isLeftAligned: true, value: ({ liveProblem }) => liveProblem },
 ]

@@ -139,7 +139,12 @@ const formatNonZero = (count: number, noun: string): string =>
 export const findingColumns: readonly Column<FindingRow>[] = [
   { name: 'step', isLeftAligned: true, value: ({ step }) => step },
   { name: 'endpoint', isLeftAligned: true, value: ({ endpoint }) => endpoint || undefined },
-  { name: 'result', isLeftAligned: true, value: ({ result }) => result },
+  {
+    name: 'result',
+    kind: { words: ['ok', 'warning', 'failure'] },
+    isLeftAligned: true,
+    value: ({ result }) => result,
+  },
   {
     name: 'problem',
     fit: { minorRank: 1 },

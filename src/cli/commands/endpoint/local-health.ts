@@ -19,8 +19,7 @@ export async function runLocalHealth(ctx: CommandContext): Promise<void> {
     (await ctx.endpoints()).map((endpoint) => checkLiveness(ctx, endpoint)),
   )
   if (ctx.outputFormat === 'simple') {
-    const { matches } = await ctx.selectRows(healthColumns)
-    for (const row of rows.filter(matches)) {
+    for (const row of await ctx.filterRows(healthColumns, rows)) {
       const took = formatGoDuration(row.tookNs ?? 0n)
       if (row.health) await ctx.write(`${row.endpoint} is alive: took = ${took}\n`)
       else ctx.writeStderr(`${row.endpoint} is not alive: ${row.error}\n`)

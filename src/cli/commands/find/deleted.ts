@@ -19,6 +19,7 @@ import {
 } from '../../framework/flags/deleted-flags.js'
 import { printRowsWithHeader } from '../../framework/terminal/header-line.js'
 import { type Column, columnOfPart } from '../../output/column.js'
+import { leaseKind } from '../../output/key-value-columns.js'
 import { humanSize } from '../../output/numbers.js'
 import type { Listing } from './listing.js'
 
@@ -106,5 +107,6 @@ const deletionColumns: readonly Column<DeletedKey>[] = [
 
 const leaseColumn: Column<DeletedKey> = {
   name: 'lease',
+  kind: leaseKind,
   value: ({ kv: { lease } }) => (lease === 0n ? undefined : hexId(String(lease))),
 }

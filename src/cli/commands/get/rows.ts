@@ -45,11 +45,17 @@ export interface RowOptions extends ReadOptions {
   readonly countOnly: boolean
   readonly valuesOnly: boolean
   readonly hasConditions: boolean
+  hasRevisionFilter: boolean
 }
 
 /** Prints the matching keys or their count, and returns that count. */
-export async function printKeyRows(ctx: CommandContext, options: RowOptions, inspect: Inspect) {
-  const { request, countOnly, valuesOnly, hasConditions } = options
+export async function printKeyRows(
+  ctx: CommandContext,
+  options: RowOptions & { isBareCount: boolean },
+  inspect: Inspect,
+) {
+  const { request, countOnly, valuesOnly, hasConditions, hasRevisionFilter } = options
+  const printCount = options.isBareCount ? printBareCount : printCountRow
   const decode = (await ctx.loadDecoder())?.decode
   const ttls = new RemainingTtls()
   const columns = keyColumns({ decode, keysOnly: request.keys_only }, ttls)
@@ -65,11 +71,13 @@ export async function printKeyRows(ctx: CommandContext, options: RowOptions, ins
   return withRangeReader(ctx, options, async (reader) => {
     const { currentCluster } = reader
     const read = (sent: Request) => readInspected(reader, sent, inspect)
-    if (countOnly && !hasConditions) return printCount(ctx, await readCount(read(request)))
+    // etcd's own count ignores the revision filters.
+    if (countOnly && !hasConditions && !hasRevisionFilter)
+      return printCount(ctx, await readCount(read(request)))
     const printsValues = !request.keys_only && !countOnly
     const keys_only = !printsValues && (await isKeysOnlyEnough(ctx, selection, currentCluster))
     // The server would count the keys that --where excludes.
-    const limit = hasConditions ? '0' : (request.limit ?? '0')
+    const limit = hasConditions || countOnly ? '0' : (request.limit ?? '0')
     const batches = readKeys(read({ ...request, keys_only, count_only: false, limit }))
     const rows = ttls.select<KeyValueRow>(ctx, { selection, currentCluster }, batches)
     if (countOnly) return printCount(ctx, await countRows(rows))
@@ -113,7 +121,12 @@ async function countRows(batches: Batches<unknown>): Promise<number> {
   return count
 }
 
-async function printCount(ctx: CommandContext, count: number): Promise<number> {
+async function printBareCount(ctx: CommandContext, count: number): Promise<number> {
+  await ctx.write(`${count}\n`)
+  return count
+}
+
+async function printCountRow(ctx: CommandContext, count: number): Promise<number> {
   const writeCount: SimpleRowWriter<number> = (out) => out.ascii(`${count}\n`)
   await ctx.printRows(countColumns(count), [[count]], writeCount, { isFiltered: true })
   return count

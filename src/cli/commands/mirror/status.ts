@@ -10,7 +10,7 @@ import {
   type PositionList,
 } from '../../../data/mirror/lookup.js'
 import { openCopy, positionDirectory } from '../../../data/mirror/mirror.js'
-import type { Position } from '../../../data/mirror/position.js'
+import { mirrorStates, type Position } from '../../../data/mirror/position.js'
 import { lastWriteRevision } from '../../../data/mirror/position-store.js'
 import {
   assessMirror,
@@ -65,7 +65,7 @@ export const mirrorStatusCommand = defineCommand({
     const nowMs = ctx.clock.wall()
     const rows = await createRows(destination, list, nowMs)
     const terminal = await loadTerminal(ctx.tableWidth)
-    const shown = rows.filter((await ctx.selectRows(columns)).matches)
+    const shown = await ctx.filterRows(columns, rows)
     await ctx.printRows(columns, [shown], (out, row) => {
       // The widths of the columns depend on all rows.
       if (row === shown[0]) out.text(formatSimple(shown, terminal))
@@ -176,7 +176,12 @@ const columns: readonly Column<StatusRow>[] = [
   { name: 'prefix', isLeftAligned: true, value: ({ destinationPrefix }) => destinationPrefix },
   { name: 'source', isLeftAligned: true, value: ({ source }) => source },
   { name: 'sourcePrefix', isLeftAligned: true, value: ({ sourcePrefix }) => sourcePrefix },
-  { name: 'state', isLeftAligned: true, value: ({ state }) => state },
+  {
+    name: 'state',
+    kind: { words: mirrorStates },
+    isLeftAligned: true,
+    value: ({ state }) => state,
+  },
   { name: 'revision', value: ({ revision }) => revision },
   { name: 'lagSeconds', value: ({ lagMs }) => lagMs && Math.round(Math.max(0, lagMs) / 100) / 10 },
   { name: 'agent', isLeftAligned: true, value: ({ agent }) => agent },

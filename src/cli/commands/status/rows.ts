@@ -117,9 +117,20 @@ export const statusColumns: readonly Column<StatusRow>[] = [
     fit: { minorRank: 4 },
     value: ({ member }) => hexId(member.ID),
   },
-  { name: 'role', isLeftAligned: true, fit: { minorRank: 8 }, value: roleOf },
+  {
+    name: 'role',
+    kind: { words: ['leader', 'follower', 'learner'] },
+    isLeftAligned: true,
+    fit: { minorRank: 8 },
+    value: roleOf,
+  },
   {
     name: 'health',
+    // `endpoint health` has `true` in its column of this name.
+    kind: {
+      words: [...new Set(Object.values(healthLabels)), 'not checked'],
+      synonyms: { true: 'healthy' },
+    },
     isLeftAligned: true,
     value: ({ state, hasNoRoute }) => (hasNoRoute ? 'not checked' : healthLabels[state]),
   },
@@ -146,6 +157,7 @@ export const statusColumns: readonly Column<StatusRow>[] = [
   },
   {
     name: 'alarms',
+    kind: { words: ['NOSPACE', 'CORRUPT'], isList: true },
     isLeftAligned: true,
     isOptional: true,
     value: ({ alarms }) => (alarms.length === 0 ? undefined : alarms),

@@ -7,6 +7,14 @@ import { surveyHealth } from '../../framework/cluster/member-survey.js'
 import type { MemberTimeout } from '../../framework/cluster/member-timeout.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { scheduleWaitingNotice } from '../../framework/hints/waiting-notice.js'
+import { buildStatusRows, statusColumns } from './rows.js'
+
+export interface HealthWait {
+  readonly waitMs: number
+  readonly timeout: MemberTimeout
+  /** Whether a member must also match --where. */
+  readonly waitsForRow: boolean
+}
 
 const pollIntervalMs = 500
 
@@ -16,7 +24,7 @@ const pollIntervalMs = 500
  */
 export async function waitForHealth(
   ctx: CommandContext,
-  { waitMs, timeout }: { waitMs: number; timeout: MemberTimeout },
+  { waitMs, timeout, waitsForRow }: HealthWait,
 ): Promise<ClusterHealth> {
   const endMs = ctx.clock.now() + waitMs
   const remainingMs = (): number => Math.max(0, endMs - ctx.clock.now())
@@ -28,7 +36,8 @@ export async function waitForHealth(
       const listTimeoutMs = Math.min(remainingMs(), ctx.globals.commandTimeoutMs)
       try {
         const health = await surveyHealth(ctx, { ...timeout, listTimeoutMs })
-        if (health.verdict === 'healthy' || isLast) return health
+        const hasRow = !waitsForRow || (await hasMatchingRow(ctx, health))
+        if ((health.verdict === 'healthy' && hasRow) || isLast) return health
       } catch (error) {
         if (!isTransientFailure(error)) throw error
         if (isLast) {
@@ -41,4 +50,10 @@ export async function waitForHealth(
   } finally {
     cancelNotice()
   }
+}
+
+async function hasMatchingRow(ctx: CommandContext, health: ClusterHealth): Promise<boolean> {
+  const rows = await ctx.filterRows(statusColumns, buildStatusRows(health))
+  ctx.refuseMistypedConditions()
+  return rows.length > 0
 }

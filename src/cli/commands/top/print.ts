@@ -9,7 +9,7 @@
 import { formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
 import type { CommandContext } from '../../framework/command.js'
 import { requireFormat } from '../../framework/flags/supported-formats.js'
-import type { Column } from '../../output/column.js'
+import { booleanKind, type Column } from '../../output/column.js'
 import { escapeControlCharacters } from '../../output/display-text.js'
 import { loadTerminal } from '../../output/terminal.js'
 import { formatJson, type Value } from '../../output/value.js'
@@ -137,6 +137,15 @@ const toFlatRows = (report: Report): FlatRow[] => [
   { kind: 'coverage', message: describeCoverage(report).join(' ') },
 ]
 
+const flatKinds: Readonly<Record<string, Pick<Column<never>, 'kind'>>> = {
+  kind: {
+    kind: {
+      words: ['member', 'prefix', 'others', 'key', 'call', 'warning', 'missing', 'coverage'],
+    },
+  },
+  isLeader: { kind: booleanKind },
+}
+
 /** Public format: scripts may read csv by position, so a new column goes at the end. */
 export const flatColumns: readonly Column<FlatRow>[] = [
   ...['kind', 'member', 'readsPerSecond', 'writesPerSecond', 'fsyncP99Ms', 'commitP99Ms'],
@@ -144,4 +153,4 @@ export const flatColumns: readonly Column<FlatRow>[] = [
   ...['unchangedPercent', 'writes', 'deletions', 'problem', 'message', 'remedy'],
   ...['sentBytesPerSecond', 'growthBytesPerSecond', 'key', 'object', 'manager'],
   ...['call', 'callsPerSecond', 'busiestMember', 'busiestPercent'],
-].map((name) => ({ name, isLeftAligned: true, value: (row) => row[name] }))
+].map((name) => ({ name, isLeftAligned: true, value: (row) => row[name], ...flatKinds[name] }))

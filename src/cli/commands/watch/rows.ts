@@ -21,8 +21,16 @@ export function declareRows({ prevKv, diff, interactive, time }: RowFlags): Decl
 /** The predicate of --where. Other events are not printed or counted, and run no command. */
 export type EventFilter = (event: Event) => boolean
 
+/** A watch may never end, so it judges its conditions by its first events. */
+const eventsBeforeWarnings = 10
+
 export async function loadEventFilter(ctx: CommandContext): Promise<EventFilter> {
   const decode = (await ctx.loadDecoder())?.decode
   const { matches } = await ctx.selectRows(watchColumns({ decode, withTime: true }))
-  return (event) => matches(toEventRow(event))
+  let eventCount = 0
+  return (event) => {
+    const isMatch = matches(toEventRow(event))
+    if (++eventCount === eventsBeforeWarnings) ctx.reportOnRows()
+    return isMatch
+  }
 }

@@ -21,7 +21,7 @@ const foreignCommands: Readonly<Record<string, readonly string[]>> = {
   cat: ['get'],
   'cluster-health': ['status', 'endpoint health'],
   config: ['context'],
-  count: ['get --prefix --count-only --columns count', 'ls -l'],
+  count: ['get --prefix --count-only', 'ls -l'],
   create: ['put'],
   'current-context': ['context show'],
   delete: ['del'],

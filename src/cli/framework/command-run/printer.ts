@@ -1,5 +1,6 @@
 // This module prints the results of one run of a command in its --write-out format, which is
-// loaded on first use.
+// loaded on first use. All rows pass through it, so it also counts them for --count-only and
+// --exit-code.
 
 import { loadPaint, noPaint, renderSpans } from '../../output/colors.js'
 import type { RowQuery } from '../../output/column.js'
@@ -17,10 +18,11 @@ import {
   tabSeparated,
   UnsupportedFormatError,
 } from '../../output/result.js'
-import { selectRows } from '../../output/selection/select-rows.js'
+import { defaultColumns, selectRows } from '../../output/selection/select-rows.js'
 import { argToBytes } from '../arguments/argument.js'
 import type { ParsedArgs } from '../arguments/parse.js'
-import type { CommandContext, DeclaredRows } from '../command.js'
+import type { CommandContext, CountFlag, DeclaredRows } from '../command.js'
+import { CommandError } from '../errors.js'
 import type { DecodeFlags } from '../flags/decode-flags.js'
 import type { GlobalOptions } from '../flags/global-flags.js'
 import { isTsctl, shouldUseColor, tableWidth } from './appearance.js'
@@ -30,6 +32,7 @@ import { once } from './once.js'
 interface ResultPrinterDeps extends Pick<CommandContext, 'mistake'> {
   readonly parsed: ParsedArgs
   readonly output: OutputState
+  readonly countFlags: readonly CountFlag[]
   globals(): GlobalOptions
   loadRows(): Promise<DeclaredRows | undefined>
 }
@@ -42,6 +45,9 @@ interface ResultPrinter
     | 'printRange'
     | 'printRows'
     | 'selectRows'
+    | 'filterRows'
+    | 'reportOnRows'
+    | 'refuseMistypedConditions'
     | 'namedColumns'
     | 'writeStyled'
     | 'loadScreenPaint'
@@ -53,8 +59,8 @@ interface ResultPrinter
   formatName(): string
   /** Throws if the command cannot honor the --columns or --where of its command line. */
   checkRowFlags(argv: readonly string[]): Promise<void>
-  /** Prints the warnings about all rows of the run. Call it whether or not the command failed. */
-  reportOnRows(): void
+  /** Throws if --exit-code has found no row. */
+  checkRowCount(): void
   /** Prints the trailer of the format, if the format was used and has one. */
   finish(): Promise<void>
 }
@@ -67,7 +73,7 @@ const writeOutcomes: Partial<Record<Result['kind'], string>> = {
 
 export function createResultPrinter(
   io: Io,
-  { parsed, output, globals, loadRows, mistake }: ResultPrinterDeps,
+  { parsed, output, globals, countFlags, loadRows, mistake }: ResultPrinterDeps,
 ): ResultPrinter {
   const { writer } = output
   const textPaint = once(() => loadPaint(isTsctl(io) && shouldUseColor(globals(), io)))
@@ -80,22 +86,31 @@ export function createResultPrinter(
   }
   const loadDecoder = once(() => loadRequestedDecoder(parsed, io))
   const onNotice = (notice: Notice): unknown => notices.push(notice)
-  const { explicitFlags } = parsed
+  const { explicitFlags, values } = parsed
+  const isCountOnly = values.countOnly === true && countFlags.includes('count-only')
+  const needsRow = values.exitCode === true && countFlags.includes('exit-code')
   const hasRowFlags = explicitFlags.has('columns') || explicitFlags.has('where')
+  let rowCount: number | undefined
+  /** These columns replace a text of the simple format, from which --where cannot remove rows. */
+  let textColumns: readonly string[] | undefined
   const formatName = (): string => {
     const { writeOut, columns } = globals()
-    const isSelected = writeOut === 'simple' && explicitFlags.has('columns') && columns.length > 0
-    return isSelected ? tabSeparated : writeOut
+    const isSelected = textColumns || (explicitFlags.has('columns') && columns.length > 0)
+    return isCountOnly || (writeOut === 'simple' && isSelected) ? tabSeparated : writeOut
   }
   let query: RowQuery | undefined
   const formatSettings = once(async (): Promise<FormatSettings> => {
-    const settings = await resolveFormatSettings(parsed, globals(), io)
+    const requested = await resolveFormatSettings(parsed, globals(), io)
+    const columns = isCountOnly ? [] : textColumns
+    const settings = columns === undefined ? requested : { ...requested, columns }
     const decoder = await loadDecoder()
     query = await loadRowQuery(parsed, settings, { decoder, onWarning: (it) => mistakes.push(it) })
     return { ...settings, ...toDecodeSettings(decoder), query, onNotice }
   })
   async function loadRequestedFormat(): Promise<Format> {
     const settings = await formatSettings()
+    // The name of the format is still validated, although a count is the same in all of them.
+    if (isCountOnly) return loadFormat(globals().writeOut, { ...settings, query: undefined })
     if (!hasRowFlags || hasPrintedRows(await loadRows()))
       return loadFormat(globals().writeOut, settings)
     if (formatName() === tabSeparated)
@@ -118,6 +133,8 @@ export function createResultPrinter(
     printNotices()
   }
 
+  const printCount = (count: number): Promise<void> => writeOutput({ stdout: `${count}\n` })
+
   const finish = once(async (): Promise<void> => {
     const { end } = (await pendingFormat) ?? {}
     if (end !== undefined) await writeOutput(end())
@@ -129,13 +146,31 @@ export function createResultPrinter(
     async checkRowFlags(argv) {
       const rows = hasRowFlags ? await loadRows() : undefined
       if (rows === undefined) return
-      const { checkRowFlags, refuseSplitColumns } = await import('../flags/row-flags.js')
+      const { checkRowFlags, loadDeclaredColumns, refuseSplitColumns } = await import(
+        '../flags/row-flags.js'
+      )
       await refuseSplitColumns(rows, argv)
-      await checkRowFlags(rows, globals().writeOut, await formatSettings())
+      if (rows.isSimpleText && needsRow && formatName() === 'simple') {
+        const { printable } = await loadDeclaredColumns(rows)
+        textColumns = defaultColumns(printable).map(({ name }) => name)
+      }
+      const format = isCountOnly ? 'jsonl' : globals().writeOut
+      await checkRowFlags(rows, format, await formatSettings())
+      printNotices()
+    },
+    checkRowCount() {
+      // A text that is printed without rows, such as that of `auth export`, is never empty.
+      if (needsRow && rowCount === 0) throw new CommandError('', { code: 'conditionNotMet' })
+    },
+    refuseMistypedConditions: () => query?.refuseMistyped(),
+    async filterRows(columns, rows) {
+      const matching = rows.filter(selectRows(columns, await formatSettings()).matches)
+      rowCount = matching.length
+      return matching
     },
     reportOnRows() {
       // After `| head`, a field may be in the rows that were not read.
-      if (!writer.isReaderGone()) query?.finish()
+      if (!writer.isReaderGone()) query?.reportDoubts()
       printNotices()
     },
     async namedColumns() {
@@ -154,6 +189,11 @@ export function createResultPrinter(
     },
     async print(result) {
       output.outcome = writeOutcomes[result.kind]
+      if (isCountOnly || needsRow) {
+        const { countResultRows } = await import('../../output/result-tables.js')
+        rowCount = countResultRows(result, await formatSettings())
+        if (isCountOnly) return printCount(rowCount)
+      }
       await writeOutput((await format()).print(result))
     },
     async printLines(result) {
@@ -178,17 +218,20 @@ export function createResultPrinter(
     },
     async printRows(columns, batches, simple, options) {
       const { formatRowList } = await import('../../output/row-list.js')
-      let rowCount = 0
-      const list = { columns, batches, writeSimpleRow: simple, ...options }
-      const onEnd = (count: number): void => {
-        rowCount = count
+      let count = options?.omittedCount ?? 0
+      const onEnd = (printedCount: number): void => {
+        count += printedCount
       }
-      const settings = await formatSettings()
-      for await (const chunk of formatRowList({ ...list, onEnd }, globals().writeOut, settings)) {
+      const writeSimpleRow = isCountOnly ? () => undefined : simple
+      const list = { columns, batches, writeSimpleRow, ...options, onEnd }
+      const name = isCountOnly ? 'simple' : globals().writeOut
+      for await (const chunk of formatRowList(list, name, await formatSettings())) {
         await writer.writeThrough(chunk)
       }
+      rowCount = count
+      if (isCountOnly) await printCount(count)
       printNotices()
-      return rowCount
+      return count
     },
     finish,
   }

@@ -21,7 +21,8 @@ $ tsctl status --wait 1m --columns name,health
 - print the name of the leader
 $ tsctl status --where role=leader --columns name
 * The exit code is 1 if a member is unhealthy or cannot be checked, or if an alarm is active. With
---wait, it is 7 instead. --where does not change it.
+--wait, it is 7 instead. --where does not change it. With --exit-code, --wait also waits until a
+member matches --where.
 * With --columns in \`simple\`, and in \`json\`, \`jsonl\`, \`yaml\` and \`csv\`, standard output
 contains only the members, and the summary line is reported as the error.
 

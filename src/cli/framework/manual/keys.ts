@@ -17,7 +17,7 @@ $ tsctl get /app/ --prefix --keys-only
 < tsctl put /limits '{"cpu":2,"zones":["a","b"]}'
 $ tsctl get --decode /limits
 - count keys
-$ tsctl get /app/ --prefix --count-only --columns count
+$ tsctl get /app/ --prefix --count-only
 - print fields of the JSON values that meet a condition
 $ tsctl get /limits --columns key,value.zones.0 --where value.cpu=2
 - get the value at an older revision

@@ -3,7 +3,8 @@
 import type { Batches, RowList, SimpleRowWriter } from '../../output/row-list.js'
 import type { CommandContext } from '../command.js'
 
-interface HeadedList<Row> extends Pick<RowList<Row>, 'columns' | 'isFiltered' | 'limit'> {
+interface HeadedList<Row>
+  extends Pick<RowList<Row>, 'columns' | 'isFiltered' | 'limit' | 'omittedCount'> {
   readonly header: string | undefined
 }
 

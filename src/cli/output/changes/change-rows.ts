@@ -38,7 +38,12 @@ export function changeColumns({
   decode,
 }: ChangeColumnOptions): readonly Column<ValueChange>[] {
   const keyColumns: Column<ValueChange>[] = [
-    { name: 'change', isLeftAligned: true, value: (change) => names[changeMark(change)] },
+    {
+      name: 'change',
+      kind: { words: Object.values(names) },
+      isLeftAligned: true,
+      value: (change) => names[changeMark(change)],
+    },
     { name: 'key', isLeftAligned: true, value: ({ key }) => key },
   ]
   if (comparer === undefined) return keyColumns

@@ -1,12 +1,12 @@
 // This module implements `RowQuery`: the conditions of --where, and the fields of values that they
 // and --columns may name. It is loaded only for a command line that has either.
-import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import type { Column, RowFilter, RowQuery } from '../column.js'
 import { displayText } from '../display-text.js'
 import { UnsupportedFormatError } from '../result.js'
 import { previewValue } from '../value-text.js'
+import { type Condition, itemsOf, parseCondition } from './condition.js'
 import { fieldText } from './field-text.js'
-import { findColumn, validNames } from './select-rows.js'
+import { findBrokenRule, otherReadings } from './foreign-syntax.js'
 import { FieldReader, type FieldReaderOptions } from './value-fields.js'
 
 interface RowQueryOptions extends FieldReaderOptions {
@@ -14,82 +14,122 @@ interface RowQueryOptions extends FieldReaderOptions {
   readonly conditions: readonly Buffer[]
 }
 
-export function createRowQuery({ conditions, decode, onWarning }: RowQueryOptions): RowQuery {
-  const fields = new FieldReader({ decode, onWarning })
-  /** Whether a row had the text, for each condition that has been compared with a row. */
-  const hasEqualRow = new Map<Buffer, boolean>()
-  const parse = <Row>(argument: Buffer, columns: readonly Column<Row>[]): Condition<Row> =>
-    parseCondition(argument, columns, {
-      fields,
-      onCompared: (isEqual) => hasEqualRow.set(argument, isEqual || !!hasEqualRow.get(argument)),
-    })
-  return {
-    hasConditions: conditions.length > 0,
-    findField: (offered, name) => fields.findColumn(offered, name),
-    createFilter: (comparable) =>
-      toFilter(comparable === 'none' ? [] : conditions.map((it) => parse(it, comparable)), fields),
-    finish() {
-      fields.reportUnseenFields()
-      for (const argument of conditions.filter((it) => hasEqualRow.get(it) === false)) {
-        const text = `${argument}`.replace(conditionPattern, '')
-        const mistake = foreignSyntax.find(({ pattern }) => pattern.test(text))
-        if (mistake)
-          onWarning(`no row has the text ${displayText(Buffer.from(text))}; ${mistake.rule}`)
-      }
-    },
-  }
+/** What the rows have shown about one argument of --where. A run may create several filters. */
+interface Evidence {
+  readonly argument: Buffer
+  /** The warning that applies if no row has the text, for a text that looks like foreign syntax. */
+  doubt?: string | undefined
+  /** It is undefined until a row has been compared. */
+  hasEqualRow?: boolean
+  /** Whether another reading of the condition has disagreed with it on a row. */
+  isAmbiguous?: boolean
 }
 
-interface Condition<Row> {
+/** Two different `=` on a stored value or its field. Only the rows show whether that is a list. */
+interface Contradiction {
+  readonly warning: string
+  /** It is undefined until a row has had the field. */
+  hasList?: boolean
+}
+
+interface RowTest<Row> {
   readonly column: Column<Row>
   holds(row: Row): boolean
 }
 
-/**
- * Matches the field and the operator. A field that ends with a space or with part of another
- * operator, as in `value.n>=5`, is a mistake and not a name.
- */
-const conditionPattern = /^([^=]*[^=!<>~ \t])(!?==?)/
-
-/** The syntax of other tools is a valid text, so it is a mistake only if no row has that text. */
-const foreignSyntax = [
-  { pattern: /^(["']).*\1$/s, rule: '--where compares quotes too' },
-  { pattern: /(,|&&) ?[\w.]+ ?!?=/, rule: 'repeat --where for several conditions' },
-  { pattern: /^~|\*$/, rule: '--where has no patterns' },
-]
-
-function parseCondition<Row>(
-  argument: Buffer,
-  columns: readonly Column<Row>[],
-  { fields, onCompared }: { fields: FieldReader; onCompared(isEqual: boolean): void },
-): Condition<Row> {
-  const [start, field, operator] = conditionPattern.exec(argument.toString()) ?? []
-  if (start === undefined || field === undefined) {
-    throw new UnsupportedFormatError(
-      `invalid condition ${quoteGoString(argument)}; ` +
-        `use FIELD=TEXT or FIELD!=TEXT with one of: ${validNames(columns).join(', ')}`,
-    )
+export function createRowQuery({ conditions, decode, onWarning }: RowQueryOptions): RowQuery {
+  const warnings = new Set<string>()
+  function warn(text: string): void {
+    if (!warnings.has(text)) onWarning(text)
+    warnings.add(text)
   }
-  const column = fields.findColumn(columns, field) ?? findColumn(columns, field)
-  const bytes = argument.subarray(Buffer.byteLength(start))
-  const text = bytes.toString()
-  const wantsEqual = !operator?.startsWith('!')
+  const fields = new FieldReader({ decode, onWarning })
+  const allEvidence = conditions.map((argument): Evidence => ({ argument }))
+  const contradictions = new Map<string, Contradiction>()
+
+  function createTests<Row>(columns: readonly Column<Row>[]): RowTest<Row>[] {
+    const earlier: Condition<Row>[] = []
+    return allEvidence.map((evidence) => {
+      const condition = parseCondition(evidence.argument, columns, fields)
+      const { column, bytes, wantsEqual, wordProblem } = condition
+      if (wordProblem !== undefined && wantsEqual) throw new UnsupportedFormatError(wordProblem)
+      if (wordProblem !== undefined) warn(wordProblem)
+      const warning = describeContradiction(condition, earlier)
+      earlier.push(condition)
+      if (warning !== undefined && !column.isStoredValue) warn(warning)
+      else if (warning !== undefined && !contradictions.has(column.name))
+        contradictions.set(column.name, { warning })
+      const rule = findBrokenRule(`${bytes}`)
+      evidence.doubt = rule && `no row has the text ${displayText(bytes)}; ${rule}`
+      const readings = rule ? otherReadings(`${evidence.argument}`, columns, decode) : []
+      return observe(condition, { evidence, contradictions, readings })
+    })
+  }
+
   return {
-    column,
-    holds(row) {
-      const actual = fieldText(column.value(row))
-      const isEqual = typeof actual === 'string' ? actual === text : actual.equals(bytes)
-      onCompared(isEqual)
-      return isEqual === wantsEqual
+    hasConditions: conditions.length > 0,
+    findField: (offered, name) => fields.findColumn(offered, name),
+    createFilter: (comparable) =>
+      toFilter(comparable === 'none' ? [] : createTests(comparable), fields),
+    reportDoubts() {
+      fields.reportUnseenFields()
+      for (const { doubt, hasEqualRow } of allEvidence)
+        if (doubt !== undefined && hasEqualRow === false) warn(doubt)
+      for (const { warning, hasList } of contradictions.values())
+        if (hasList === false) warn(warning)
+    },
+    refuseMistyped() {
+      const doubt = allEvidence.find((it) => it.isAmbiguous && !it.hasEqualRow)?.doubt
+      if (doubt === undefined) return
+      warnings.add(doubt) // The error takes the place of the warning.
+      throw new UnsupportedFormatError(doubt)
     },
   }
 }
 
-function toFilter<Row>(conditions: readonly Condition<Row>[], fields: FieldReader): RowFilter<Row> {
+function describeContradiction<Row>(
+  { column, bytes, wantsEqual }: Condition<Row>,
+  earlier: readonly Condition<Row>[],
+): string | undefined {
+  if (!wantsEqual || column.kind?.isList) return undefined
+  const other = earlier.find(
+    (it) => it.wantsEqual && it.column.name === column.name && !it.bytes.equals(bytes),
+  )
+  const texts = other && `${displayText(other.bytes)} and ${displayText(bytes)}`
+  return texts && `${column.name} cannot be both ${texts}; a row must meet every --where`
+}
+
+interface Observation<Row> {
+  readonly evidence: Evidence
+  readonly contradictions: ReadonlyMap<string, Contradiction>
+  readonly readings: readonly ((row: Row) => boolean)[]
+}
+
+/** Returns the test of a condition, which also records what each row shows. */
+function observe<Row>(
+  { column, isEqual, wantsEqual }: Condition<Row>,
+  { evidence, contradictions, readings }: Observation<Row>,
+): RowTest<Row> {
+  return {
+    column,
+    holds(row) {
+      const value = column.value(row)
+      const hasText = isEqual(value)
+      const holds = hasText === wantsEqual
+      evidence.hasEqualRow ||= hasText
+      if (readings.length > 0) evidence.isAmbiguous ||= readings.some((it) => it(row) !== holds)
+      const contradiction = value === undefined ? undefined : contradictions.get(column.name)
+      if (contradiction) contradiction.hasList ||= itemsOf(value, column) !== undefined
+      return holds
+    },
+  }
+}
+
+function toFilter<Row>(conditions: readonly RowTest<Row>[], fields: FieldReader): RowFilter<Row> {
   // Fields come last, so that a row which another column excludes is not decoded.
-  const isField = ({ column }: Condition<Row>): number => Number(column.name.includes('.'))
+  const isField = ({ column }: RowTest<Row>): number => Number(column.name.includes('.'))
   const ordered = conditions.toSorted((a, b) => isField(a) - isField(b))
-  function findUnmet(row: Row): Condition<Row> | undefined {
+  function findUnmet(row: Row): RowTest<Row> | undefined {
     fields.startRow()
     return ordered.find(({ holds }) => !holds(row))
   }

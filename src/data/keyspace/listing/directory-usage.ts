@@ -33,15 +33,26 @@ interface DirectoryUsage {
  */
 const entriesMaxDefault = 100_000
 
+export const usageOrders = ['size', 'keys'] as const
+
+interface UsageOptions {
+  readonly depthMax: number
+  readonly entriesMax?: number
+  /** What makes an entry larger than another. The default is its size. */
+  readonly order?: (typeof usageOrders)[number] | undefined
+  /** Selects the entries before the limit applies. The total includes all of them. */
+  readonly isWanted?: ((entry: EntryUsage) => boolean) | undefined
+}
+
 /** Sums the space used by the keys below `directory`, for each entry down to `depthMax`. */
 export async function measureDirectory(
   source: Pick<Source, 'usage'>,
   directory: KeyDirectory,
-  { depthMax, entriesMax = entriesMaxDefault }: { depthMax: number; entriesMax?: number },
+  { depthMax, entriesMax = entriesMaxDefault, order = 'size', isWanted }: UsageOptions,
 ): Promise<DirectoryUsage> {
   const base = childPrefix(directory)
   const total = emptyUsage(base)
-  const largest = new LargestEntries(entriesMax)
+  const largest = new LargestEntries(entriesMax, { order, isWanted })
   /**
    * The subdirectories that contain the last key, outermost first, each with its full key prefix.
    */
@@ -123,21 +134,27 @@ function addUsage(
  */
 class LargestEntries {
   readonly #max: number
+  readonly #selection: Pick<UsageOptions, 'order' | 'isWanted'>
   #entries: EntryUsage[] = []
   #omittedCount = 0
 
-  constructor(max: number) {
+  constructor(max: number, selection: Pick<UsageOptions, 'order' | 'isWanted'>) {
     this.#max = max
+    this.#selection = selection
   }
 
   add(entry: EntryUsage): void {
+    if (this.#selection.isWanted?.(entry) === false) return
     this.#entries.push(entry)
     if (this.#entries.length >= 2 * this.#max) this.sorted()
   }
 
   sorted(): Omit<DirectoryUsage, 'total'> {
     const size = ({ bytes, pastBytes = 0 }: EntryUsage): number => bytes + pastBytes
-    this.#entries.sort((a, b) => size(b) - size(a) || Buffer.compare(a.path, b.path))
+    const count = this.#selection.order === 'keys' ? (it: EntryUsage) => it.keyCount : () => 0
+    this.#entries.sort(
+      (a, b) => count(b) - count(a) || size(b) - size(a) || Buffer.compare(a.path, b.path),
+    )
     this.#omittedCount += Math.max(0, this.#entries.length - this.#max)
     this.#entries = this.#entries.slice(0, this.#max)
     return { entries: this.#entries, omittedCount: this.#omittedCount }

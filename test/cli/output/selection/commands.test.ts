@@ -185,29 +185,99 @@ test.each([...reads, ...previews])('`%s` prints each column in each format', asy
   expect(linesOf(await print('table'))[1]?.replace(/ +/g, ' ')).toBe(header)
 })
 
-test.each(reads.filter((line) => !line.includes('--count')))(
-  '`%s` compares each column with --where',
-  async (line) => {
-    const names = (await columnsOf(line)).map(({ name }) => name)
-    const stableNames = names.filter((name) => !varyingPattern.test(name))
-    const print = (...flags: string[]) => outputOf(line, '--columns', stableNames.join(), ...flags)
-    const [first = ''] = linesOf(await print())
-    const conditions = first
-      .split('\t')
-      .flatMap((cell, index) =>
-        cell.includes('\\') ? [] : `--where=${stableNames[index]}=${cell}`,
-      )
-    expect(new Set(linesOf(await print(...conditions)))).toEqual(new Set([first]))
-    const [condition = ''] = conditions
-    expect(linesOf(await print(condition.replace(/(?<==\w+)=/, '!=')))).not.toContain(first)
+async function conditionOfNoRow(line: string): Promise<string> {
+  const column = (await columnsOf(line)).find(({ kind }) => kind === undefined)
+  return `--where=${column?.name}=nothing`
+}
 
-    // Without --columns, the simple format omits the rows too, or refuses the flag.
-    const unfiltered = await outputOf(line)
-    const { code, text, stderr } = await tsctl(line, `--where=${stableNames[0]}=nothing`)
-    if ((await declarationOf(argsOf(line)))?.isSimpleText) expect(stderr).toContain('add --columns')
-    else expect([code, linesOf(text).length < linesOf(unfiltered).length]).toEqual([0, true])
+const plainReads = reads.filter((line) => !line.includes('--count'))
+
+test.each(plainReads.filter((line) => !line.startsWith('top')))(
+  '`%s` counts its rows with --count-only and --exit-code',
+  async (line) => {
+    const count = linesOf(await outputOf(line, '-w', 'jsonl')).length
+    const none = await conditionOfNoRow(line)
+    const summarize = async (...flags: string[]) => {
+      const { code, text, stderr } = await tsctl(line, ...flags)
+      return { code, text, stderr: stderr.replace(/^reading the backup .*\n/, '') }
+    }
+    // The counts of `get` keep the form of other formats.
+    for (const format of line.startsWith('get') ? ['simple'] : ['simple', 'table', 'json']) {
+      const flags = ['--count-only', '-w', format]
+      expect(await summarize(...flags)).toMatchObject({ code: 0, text: `${count}\n` })
+      expect(await summarize(...flags, none)).toMatchObject({ code: 0, text: '0\n' })
+    }
+    const [ifRows, ifNone] = line.startsWith('diff') ? [7, 0] : [0, 7]
+    for (const format of ['simple', 'table', 'jsonl']) {
+      const flags = ['--exit-code', '-w', format]
+      expect((await summarize(...flags)).code).toBe(ifRows)
+      expect((await summarize(...flags, none.replace('=nothing', '!=nothing'))).code).toBe(ifRows)
+      expect((await summarize(...flags, none)).code).toBe(ifNone)
+    }
   },
 )
+
+test.each(['watch k', 'wait k', 'top', 'status --watch'])('`%s` counts no rows', async (line) => {
+  for (const flag of ['--exit-code', '--count-only']) {
+    const { code, dialled } = await tsctl(line, flag)
+    expect([code, dialled]).toEqual([line === 'status --watch' ? 128 : 1, []])
+  }
+})
+
+test.each([...reads, 'auth status'].filter((line) => !line.includes('--count-only')))(
+  '`%s` declares the kinds of its columns, and matches fixed words in any letter case',
+  async (line) => {
+    const columns = await columnsOf(line)
+    const print = async (...flags: string[]) =>
+      linesOf(
+        await outputOf(
+          line,
+          '-w',
+          'jsonl',
+          '--columns',
+          columns.map((it) => it.name).join(),
+          ...flags,
+        ),
+      )
+    const rows = (await print()).map((text) => JSON.parse(text))
+    for (const { name, kind: { words, isList = false } = {} } of columns) {
+      const values = rows.map((row) => row[name]).filter((it) => it !== undefined)
+      for (const value of values) {
+        expect(Array.isArray(value), name).toBe(isList)
+        if (typeof value === 'boolean' || words) expect(words, name).toContain(`${value}`)
+      }
+      // A watch would wait for the events that a condition omits.
+      if (words === undefined || line.startsWith('watch')) continue
+      for (const word of words) {
+        const swapped = word === word.toLowerCase() ? word.toUpperCase() : word.toLowerCase()
+        const expected = values.filter((value) => `${value}` === word)
+        expect(await print(`--where=${name}=${swapped}`), word).toHaveLength(expected.length)
+      }
+      const refused = await tsctl(line, `--where=${name}=other`, '-w', 'jsonl')
+      expect([refused.code, refused.dialled]).toEqual([4, []])
+      expect(lastLine(refused)).toContain(words.join(', '))
+    }
+  },
+)
+
+test.each(plainReads)('`%s` compares each column with --where', async (line) => {
+  const names = (await columnsOf(line)).map(({ name }) => name)
+  const stableNames = names.filter((name) => !varyingPattern.test(name))
+  const print = (...flags: string[]) => outputOf(line, '--columns', stableNames.join(), ...flags)
+  const [first = ''] = linesOf(await print())
+  const conditions = first
+    .split('\t')
+    .flatMap((cell, index) => (cell.includes('\\') ? [] : `--where=${stableNames[index]}=${cell}`))
+  expect(new Set(linesOf(await print(...conditions)))).toEqual(new Set([first]))
+  const [condition = ''] = conditions
+  expect(linesOf(await print(condition.replace(/(?<==\w+)=/, '!=')))).not.toContain(first)
+
+  // Without --columns, the simple format omits the rows too, or refuses the flag.
+  const unfiltered = await outputOf(line)
+  const { code, text, stderr } = await tsctl(line, await conditionOfNoRow(line))
+  if ((await declarationOf(argsOf(line)))?.isSimpleText) expect(stderr).toContain('add --columns')
+  else expect([code, linesOf(text).length < linesOf(unfiltered).length]).toEqual([0, true])
+})
 
 test.each(allLines)('`%s` refuses an unknown column before any request', async (line) => {
   const result = await tsctl(line, '--columns=nothing')

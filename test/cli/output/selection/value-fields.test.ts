@@ -24,7 +24,7 @@ async function print(values: readonly string[], format: string, columns: string[
   const settings = { hex: false, tableStyle: 'ascii', color: false, columns, query } as const
   let text = ''
   for await (const chunk of formatRowList(list, format, settings)) text += chunk
-  query.finish()
+  query.reportDoubts()
   return { text, warnings }
 }
 
@@ -81,7 +81,9 @@ test('--where keeps the rows that an independent reader keeps', async () => {
       for (const name of names?.slice(1) ?? []) {
         other = isContainer(other) ? new Map(Object.entries(other)).get(name) : undefined
       }
-      return !isContainer(other) && textOf(other) === textOf(field)
+      const isPlainList = Array.isArray(other) && !other.some(isContainer)
+      const candidates: unknown[] = isPlainList ? other : isContainer(other) ? [] : [other]
+      return candidates.some((it) => textOf(it) === textOf(field))
     })
     for (const [operator, wanted] of [
       ['==', true],
@@ -89,6 +91,36 @@ test('--where keeps the rows that an independent reader keeps', async () => {
     ] as const) {
       const { text } = await print(texts, 'simple', ['key'], column + operator + textOf(field))
       expect(text).toBe(isEqual.map((it, index) => (it === wanted ? `k${index}\n` : '')).join(''))
+    }
+  })
+  await fc.assert(property, { numRuns })
+})
+
+test('a list equals each of its plain items, as an independent reader finds them', async () => {
+  const item = fc.constantFrom(
+    '"a"',
+    '"\\u0061"',
+    '"a,b"',
+    '""',
+    '"日本"',
+    '1',
+    '1.0',
+    'null',
+    '[1]',
+  )
+  const list = fc.array(item, { maxLength: 3 }).map((items) => ` [ ${items.join(' , ')} ]`)
+  const text = fc.constantFrom('a', 'b', 'a,b', '', '日本', '1', '1.0', 'null')
+  const lists = fc.array(list, { minLength: 1, maxLength: 4 })
+  const property = fc.asyncProperty(lists, text, fc.boolean(), async (texts, wanted, isField) => {
+    const hasItem = texts.map((json) => {
+      const items = parseKeepingNumbers(json) as unknown[]
+      return !items.some(isContainer) && items.some((it) => `${it}`.replace('#', '') === wanted)
+    })
+    const values = isField ? texts.map((json) => `{"tags":${json}}`) : texts
+    for (const operator of ['=', '!=']) {
+      const condition = `${isField ? 'value.tags' : 'value'}${operator}${wanted}`
+      const keys = hasItem.map((it, index) => (it === (operator === '=') ? `k${index}\n` : ''))
+      expect((await print(values, 'simple', ['key'], condition)).text).toBe(keys.join(''))
     }
   })
   await fc.assert(property, { numRuns })

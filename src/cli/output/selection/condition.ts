@@ -1,0 +1,82 @@
+// This module parses one condition of --where, and compares it with rows as the kind of its column
+// demands.
+import { JsonText } from '../../../data/values/json-text.js'
+import { ownValue } from '../../../platform/own-value.js'
+import { bufferView, quoteGoString } from '../../../protocol/etcd/quote.js'
+import type { Column } from '../column.js'
+import { UnsupportedFormatError } from '../result.js'
+import { isList, type Value } from '../value.js'
+import { fieldText } from './field-text.js'
+import { findColumn, validNames } from './select-rows.js'
+import type { FieldReader } from './value-fields.js'
+
+export interface Condition<Row> {
+  readonly column: Column<Row>
+  /** The text to compare, in the column's own spelling. */
+  readonly bytes: Buffer
+  readonly wantsEqual: boolean
+  /** It is set if the column has fixed words, and the text is none of them. */
+  readonly wordProblem: string | undefined
+  isEqual(value: Value): boolean
+}
+
+/**
+ * Matches the field and the operator. A field that ends with a space or with part of another
+ * operator, as in `value.n>=5`, is a mistake and not a name.
+ */
+export const conditionPattern = /^([^=]*[^=!<>~ \t])(!?==?)/
+
+/** Throws `UnsupportedFormatError` for a malformed condition or an unknown column. */
+export function parseCondition<Row>(
+  argument: Buffer,
+  columns: readonly Column<Row>[],
+  fields: FieldReader,
+): Condition<Row> {
+  const [start, field, operator] = conditionPattern.exec(argument.toString()) ?? []
+  if (start === undefined || field === undefined) {
+    throw new UnsupportedFormatError(
+      `invalid condition ${quoteGoString(argument)}; ` +
+        `use FIELD=TEXT or FIELD!=TEXT with one of: ${validNames(columns).join(', ')}`,
+    )
+  }
+  const column = fields.findColumn(columns, field) ?? findColumn(columns, field)
+  const typed = argument.subarray(Buffer.byteLength(start))
+  const lowerCase = typed.toString().toLowerCase()
+  const { words, synonyms = {} } = column.kind ?? {}
+  const word = ownValue(synonyms, lowerCase) ?? words?.find((it) => it.toLowerCase() === lowerCase)
+  const bytes = word === undefined ? typed : Buffer.from(word)
+  const text = bytes.toString()
+  function hasText(value: Value): boolean {
+    if (typeof value === 'boolean') return String(value) === lowerCase || String(value) === text
+    const actual = fieldText(value)
+    return typeof actual === 'string' ? actual === text : actual.equals(bytes)
+  }
+  const isUnknownWord = words !== undefined && word === undefined && typed.length > 0
+  return {
+    column,
+    bytes,
+    wantsEqual: !operator?.startsWith('!'),
+    wordProblem: isUnknownWord
+      ? `${column.name} is never ${quoteGoString(typed)}; use one of: ${words.join(', ')}`
+      : undefined,
+    isEqual: (value) => hasText(value) || (itemsOf(value, column)?.some(hasText) ?? false),
+  }
+}
+
+const openingBracket = 0x5b
+
+/** Returns the items of a list, or of a JSON array of plain values. Anything else has none. */
+export function itemsOf(value: Value, column: Column<never>): readonly Value[] | undefined {
+  if (typeof value !== 'object' || isList(value)) return isList(value) ? value : undefined
+  // A stored value is bytes unless --decode is set, which must not change what matches.
+  const mayBeArray = value instanceof Uint8Array && column.isStoredValue
+  const json =
+    mayBeArray && value.find((byte) => byte > 0x20) === openingBracket
+      ? JsonText.parse(bufferView(value).toString())
+      : value
+  if (!(json instanceof JsonText) || json.type !== 'array') return undefined
+  const items = [...json.children().values()]
+  return items.every(({ type }) => type === 'scalar')
+    ? items.map((it) => it.toPrimitive())
+    : undefined
+}

@@ -1,0 +1,159 @@
+// Tests the conditions of --where that people type, and the gates that scripts build from them with
+// --exit-code, --count-only and `wait`.
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { freePorts } from '../../../support/free-ports.js'
+import { liveRun } from '../../framework/live-run.js'
+import { liveTsctl } from '../../framework/live-tsctl.js'
+import { run } from '../../framework/run.js'
+
+let server: EmbeddedServer
+const summarize = liveTsctl(() => server)
+const tsctl = (line: string) => summarize(...line.split(' '))
+const start = (line: string) => liveRun(line.split(' '), { ETCDCTL_ENDPOINTS: server.endpoint })
+
+beforeAll(async () => {
+  // The server needs a peer port, and therefore a disk, so that a member can be added.
+  const config = { listenPeerUrls: ['http://127.0.0.1:0'], unsafeNoFsync: true }
+  server = await startEmbedded({ config })
+  for (const line of [
+    'put /jobs/1 {"state":"running","team":"db","tags":["a","b"],"isUrgent":true}',
+    'put /jobs/2 {"state":"done","team":"web","tags":["b"],"labels":"x=1,y=2"}',
+    ...['put /gone 1', 'del /gone', 'user add ann:pw', 'role add dev', 'role add ops'],
+    ...['user grant-role ann dev', 'user grant-role ann ops', 'role grant-permission ops read k'],
+    ...['put /du/large/a 0123456789012345678901234567890123456789', 'put /du/many/a 1'],
+    'put /du/many/b 1',
+  ])
+    expect(await tsctl(line)).toMatch(/^0/)
+})
+afterAll(() => server[Symbol.asyncDispose]())
+
+const jobs = 'get /jobs/ --prefix --columns key'
+
+test.each([
+  ['status --where health=true --count-only', '0 | 1'],
+  ['endpoint health --where health=Healthy --count-only', '0 | 1'],
+  ['endpoint health --local --where health=false --exit-code', '7'],
+  ['status --where role= --count-only', '0 | 0'],
+  [
+    'status --where role!=boss --count-only',
+    '0 | 1 | role is never "boss"; use one of: leader, follower, learner',
+  ],
+  ['watch /gone --rev 1 --count 1 --where event=delete --columns key', '0 | /gone'],
+  ['user get ann --where roles=ops --exit-code --columns user', '0 | ann'],
+  ['user get ann --where roles=dev,ops --count-only', '0 | 1'],
+  ['user get ann --where roles=dev --where roles=ops --count-only', '0 | 1'],
+  ['user get ann --where roles!=ops --exit-code', '7'],
+  ['role get ops --where permission=read --exit-code', '0 | ops\tREAD\tk'],
+  ['lease timetolive 1234 --exit-code', '7 | lease 0000000000001234 already expired'],
+  ['lease timetolive 1234 --count-only', '0 | 0'],
+  ['alarm list --exit-code', '7'],
+  ['member list --where hosts=127.0.0.1 --count-only', '0 | 1'],
+  ['user get bob --exit-code', '1 | Error: etcdserver: user name not found'],
+  ['du /du --columns name', '0 | large/\nmany/'],
+  ['du /du --sort-by keys --columns name', '0 | many/\nlarge/'],
+  [`${jobs} --where value.isUrgent=True`, '0 | /jobs/1'],
+  [`${jobs} --where value.state=Done`, '0'],
+  [`${jobs} --where value.tags=["b"]`, '0 | /jobs/2'],
+  [`${jobs} --where value.tags=a --where value.tags=b`, '0 | /jobs/1'],
+  [`${jobs} --where value.tags=c --where value.tags=b`, '0'],
+  [
+    `${jobs} --where value.state=done --where value.state=running`,
+    '0 | value.state cannot be both done and running; a row must meet every --where',
+  ],
+  [`${jobs} --where value.labels=x=1,y=2 --exit-code`, '0 | /jobs/2'],
+  // No reading of these conditions finds a row, so they only get a warning.
+  [`${jobs} --where value.state="new" --exit-code`, expect.stringMatching(/^7 .*quotes too$/)],
+  [
+    'wait /jobs/ --prefix --deleted --where value.state=done,value.team=db',
+    expect.stringMatching(/^0/),
+  ],
+])('%s', async (line, expected) => {
+  expect(await tsctl(line)).toEqual(expected)
+})
+
+test.each([
+  'wait /jobs/ --prefix --deleted --where value.state=="running"',
+  "wait /jobs/1 --where value.state!='running'",
+  'wait /jobs/1 --timeout 0 --where value.state="running"',
+  'wait /jobs/ --prefix --deleted --where value.state=running,value.team=db',
+  'wait /jobs/ --prefix --deleted --where value.state="running"&&value.team="db"',
+  'wait /jobs/1 --where value.state!=done,value.team!=db',
+  'get /jobs/ --prefix --exit-code --where value.state="running"',
+  'find /jobs --exit-code --where value.state!="running"',
+  'diff /jobs --from 1 --exit-code --where key="/jobs/1"',
+  'member list --exit-code --where name="default"',
+  'status --wait 1h --exit-code --where name="default"',
+])('`%s` is refused, because another reading would give another result', async (line) => {
+  expect(await tsctl(line)).toMatch(/^4 .*Error: no row has the text /s)
+})
+
+test.each([
+  'status --where role!=boss',
+  'member list --where name=a --where name=b',
+  `${jobs} --where value.state="running"`,
+  `${jobs} --where value.stat=done --exit-code`,
+  'wait /jobs/ --prefix --deleted --where value.stat=running',
+])('`%s` fails with --strict', async (line) => {
+  expect(await tsctl(`${line} --strict`)).toMatch(/^1 .*--strict makes this an error/s)
+})
+
+test('a running watch warns after its first events, and ends there with --strict', async () => {
+  for (let index = 0; index < 10; index++) await tsctl(`put /events/${index} {"state":"done"}`)
+  const line = 'watch /events/ --prefix --rev 1 --where value.stat=done'
+  const watch = start(line)
+  await watch.waitForOutput(/no value has the field value.stat/)
+  watch.interrupt()
+  expect(await tsctl(`${line} --strict`)).toMatch(/^1 /)
+})
+
+test('`get --count-only` keeps the count and the refusal of etcdctl where they apply', async () => {
+  const line = 'get /jobs/ --prefix --count-only --min-mod-rev 3'
+  expect(await tsctl(`${line} -w fields`)).toContain('"Count" : 2')
+  const args = [...line.split(' '), '--endpoints', server.endpoint]
+  expect((await run(args, { connection: 'real', program: 'etcdctl' })).code).toBe(128)
+})
+
+test('long titles are wrapped at their dots, so that a table fits 80 columns', async () => {
+  const labels = '"labels":{"app":"shop","tier":"web"},"annotations":{"owner":"ann"}'
+  await tsctl(`put /registry/pods/shop/cart {"metadata":{${labels}}}`)
+  const fields = ['labels.app', 'labels.tier', 'annotations.owner'].map(
+    (it) => `value.metadata.${it}`,
+  )
+  const table = await tsctl(
+    `get /registry/pods/shop/cart -w table --width 80 --columns key,${fields}`,
+  )
+  expect(table.replace(/ \| text shortened.*/, '')).toMatchInlineSnapshot(`
+    "0 | +----------------------+-----------------+-----------------+-----------------+
+    |         KEY          | value.metadata. | value.metadata. | value.metadata. |
+    |                      |   labels.app    |   labels.tier   |  annotations.   |
+    |                      |                 |                 |      owner      |
+    +----------------------+-----------------+-----------------+-----------------+
+    | …stry/pods/shop/cart | shop            | web             | ann             |
+    +----------------------+-----------------+-----------------+-----------------+"
+  `)
+})
+
+test('status --wait with --exit-code waits until a member matches', async () => {
+  const size = (await tsctl('status --timeout 1m --columns dbSizeInUse')).slice('0 | '.length)
+  const args = `status --wait 5m --exit-code --where dbSizeInUse!=${size}`.split(' ')
+  const status = liveRun(args, { ETCDCTL_ENDPOINTS: server.endpoint }, { isTerminal: true })
+  await status.waitForOutput(/waiting for/)
+  await tsctl(`put /large ${'x'.repeat(500_000)}`)
+  await tsctl('defrag')
+  expect(await status.code).toBe(0)
+})
+
+test('status names a missing member, and member add names the initial cluster', async () => {
+  const condition = '--exit-code --where name=default'
+  expect(await tsctl(`status --wait 1m ${condition} --columns name`)).toBe('0 | default')
+  expect(
+    await tsctl('status --wait 1ms --timeout 1m --exit-code --where name=b --columns name'),
+  ).toBe('7 | Error: no member matches --where after 0.001s')
+  const [port] = await freePorts(1)
+  const url = `http://[::1]:${port}`
+  const added = await tsctl(`member add b --learner --peer-urls ${url} --columns initialCluster`)
+  const own = (await tsctl('member list --where name=default --columns peerUrls')).slice(4)
+  expect(added.slice(4).split(',').sort()).toEqual([`b=${url}`, `default=${own}`])
+  expect(await tsctl(`member list --where peerUrls=${url} --columns hosts`)).toBe('0 | ::1')
+})
