@@ -8,7 +8,11 @@ import { causeChain, hasErrorCode, OperatingError } from '../platform/operating-
 import { formatFileError, originalError } from '../platform/system-error.js'
 import { loadTimeZone } from '../platform/time-zone.js'
 import { table } from './commands/table.js'
-import { checkConflicts, checkEmptyValues } from './framework/arguments/declaration.js'
+import {
+  checkConflicts,
+  checkEmptyArgs,
+  checkEmptyValues,
+} from './framework/arguments/declaration.js'
 import { ParseError, parseCommandLine, parseServerArgs } from './framework/arguments/parse.js'
 import {
   endsWithChildCommand,
@@ -126,6 +130,7 @@ async function runCommandLine(
   checkConflicts(resolved.declaredFlags, values)
   // The server follows etcd, where an empty value switches a setting off.
   if (!isServer) checkEmptyValues(resolved.declaredFlags, values)
+  checkEmptyArgs(resolved, positionals)
   const { run, isLongRunning, startsChildren } = command.prepare(flags, positionals, line)
   if (isLongRunning || startsChildren || endsWithChildCommand(resolved, parsed))
     await io.recordInheritance?.()

@@ -90,6 +90,12 @@ test.each([
   ["--context '' version", '--context is empty'],
   ['env /app --only DB_HOST,DB_PASSWORD -- JOB', 'no key for DB_PASSWORD'],
   ['lock --ttl 0 name -- JOB', 'is not positive'],
+  ["lock '' -- JOB", 'is a shell variable unset?'],
+  ...['', '--format env', '--nested', '--to-dir DIR/none'].map((it) => [
+    `export /none ${it}`,
+    'no keys',
+  ]),
+  ['context show typo', 'readOnyl'],
   ['diff /none /nothing --exit-code', 'has no keys below "/none", and'],
   ['diff /site --from DIR/site --files --exit-code', 'are not compared'],
   ['find /registry --decode --text x', 'encrypted or corrupt'],

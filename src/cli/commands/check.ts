@@ -2,6 +2,7 @@
 
 import { ownValue } from '../../platform/own-value.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
+import { anyText } from '../framework/arguments/flag-values.js'
 import { defineGroup, subcommand } from '../framework/command.js'
 import { etcdctlChoice } from '../framework/flags/etcdctl-choice.js'
 import { type DatascaleOptions, runDatascale } from './check/datascale.js'
@@ -44,7 +45,7 @@ const declareCheckFlags = (prefix: string) => (command: ArgsDeclaration) =>
       loadSize,
       's',
     )
-    .option('--prefix <string>', 'prefix of the keys that the check writes', prefix)
+    .option('--prefix <string>', 'prefix of the keys that the check writes', anyText, prefix)
     .option('--auto-compact', 'compact the history of the whole cluster afterwards', false)
     .option('--auto-defrag', 'defragment the endpoints afterwards', false)
 

@@ -41,16 +41,20 @@ const appendPrefixes = (arg: string, previous: unknown): readonly string[] => [
 const declareContextFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
   command
     .option('--read-only', 'reject all writes to this cluster')
-    .option('--protect <prefix>', 'reject deletions under this prefix (repeatable)', appendPrefixes)
+    .option(
+      '--protect <prefix>',
+      'reject deletions under this prefix (repeatable)',
+      emptyMeans('off', appendPrefixes),
+    )
     .option(
       '--password-command <command>',
       'command that prints the password of the user',
-      emptyMeans('remove the setting', textOf('path')),
+      emptyMeans('off', textOf('path')),
     )
     .option(
       '--backup <folder>',
       'folder or S3 URL of the continuous backup, which --from uses to read past times',
-      emptyMeans('remove the setting', textOf('path')),
+      emptyMeans('off', textOf('path')),
     )
 
 /** Persisted format: the fields of a saved context that are not global flags. */
@@ -265,7 +269,7 @@ async function runShow(ctx: CommandContext, { name, isEffective }: ShowOptions):
   )
   const { unknownFields } = context
   if (unknownFields.length > 0)
-    ctx.warning(`these fields are unknown and have no effect: ${unknownFields.join(', ')}`)
+    ctx.mistake(`these fields are unknown and have no effect: ${unknownFields.join(', ')}`)
 }
 
 /** Returns the rows for the settings of a context that have no corresponding global flag. */
@@ -333,9 +337,10 @@ export const contextCommand = defineGroup({
       const contexts = await loadContexts(ctx)
       if (name !== undefined) contexts.getContext(name, true)
       else if (contexts.currentName === undefined) return ctx.write('no context is in use\n')
+      const override = describeOverride(ctx.env, name)
+      if (override !== undefined) ctx.mistake(override)
       await updateContextsFile(ctx, { kind: 'use', name })
       await ctx.write(name === undefined ? 'no context is in use\n' : `context ${name} is in use\n`)
-      warnOfOverride(ctx, name)
     },
   }),
   list: subcommand('Prints the names of all contexts', {

@@ -15,6 +15,7 @@ import { readRanges } from '../../data/keyspace/sources/read-ranges.js'
 import type { Source } from '../../data/keyspace/sources/source.js'
 import type { SourceSpec } from '../../data/keyspace/sources/source-spec.js'
 import { ExitCode } from '../../platform/exit-codes.js'
+import { anyText } from '../framework/arguments/flag-values.js'
 import { argToBytes, CommandExit, defineCommand, UsageError } from '../framework/command.js'
 import {
   encryptionConfigFlag,
@@ -68,8 +69,9 @@ export const diffCommand = defineCommand({
       .option(
         '--file-prefix <prefix>',
         'prefix to add to the keys of a --from or --to file, like `import --to-prefix`',
+        anyText,
       )
-      .option('--to-prefix <prefix>', 'same as --file-prefix')
+      .option('--to-prefix <prefix>', 'same as --file-prefix', anyText)
       .option(...inputFormatFlag)
       .option(...listsFlag)
       .option(...forceFlag)

@@ -55,7 +55,7 @@ export const doctorCommand = defineCommand({
       .option(
         '--lost <name>',
         'with --from, plan a recovery without this member; repeatable',
-        (name: string, previous: readonly string[] = []) => [...previous, name],
+        withKind('name', (name: string, previous: readonly string[] = []) => [...previous, name]),
       )
       .option('--all', 'print every check that passed', false)
       .option('--strict', 'also exit with code 1 on warnings', false)

@@ -15,6 +15,8 @@ import {
 import type { Connection } from '../../connection/connect.js'
 import { UnsupportedError } from '../../connection/errors.js'
 import { LinkedAbortController } from '../../connection/linked-abort.js'
+import { describeEmpty } from '../framework/arguments/declaration.js'
+import { anyText } from '../framework/arguments/flag-values.js'
 import {
   argToBytes,
   type CommandContext,
@@ -39,13 +41,14 @@ export interface ElectOptions {
 export const electCommand = defineCommand({
   declareArgs: (command) =>
     command
-      .argument('<election-name>')
-      .argument('[proposal]')
+      .argument('<election-name>', anyText)
+      .argument('[proposal]', anyText)
       .option('-l, --listen', 'print each leader instead of campaigning', false),
   options: parseElectOptions,
   outcome: { kind: 'get' },
   isLongRunning: true,
   async run(ctx, { name, proposal }) {
+    if (name === '' && ctx.isStrict) ctx.mistake(describeEmpty('the name of the election'))
     const connection = await ctx.connect()
     using _outages = reportOutages(ctx, connection)
     if (proposal === undefined) return await runListen(ctx, connection, argToBytes(name))

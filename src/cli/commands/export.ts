@@ -21,7 +21,7 @@ import { checkDeletedFlags, type Since, sinceFlag } from '../framework/flags/del
 import { separatorFlag } from '../framework/flags/source-flag.js'
 import type { SupportedFormats } from '../framework/flags/supported-formats.js'
 import { resolveLocation } from '../framework/sources/location.js'
-import { fromFlag, parseSeparator, withSource } from '../framework/sources/sources.js'
+import { checkHasKeys, fromFlag, parseSeparator, withSource } from '../framework/sources/sources.js'
 import { besideOutput, startProgressBar } from '../framework/terminal/progress-line.js'
 import { displayText, escapeForTerminal } from '../output/display-text.js'
 import { formatJson, type Value } from '../output/value.js'
@@ -50,12 +50,16 @@ export const exportCommand = defineCommand({
       .option(
         '--namespace <name>',
         'with --manifest: export this namespace and its objects (or -n)',
+        textOf('name'),
       )
       // The short form is declared apart, because the declaration of a released flag is frozen.
-      .addOption<{ n?: string }>(command.createOption('-n <name>', '').hideHelp())
+      .addOption<{ n?: string }>(
+        command.createOption('-n <name>', '').argParser(textOf('name')).hideHelp(),
+      )
       .option(
         '--crd <name>',
         'with --manifest: export this CRD, its custom resources and the objects that they own',
+        textOf('name'),
       )
       .option(
         '--deleted',
@@ -171,6 +175,7 @@ export const exportCommand = defineCommand({
         const variables = await readEnvVariables(source, directory, {
           warn: (line) => ctx.warning(line.trimEnd()),
         })
+        if (variables.length === 0) await checkHasKeys(ctx, { source, directory })
         const text = variables.map(formatAssignment).join('')
         // Unlike the other formats, this one has no escapes for control characters.
         return ctx.write(ctx.isTerminal ? escapeForTerminal(text) : text)
@@ -186,6 +191,7 @@ export const exportCommand = defineCommand({
         (sum, rangeCount) => sum + rangeCount,
         0,
       )
+      if (count === 0) await checkHasKeys(ctx, { source, directory })
       const revision = await source.revision()
       const header: StoredExportHeader = {
         tsctlExport: exportVersion,

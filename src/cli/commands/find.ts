@@ -11,6 +11,8 @@ import { type FoundKey, sortOrders } from '../../data/keyspace/search/sort-resul
 import { formatCount } from '../../platform/plural.js'
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import {
+  anyText,
+  emptyMeans,
   parseChoice,
   parseSafeUint,
   parseWholeNumber,
@@ -48,9 +50,9 @@ export const findCommand = defineCommand({
         parseGlob,
       )
       .option('--regex <re>', 'match the key against a regular expression', parseRegex)
-      .option('--value <text>', 'match values that contain this text')
+      .option('--value <text>', 'match values that contain this text', anyText)
       .option('--value-regex <re>', 'match the value against a regular expression', parseRegex)
-      .option('--text <text>', 'match keys or values that contain this text')
+      .option('--text <text>', 'match keys or values that contain this text', anyText)
       .option('--newer-than <rev>', 'match keys modified after this revision', parseWholeNumber)
       .option(
         '--larger <size>',
@@ -173,8 +175,11 @@ export const findCommand = defineCommand({
   },
 })
 
-const parseGlob = (text: string) => ({ text, pattern: compilePattern(compileGlob, text) })
-const parseRegex = (text: string): Pattern => compilePattern(compileRegex, text)
+const parseGlob = emptyMeans('itself', (text: string) => ({
+  text,
+  pattern: compilePattern(compileGlob, text),
+}))
+const parseRegex = emptyMeans('itself', (text: string) => compilePattern(compileRegex, text))
 
 function compilePattern(compile: (text: string) => Pattern, text: string): Pattern {
   try {

@@ -14,6 +14,7 @@ import {
   relocateInput,
 } from '../../data/keyspace/import/plan-import.js'
 import { checkPrunePlan, requirePrunableInput } from '../../data/keyspace/import/prune-guards.js'
+import { anyText } from '../framework/arguments/flag-values.js'
 import {
   argToBytes,
   type CommandContext,
@@ -57,7 +58,11 @@ export const importCommand = defineCommand({
     declarePlanFlags(
       command
         .argument('<file>', 'path')
-        .option('--to-prefix <prefix>', 'write the keys under this prefix instead of the original')
+        .option(
+          '--to-prefix <prefix>',
+          'write the keys under this prefix instead of the original',
+          anyText,
+        )
         .option('--if-absent', 'skip keys that already exist', false)
         .option('--prune', 'delete keys under the prefix that are not in the file', false)
         .option(

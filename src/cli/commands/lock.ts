@@ -19,7 +19,8 @@ import { ContextError } from '../../connection/errors.js'
 import { waitForLogin } from '../../connection/login.js'
 import type { ChildExit } from '../../platform/child-process.js'
 import { ExitCode } from '../../platform/exit-codes.js'
-import { parseSafeInt, parseShortDurationMs } from '../framework/arguments/flag-values.js'
+import { describeEmpty } from '../framework/arguments/declaration.js'
+import { anyText, parseSafeInt, parseShortDurationMs } from '../framework/arguments/flag-values.js'
 import { durationToSeconds } from '../framework/arguments/ttl-argument.js'
 import {
   argToBytes,
@@ -63,7 +64,7 @@ export interface LockOptions {
 export const lockCommand = defineCommand({
   declareArgs: (command) =>
     command
-      .argument('<lockname>')
+      .argument('<lockname>', anyText)
       .argument('[exec-command arg1 arg2 ...]', 'childCommand')
       .option(
         '--ttl <int>',
@@ -82,6 +83,7 @@ export const lockCommand = defineCommand({
   isLongRunning: true,
   async run(ctx, options) {
     const { name, command, ttlSeconds, waitMs } = options
+    if (name === '' && ctx.isStrict) ctx.mistake(describeEmpty('the name of the lock'))
     // Without --wait, the login has only the dial timeout, as in etcdctl.
     const connection = await ctx.connect(waitMs ? { logsInLazily: true } : undefined)
     using _outages = reportOutages(ctx, connection)

@@ -15,7 +15,14 @@ import { withoutUserInfo } from '../../platform/user-info.js'
 import { type Event, Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { DeepPartial, RequestOp } from '../../protocol/etcd/gen/rpc.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
-import { emptyMeans, parseInt64, parseUint64, textOf } from '../framework/arguments/flag-values.js'
+import {
+  anyText,
+  emptyMeans,
+  optionalText,
+  parseInt64,
+  parseUint64,
+  textOf,
+} from '../framework/arguments/flag-values.js'
 import { resolveCredentials } from '../framework/cluster/connect-options.js'
 import {
   argToBytes,
@@ -57,8 +64,8 @@ export interface MakeMirrorOptions {
 
 const declareFlags = (command: ArgsDeclaration) =>
   command
-    .argument('<destination>')
-    .option('--prefix <string>', 'copy only keys with this prefix', '')
+    .argument('<destination>', 'urls')
+    .option('--prefix <string>', 'copy only keys with this prefix', anyText, '')
     .option('--rev <int>', 'copy only changes, starting at this revision', parseInt64, 0n)
     .option(
       '--max-txn-ops <uint>',
@@ -66,7 +73,12 @@ const declareFlags = (command: ArgsDeclaration) =>
       parseUint64,
       128n,
     )
-    .option('--dest-prefix <string>', 'prefix that replaces --prefix in the destination', '')
+    .option(
+      '--dest-prefix <string>',
+      'prefix that replaces --prefix in the destination',
+      optionalText,
+      '',
+    )
     .option('--no-dest-prefix', 'copy the keys without their prefix', false)
     .option(
       '--dest-cert <string>',
@@ -87,10 +99,11 @@ const declareFlags = (command: ArgsDeclaration) =>
       '',
     )
     .option('--dest-insecure-transport', 'disable TLS if the destination has no URL scheme', true)
-    .option('--dest-user <string>', 'username[:password] for the destination', '')
+    .option('--dest-user <string>', 'username[:password] for the destination', optionalText, '')
     .option(
       '--dest-password <string>',
       'destination password; --dest-user is then only a username',
+      optionalText,
       '',
     )
 

@@ -5,7 +5,7 @@ import type { Connection } from '../../connection/connect.js'
 import { isLeaderStatus } from '../../protocol/etcd/leader-status.js'
 import { MemberUrlError, parseMemberUrl } from '../../protocol/etcd/member-url.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
-import { textOf } from '../framework/arguments/flag-values.js'
+import { anyText, textOf } from '../framework/arguments/flag-values.js'
 import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
 import {
   type CommandContext,
@@ -28,7 +28,7 @@ export const memberCommand = defineGroup({
   add: subcommand('Adds a member to the cluster', {
     declareArgs: (command) =>
       command
-        .argument('<memberName>')
+        .argument('<memberName>', anyText)
         .option(...urlsFlag)
         .option('--learner', 'add as a learner, which does not vote until it is promoted', false)
         .option(...yesFlag),

@@ -4,6 +4,7 @@
 import type { DeepPartial, PutRequest } from '../../protocol/etcd/gen/rpc.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
 import {
+  anyText,
   parseBool,
   parseInt64,
   parseShortDurationMs,
@@ -26,7 +27,7 @@ import type { PutWhileOptions } from './put/while.js'
 const declareFlags = (command: ArgsDeclaration) =>
   command
     .argument('<key>', 'key')
-    .argument('[value]')
+    .argument('[value]', anyText)
     .option('--lease <string>', 'lease ID in hexadecimal to attach to the key', '0')
     .option('--prev-kv', 'print the previous key and value', false)
     .option('--ignore-value', 'keep the current value', false)
@@ -37,7 +38,7 @@ const declareFlags = (command: ArgsDeclaration) =>
       'write only if the key was last modified at this revision',
       parseInt64,
     )
-    .option('--if-value <string>', 'write only if the key has this value')
+    .option('--if-value <string>', 'write only if the key has this value', anyText)
     .option('--ttl <duration>', 'delete the key after this time: 30s, 5m', parseTtlSeconds)
     .option(
       '--while',

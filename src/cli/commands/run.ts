@@ -7,7 +7,13 @@ import { startCluster, startServer } from '../../sdk/test-server/library.js'
 import type { KeysInput, LoadOptions } from '../../sdk/test-server/running-server.js'
 import type { ServerConfig } from '../../server/config.js'
 import { portTlsSettings } from '../../server/settings.js'
-import { parseSafeInt, textOf, ValueError, withKind } from '../framework/arguments/flag-values.js'
+import {
+  anyText,
+  parseSafeInt,
+  textOf,
+  ValueError,
+  withKind,
+} from '../framework/arguments/flag-values.js'
 import {
   type CommandContext,
   type CommandLine,
@@ -171,7 +177,7 @@ export const runCommand = defineCommand({
     declareServerFlags(
       command
         .argument('<command>', 'childCommand')
-        .argument('[args...]')
+        .argument('[args...]', anyText)
         .option('--port <int>', 'port of the server; 0 picks a free port', parseSafeInt, 0)
         .option(
           '--members <int>',

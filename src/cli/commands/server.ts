@@ -18,7 +18,7 @@ import { resolveServerConfig, type ServerConfig } from '../../server/config.js'
 import { effectiveConfigLogFields } from '../../server/effective-config.js'
 import { createSystemPlatform } from '../../server/platform.js'
 import { startServer } from '../../server/server.js'
-import { textOf } from '../framework/arguments/flag-values.js'
+import { emptyMeans, textOf } from '../framework/arguments/flag-values.js'
 import {
   type CommandContext,
   CommandError,
@@ -62,7 +62,7 @@ export const serverCommand = defineCommand({
       .option(
         '--config-file <file>',
         'YAML configuration file; other flags are then ignored',
-        textOf('path'),
+        emptyMeans('not given', textOf('path')),
       )
       .option('--version', 'print the version and exit'),
   options: (flags: Readonly<Record<string, unknown>>, args, line) => () =>

@@ -2,7 +2,7 @@
 
 import { noSecret, Secret } from '../../platform/secret.js'
 import type { ArgsDeclaration } from '../framework/arguments/declaration.js'
-import { parseLocalPath } from '../framework/arguments/flag-values.js'
+import { optionalText, parseLocalPath } from '../framework/arguments/flag-values.js'
 import { requireNameArg, requireUtf8 } from '../framework/arguments/text-argument.js'
 import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
 import {
@@ -104,7 +104,7 @@ export const userCommand = defineGroup({
   add: subcommand('Creates a user', {
     declareArgs: (command) =>
       withInteractiveFlag(command.argument('<user name or user:password>'))
-        .option('--new-user-password <string>', 'the password of the new user', '')
+        .option('--new-user-password <string>', 'the password of the new user', optionalText, '')
         .option('--no-password', 'create a user without a password (certificate login)', false),
     options: parseUserAddOptions,
     outcome: { kind: 'userAdd' },

@@ -8,7 +8,11 @@ import { LinkedAbortController } from '../../connection/linked-abort.js'
 import { waitForLogin } from '../../connection/login.js'
 import type { Timer } from '../../platform/clock.js'
 import { Event_EventType } from '../../protocol/etcd/gen/kv.js'
-import { parseShortDurationMs, parseWholeNumber } from '../framework/arguments/flag-values.js'
+import {
+  anyText,
+  parseShortDurationMs,
+  parseWholeNumber,
+} from '../framework/arguments/flag-values.js'
 import {
   argToBytes,
   type CommandContext,
@@ -36,7 +40,7 @@ export const waitCommand = defineCommand({
       .option('--count <int>', 'with --prefix: wait for at least this many keys', parseWholeNumber)
       .option('--deleted', 'wait until no matching key is left', false)
       .conflicts('deleted', ['value', 'count'])
-      .option('--value <string>', 'wait until the key has this value')
+      .option('--value <string>', 'wait until the key has this value', anyText)
       .addOption<{ timeout: number }>(
         command
           .createOption('--timeout <duration>', 'maximum time to wait; 0 for no limit')

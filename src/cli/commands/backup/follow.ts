@@ -13,7 +13,7 @@ import { isOutage } from '../../../data/s3/errors.js'
 import { forSingleWriter } from '../../../data/s3/single-writer.js'
 import { dayMs } from '../../../platform/durations.js'
 import type { Log } from '../../../platform/log.js'
-import { parseLongDurationMs } from '../../framework/arguments/flag-values.js'
+import { optionalText, parseLongDurationMs } from '../../framework/arguments/flag-values.js'
 import { type CommandContext, defineCommand, UsageError } from '../../framework/command.js'
 import { logOutages } from '../../framework/hints/waiting-notice.js'
 import {
@@ -75,7 +75,11 @@ export const followCommand = defineCommand({
           '--single-writer',
           'allow S3 without conditional writes; you must ensure a single writer',
         )
-        .option('--metrics <address>', 'serve Prometheus metrics at HOST:PORT/metrics'),
+        .option(
+          '--metrics <address>',
+          'serve Prometheus metrics at HOST:PORT/metrics',
+          optionalText,
+        ),
     ),
   options: parseFollowOptions,
   formats: 'any',

@@ -17,6 +17,7 @@ import type { Position } from '../../../data/mirror/position.js'
 import { backoffMs } from '../../../platform/backoff.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import type { Log } from '../../../platform/log.js'
+import { optionalText } from '../../framework/arguments/flag-values.js'
 import { type CommandContext, defineCommand } from '../../framework/command.js'
 import { logOutages } from '../../framework/hints/waiting-notice.js'
 import { declareLogFlags, resolveAgentLog, runWithLog } from '../../framework/log/agent-log.js'
@@ -46,6 +47,7 @@ export const mirrorFollowCommand = defineCommand({
       declareLeasesFlag(declareMirrorArgs(command)).option(
         '--metrics <address>',
         'serve Prometheus metrics at HOST:PORT/metrics',
+        optionalText,
       ),
     ),
   options: (flags, args) => ({

@@ -5,7 +5,13 @@ import type { LogLevel } from '../../../platform/log.js'
 import { listWithoutUserInfo } from '../../../platform/user-info.js'
 import { type ConfigOf, defaultsOf, type Settings } from '../../../server/setting.js'
 import type { ArgsDeclaration } from '../../framework/arguments/declaration.js'
-import { parseBool, textOf, ValueError } from '../../framework/arguments/flag-values.js'
+import {
+  anyText,
+  emptyMeans,
+  parseBool,
+  textOf,
+  ValueError,
+} from '../../framework/arguments/flag-values.js'
 import { UsageError } from '../../framework/command.js'
 import {
   allSettings,
@@ -46,13 +52,16 @@ export function declareServerFlags<Flags>(
     const option = command.createOption(`--${flag}${placeholder}`, about)
     if ('kind' in setting && except === undefined) option.default(undefined, formatDefault(setting))
     const valueKind = 'kind' in setting ? valueKindOf(setting) : undefined
-    if (valueKind !== undefined) option.argParser(textOf(valueKind))
+    const parse = emptyMeans('as in etcd', valueKind === undefined ? anyText : textOf(valueKind))
+    if (placeholder !== '') option.argParser(parse)
     // An unsupported boolean flag accepts any value instead of only a boolean, like the flags that
     // etcd itself ignores.
-    if ('isSwitch' in setting) option.argParser((text) => text)
+    if ('isSwitch' in setting) option.argParser(parse)
     command.addOption(isUnsupported(setting) ? option.hideHelp() : option)
-    for (const formerFlag of former)
-      command.addOption(command.createOption(`--${formerFlag}${placeholder}`, about).hideHelp())
+    for (const formerFlag of former) {
+      const formerOption = command.createOption(`--${formerFlag}${placeholder}`, about).hideHelp()
+      command.addOption(placeholder === '' ? formerOption : formerOption.argParser(parse))
+    }
   }
   return command
 }

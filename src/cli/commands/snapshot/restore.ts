@@ -20,6 +20,7 @@ import { absolutePath } from '../../../platform/absolute-path.js'
 import type { ArgsDeclaration, FlagsOf } from '../../framework/arguments/declaration.js'
 import { emptyValueError } from '../../framework/arguments/declaration.js'
 import {
+  anyText,
   emptyMeans,
   parseLocalPath,
   parseUint64,
@@ -79,6 +80,7 @@ const declareFlags = (command: ArgsDeclaration) =>
     .option(
       '--initial-cluster-token <string>',
       'token that distinguishes clusters with the same members',
+      anyText,
       restoreDefaults.initialClusterToken,
     )
     .option(

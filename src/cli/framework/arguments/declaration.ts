@@ -2,7 +2,7 @@
 // completion all read that one declaration.
 import type { Argument, Command, Option } from 'commander'
 import { UsageError } from '../errors.js'
-import { parseBool, textOf, type ValueKind } from './flag-values.js'
+import { type anyText, parseBool, textOf, type ValueKind } from './flag-values.js'
 import type { Flag } from './parse.js'
 
 /** A flag that a command declares, as opposed to a global flag. */
@@ -19,7 +19,7 @@ export interface DeclaredFlag extends Flag {
 export interface ArgsDeclaration<Flags = unknown> {
   /** A field that only carries the type `Flags` for `FlagsOf`. It is never set. */
   readonly flags?: Flags
-  argument(syntax: string, kind?: ValueKind): ArgsDeclaration<Flags>
+  argument(syntax: string, kindOrParser?: ValueKind | typeof anyText): ArgsDeclaration<Flags>
   option<F extends string>(
     syntax: F,
     description: string,
@@ -74,7 +74,10 @@ export const toArgsDeclarer =
   (declare?: (command: ArgsDeclaration) => unknown): ArgsDeclarer =>
   (command) => {
     const declaration: ArgsDeclaration<never> = {
-      argument: (syntax, kind) => chain(command.argument(syntax, '', kind && textOf(kind))),
+      argument: (syntax, kind) =>
+        chain(
+          command.argument(syntax, '', typeof kind === 'function' ? kind : kind && textOf(kind)),
+        ),
       option: (...args: [string, string]) => chain(command.option(...args)),
       conflicts(name, others, conflictReason) {
         const option = command.options.find((it) => it.name() === name)
@@ -104,13 +107,33 @@ export function checkConflicts(flags: readonly DeclaredFlag[], values: Record<st
 }
 
 /** The kinds whose values say which data a command reads or changes. */
-const selectingKinds: readonly unknown[] = ['path', 'source', 'urls'] satisfies ValueKind[]
+const selectingKinds: readonly unknown[] = ['path', 'source', 'urls', 'name'] satisfies ValueKind[]
 
 /** Throws for an empty value that would select the default data in place of what was meant. */
 export function checkEmptyValues(flags: readonly Flag[], values: Record<string, unknown>): void {
   for (const { name, key, parse } of flags) {
-    if (values[key] === '' && selectingKinds.includes(parse.kind) && !('emptyMeaning' in parse))
+    const isEmpty = [values[key]].flat().includes('')
+    if (isEmpty && selectingKinds.includes(parse.kind) && parse.emptyMeaning === undefined)
       throw emptyValueError(name)
+  }
+}
+
+/** Like `checkEmptyValues`. etcdctl's commands report an empty path in their own words. */
+export function checkEmptyArgs(
+  {
+    declaredArgs,
+    isTsctlOnly,
+  }: { declaredArgs: readonly Argument[]; isTsctlOnly?: boolean | undefined },
+  positionals: readonly string[],
+): void {
+  for (const [index, argument] of declaredArgs.entries()) {
+    const kind = kindOf(argument)
+    if (
+      positionals[index] === '' &&
+      selectingKinds.includes(kind) &&
+      (isTsctlOnly || kind !== 'path')
+    )
+      throw new UsageError(describeEmpty(`the argument <${argument.name()}>`))
   }
 }
 

@@ -23,11 +23,12 @@ export class ValueError extends OperatingError {
 
 /**
  * What the value of a flag or argument is. A list is a fixed set of choices. A `source` is a path
- * or a context, and a boolean flag of the kind `childCommand` announces a command after `--`.
+ * or a context, and a `name` selects an object such as a namespace. A boolean flag of the kind
+ * `childCommand` announces a command after `--`.
  */
 export type ValueKind =
   | ('key' | 'path' | 'source' | 'context' | 'member' | 'columns' | 'condition')
-  | ('urls' | 'childCommand' | 'commandName')
+  | ('urls' | 'name' | 'childCommand' | 'commandName')
   | readonly string[]
 
 /** Returns a copy of `parse` that declares the kind of its value. */
@@ -37,11 +38,23 @@ export const withKind = <Args extends unknown[], T>(kind: ValueKind, parse: (...
 /** Returns a parser that declares a kind, and leaves the validation of the text to the command. */
 export const textOf = (kind: ValueKind) => withKind(kind, (text: string) => text)
 
-/** Returns a copy of `parse` that accepts the empty string, although its kind selects data. */
+/**
+ * What the empty string means for a flag or argument that accepts it. An empty key or prefix needs
+ * no declaration, because that is `itself` for the kind `key`.
+ */
+type EmptyMeaning = 'itself' | 'not given' | 'off' | 'as in etcd'
+
+/** Returns a copy of `parse` that declares what the empty string means. */
 export const emptyMeans = <Args extends unknown[], T>(
-  meaning: string,
-  parse: { (...args: Args): T; kind: ValueKind },
-) => Object.assign(withKind(parse.kind, parse), { emptyMeaning: meaning })
+  emptyMeaning: EmptyMeaning,
+  parse: (...args: Args) => T,
+) => Object.assign((...args: Args): T => parse(...args), { ...parse }, { emptyMeaning })
+
+/** Parses a value, a prefix or a pattern, which may be empty. */
+export const anyText = emptyMeans('itself', (text: string) => text)
+
+/** Parses a text for which the empty string is the same as omitting the flag. */
+export const optionalText = emptyMeans('not given', anyText)
 
 const booleanLiterals: Readonly<Record<string, boolean>> = {
   '1': true,

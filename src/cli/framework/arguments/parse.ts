@@ -23,7 +23,11 @@ export interface Flag {
    * Parses one value of the flag. `previous` is the result for its previous occurrence, or
    * undefined for the first. See `withKind` for its `kind`.
    */
-  readonly parse: { (text: string, previous: unknown): unknown; readonly kind?: ValueKind }
+  readonly parse: {
+    (text: string, previous: unknown): unknown
+    readonly kind?: ValueKind
+    readonly emptyMeaning?: string
+  }
 }
 
 export interface ParsedArgs {

@@ -69,6 +69,7 @@ export async function findCompletions(
     case 'childCommand':
       return { ...base, candidates: [], allowsFiles: true }
     case 'urls':
+    case 'name':
       return { ...base, candidates: [] }
     case 'source':
       return { ...base, candidates: 'contexts', allowsFiles: true }

@@ -1,7 +1,7 @@
 // This module declares the choices of etcdctl's own flags. etcdctl checks them after its parser, in
 // an order and with messages that depend on the command.
 import { ownValue } from '../../../platform/own-value.js'
-import { textOf } from '../arguments/flag-values.js'
+import { emptyMeans, textOf } from '../arguments/flag-values.js'
 import { UsageError } from '../command.js'
 
 /** Returns a parser for any text. Its `resolve` returns the value of a choice, or throws. */
@@ -21,7 +21,8 @@ export function etcdctlChoice<const Value>(spec: {
     const hint = spec.hint ?? `${spec.flag} is one of ${names.join(', ')}`
     throw new UsageError(spec.describeError(text), 'unsupportedValue', hint)
   }
-  return Object.assign(textOf(names), { resolve })
+  const parse = '' in spec.values ? emptyMeans('not given', textOf(names)) : textOf(names)
+  return Object.assign(parse, { resolve })
 }
 
 export const consistency = etcdctlChoice({

@@ -17,6 +17,8 @@ import { noSecret, Secret } from '../../../platform/secret.js'
 import { listWithoutUserInfo, maskUserInfo } from '../../../platform/user-info.js'
 import { formatNames } from '../../output/result.js'
 import {
+  emptyMeans,
+  optionalText,
   parseBool,
   parseChoice,
   parseCsvList,
@@ -139,23 +141,33 @@ const stringKind = (defaultText = '') => ({
   default: defaultText,
 })
 
+/** The empty string overrides a variable and a context, and so switches the setting off. */
+const switchableKind = { ...stringKind(), parse: emptyMeans('off', stringKind().parse) }
+
+/** As in etcdctl, the empty string means that the flag is not given, so a context still applies. */
+const optionalKind = { ...stringKind(), parse: optionalText }
+
 const fileKind = { ...stringKind(), parse: parseLocalPath, default: undefined }
 
-const secretKind = { ...stringKind(), parse: (arg: string) => new Secret(arg), default: noSecret }
+const secretKind = {
+  ...stringKind(),
+  parse: emptyMeans('not given', (arg: string) => new Secret(arg)),
+  default: noSecret,
+}
 
 const userKind = {
   ...stringKind(),
-  parse: (arg: string) => new UserArg(arg),
+  parse: emptyMeans('not given', (arg: string) => new UserArg(arg)),
   default: new UserArg(''),
 }
 
 const proxyKind = {
   ...stringKind(),
-  parse(arg: string): ProxyUrl {
+  parse: emptyMeans('off', (arg: string): ProxyUrl => {
     const url = new ProxyUrl(arg)
     if (url.isEmpty || parseProxyUrl(url) !== undefined) return url
     throw Object.assign(new ValueError(proxyUrlRule), { shownValue: `${url}` })
-  },
+  }),
   default: noProxy,
 }
 
@@ -185,9 +197,12 @@ const endpointsKind = {
   parse: (arg: string, previous: unknown) => listKind().parse(listWithoutUserInfo(arg), previous),
 }
 
-const columnsKind = { ...listKind(), parse: withKind('columns', listKind().parse) }
+const columnsKind = {
+  ...listKind(),
+  parse: emptyMeans('off', withKind('columns', listKind().parse)),
+}
 
-const contextKind = { ...stringKind(), parse: textOf('context') }
+const contextKind = { ...stringKind(), parse: emptyMeans('off', textOf('context')) }
 
 const enumKind = (choices: readonly string[]) => ({
   placeholder: 'string',
@@ -199,7 +214,10 @@ const enumKind = (choices: readonly string[]) => ({
 /** Like `enumKind`, but the default is the empty string, which also overrides a context's value. */
 const optionalEnumKind = (choices: readonly string[]) => ({
   ...stringKind(),
-  parse: withKind(choices, (arg: string) => arg && parseChoice(choices)(arg)),
+  parse: emptyMeans(
+    'off',
+    withKind(choices, (arg: string) => arg && parseChoice(choices)(arg)),
+  ),
 })
 
 export const strictFlag = booleanFlag(
@@ -288,7 +306,7 @@ export const globalFlags: readonly GlobalFlag[] = [
   valueFlag(
     'discovery-srv',
     'discoverySrv',
-    stringKind(),
+    optionalKind,
     'domain to query for SRV records of the endpoints',
     {
       short: 'd',
@@ -297,7 +315,7 @@ export const globalFlags: readonly GlobalFlag[] = [
   valueFlag(
     'discovery-srv-name',
     'discoverySrvName',
-    stringKind(),
+    optionalKind,
     'service name suffix for SRV discovery',
   ),
 
@@ -323,7 +341,7 @@ export const globalFlags: readonly GlobalFlag[] = [
   valueFlag(
     'tls-server-name',
     'tlsServerName',
-    stringKind(),
+    switchableKind,
     "name to expect in the server's certificate, instead of the endpoint's host",
   ),
   valueFlag(
@@ -335,7 +353,7 @@ export const globalFlags: readonly GlobalFlag[] = [
   valueFlag(
     's3-endpoint',
     's3Endpoint',
-    { ...stringKind(), parse: maskUserInfo },
+    { ...stringKind(), parse: emptyMeans('off', maskUserInfo) },
     'S3-compatible server for s3:// URLs, if not AWS',
   ),
   booleanFlag(
@@ -350,7 +368,7 @@ export const globalFlags: readonly GlobalFlag[] = [
     optionalEnumKind(['AES256', 'aws:kms', 'aws:kms:dsse']),
     'server-side encryption of uploads to S3: AES256, aws:kms, aws:kms:dsse',
   ),
-  valueFlag('s3-kms-key', 's3KmsKey', stringKind(), 'KMS key that encrypts uploads to S3'),
+  valueFlag('s3-kms-key', 's3KmsKey', switchableKind, 'KMS key that encrypts uploads to S3'),
   valueFlag('context', 'context', contextKind, 'name of the context to use (see "help context")'),
   strictFlag,
 ]

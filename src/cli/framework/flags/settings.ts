@@ -77,15 +77,18 @@ export function resolveSettings(
   context?: ClusterContext,
 ): Settings {
   const isEnvForOtherCluster = context?.isExplicit && !context.isGuardOnly && envSelectsCluster(env)
+  // An empty flag that means "not given" leaves the setting to the context. It still overrides its
+  // variable, on which printed commands rely.
+  const isLeftToContext = ({ name, key, parse }: GlobalFlag): boolean =>
+    parse.emptyMeaning === 'not given' &&
+    parsed.explicitFlags.has(name) &&
+    !hasValue(parsed.values[key]) &&
+    hasValue(context?.values[key])
   const flags: SettingsLayer = {
     origin: 'flag',
-    value({ name, key }) {
-      if (!parsed.explicitFlags.has(name)) return undefined
-      const value = parsed.values[key]
-      // etcdctl reads an empty discovery flag as not given, so the context's value applies.
-      const isDiscovery = key === 'discoverySrv' || key === 'discoverySrvName'
-      if (isDiscovery && value === '' && context?.values[key] && !context.isGuardOnly)
-        return undefined
+    value(flag) {
+      if (!parsed.explicitFlags.has(flag.name) || isLeftToContext(flag)) return undefined
+      const value = parsed.values[flag.key]
       if (value instanceof ProxyUrl)
         return withSavedPassword(value, [env.ETCDCTL_PROXY_URL, context?.values.proxyUrl])
       if (!(value instanceof UserArg) || isEnvForOtherCluster) return value
@@ -97,7 +100,7 @@ export function resolveSettings(
   }
   const variables: SettingsLayer = {
     origin: 'variable',
-    value: (flag) => parseEnvVariable(flag, env),
+    value: (flag) => (isLeftToContext(flag) ? undefined : parseEnvVariable(flag, env)),
   }
   if (context === undefined || context.isGuardOnly) {
     const settings = { ...mergeLayers([flags, variables]), guardContext: context }

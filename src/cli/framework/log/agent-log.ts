@@ -7,7 +7,7 @@ import { errorMessage } from '../../../platform/error-message.js'
 import type { Log, LogFormat, LogLevel } from '../../../platform/log.js'
 import { formatFileError } from '../../../platform/system-error.js'
 import type { ArgsDeclaration } from '../arguments/declaration.js'
-import { emptyMeans, parseCsvList, withKind } from '../arguments/flag-values.js'
+import { emptyMeans, optionalText, parseCsvList, withKind } from '../arguments/flag-values.js'
 import { type CommandContext, CommandExit, UsageError } from '../command.js'
 import { exitCodeOf } from '../errors.js'
 import { type LogConfig, parseLogFormat, parseLogLevel, resolveLogConfig } from './log-settings.js'
@@ -37,6 +37,7 @@ export const declareLogFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
     .option(
       '--log-rotation-config-json <json>',
       'maxsize (MB), maxage (days), maxbackups, localtime, compress',
+      optionalText,
     )
 
 /** As for the server, an empty list means the default. */

@@ -1,5 +1,5 @@
-// These tests find every flag that declares choices, conflicts or a location, and check that
-// completion, help and validation follow the declaration. A new flag joins them by itself.
+// These tests find every flag that declares choices or conflicts, and check that completion, help
+// and validation follow the declaration. A new flag joins them by itself.
 import { Command } from 'commander'
 import { describe, expect, test } from 'vitest'
 import { table } from '../../../../src/cli/commands/table.js'
@@ -84,20 +84,6 @@ test.each(conflicts)('%s refuses --%s with --%s', async (path, name, other) => {
   const { code, stderr } = await run([...path.split(' '), ...flags, 'k'])
   expect(stderr).toMatch(new RegExp(`^Error: --${name} .*cannot be used with --${other}\n$`))
   expect(code).toBe(128)
-})
-
-const locationFlags = commands
-  .filter(({ path }) => path !== 'server' && path !== 'run')
-  .flatMap(({ path, flags }) =>
-    flags
-      .filter(({ parse }) => ['path', 'source', 'urls'].includes(parse.kind) && !parse.emptyMeaning)
-      .map(({ name }) => [path, name]),
-  )
-
-test.each(locationFlags)('%s refuses an empty --%s', async (path, name) => {
-  const { code, stderr, dialled } = await run([...path.split(' '), `--${name}=`])
-  expect(stderr).toMatch(new RegExp(`--${name} is empty|invalid argument "" for "--${name}"`))
-  expect([code > 0, dialled]).toEqual([true, []])
 })
 
 test.each([
