@@ -153,6 +153,7 @@ async function runCommandLine(
     loadRows: () => command.loadRows(flags),
   })
   const stopKeepingAlive = io.stayAwake()
+  let hasFailed = false
   try {
     await checkRowFlags(argv)
     const mistake = ctx.isStrict && findLineMistake(resolved, parsed)
@@ -162,6 +163,7 @@ async function runCommandLine(
     checkRowCount()
   } catch (thrown) {
     const error = originalError(thrown)
+    hasFailed = exitCodeOf(error) !== ExitCode.conditionNotMet
     const isExplainable =
       error instanceof Error && !(error instanceof UsageError) && !output.strictError
     if (isExplainable && !output.writer.isReaderGone() && interruptSignal === undefined) {
@@ -170,8 +172,7 @@ async function runCommandLine(
     }
     throw error
   } finally {
-    await close()
-    stopKeepingAlive()
+    await close({ hasFailed }).finally(stopKeepingAlive)
   }
 }
 

@@ -30,9 +30,10 @@ export interface CommandRun {
   checkRowCount(): void
   /**
    * Prints the last warnings, releases standard input and the signal handlers, and closes the
-   * connections unless `Io.leavesConnections` is set.
+   * connections unless `Io.leavesConnections` is set. Under --strict, such a warning fails the run,
+   * but does not hide the error of one that `hasFailed`.
    */
-  close(): Promise<void>
+  close(outcome: { hasFailed: boolean }): Promise<void>
 }
 
 interface CommandRunOptions extends Pick<ResolvedCommand, 'isTsctlOnly'> {
@@ -172,9 +173,9 @@ export function createCommandRun(
     program: io.program ?? 'tsctl',
   }
 
-  async function close(): Promise<void> {
+  async function close({ hasFailed }: { hasFailed: boolean }): Promise<void> {
     try {
-      printer.reportOnRows()
+      printer.reportOnRows(hasFailed ? context.warning : mistake)
     } finally {
       stopCatchingInterrupts?.()
       input.close()

@@ -46,7 +46,6 @@ interface ResultPrinter
     | 'printRows'
     | 'selectRows'
     | 'filterRows'
-    | 'reportOnRows'
     | 'refuseMistypedConditions'
     | 'namedColumns'
     | 'writeStyled'
@@ -59,6 +58,8 @@ interface ResultPrinter
   formatName(): string
   /** Throws if the command cannot honor the --columns or --where of its command line. */
   checkRowFlags(argv: readonly string[]): Promise<void>
+  /** See `CommandContext.reportOnRows`. By default, each warning is reported as a mistake. */
+  reportOnRows(report?: (text: string) => void): void
   /** Throws if --exit-code has found no row. */
   checkRowCount(): void
   /** Prints the trailer of the format, if the format was used and has one. */
@@ -80,9 +81,9 @@ export function createResultPrinter(
   // A notice describes the output, so it is held until that has been written.
   const notices: Notice[] = []
   const mistakes: string[] = []
-  const printNotices = (): void => {
+  const printNotices = (report: (text: string) => void = mistake): void => {
     for (const notice of notices.splice(0)) output.notify(notice)
-    for (const text of mistakes.splice(0)) mistake(text)
+    for (const text of mistakes.splice(0)) report(text)
   }
   const loadDecoder = once(() => loadRequestedDecoder(parsed, io))
   const onNotice = (notice: Notice): unknown => notices.push(notice)
@@ -168,10 +169,10 @@ export function createResultPrinter(
       rowCount = matching.length
       return matching
     },
-    reportOnRows() {
+    reportOnRows(report) {
       // After `| head`, a field may be in the rows that were not read.
       if (!writer.isReaderGone()) query?.reportDoubts()
-      printNotices()
+      printNotices(report)
     },
     async namedColumns() {
       const settings = await formatSettings()

@@ -98,6 +98,11 @@ test.each([
   expect(await tsctl(`${line} --strict`)).toMatch(/^1 .*--strict makes this an error/s)
 })
 
+test('with --strict, a warning about a condition does not hide another error', async () => {
+  const line = `${jobs} --where value.state="running" --where value.stat=x --exit-code --strict`
+  expect(await tsctl(line)).toMatch(/^4 .*Error: no row has the text /s)
+})
+
 test('a running watch warns after its first events, and ends there with --strict', async () => {
   for (let index = 0; index < 10; index++) await tsctl(`put /events/${index} {"state":"done"}`)
   const line = 'watch /events/ --prefix --rev 1 --where value.stat=done'
