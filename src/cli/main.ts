@@ -179,10 +179,11 @@ async function runCommandLine(
 /** Runs a command with --exit-code, whose 0 or 7 must not come from a mistyped condition. */
 async function runAsGate(ctx: CommandContext, run: (ctx: CommandContext) => Promise<void>) {
   await run(ctx).catch((error: unknown) => {
-    if (exitCodeOf(error) === ExitCode.conditionNotMet) ctx.refuseMistypedConditions()
+    if (exitCodeOf(error) === ExitCode.conditionNotMet)
+      ctx.refuseMistypedConditions({ isFinal: true })
     throw error
   })
-  ctx.refuseMistypedConditions()
+  ctx.refuseMistypedConditions({ isFinal: true })
 }
 
 /**

@@ -106,6 +106,7 @@ export const waitCommand = defineCommand({
         `so it is unknown whether ${goQuote(key)} exists`
       throw new CommandError(problem, { code: 'noConnection', cause })
     }
+    ctx.refuseMistypedConditions({ isFinal: true })
     const problem = describeTimeout(options, tally, `after ${timeoutMs / 1000}s`)
     throw new CommandError(problem, { code: 'conditionNotMet' })
   },
@@ -134,8 +135,9 @@ async function waitForGoal(
   { ctx, tally, signal, progress }: WaitState,
 ): Promise<boolean> {
   function isDone(): boolean {
-    ctx.refuseMistypedConditions()
-    return isReached(goal, tally)
+    const isFinal = isReached(goal, tally)
+    ctx.refuseMistypedConditions({ isFinal })
+    return isFinal
   }
   const key = argToBytes(goal.key)
   const range = goal.isPrefix ? prefixRange(key) : { key }

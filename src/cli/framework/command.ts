@@ -138,7 +138,7 @@ export interface CommandContext extends HostDeps {
   /** Prints the warnings about --where and --columns now, for a command that may never end. */
   reportOnRows(): void
   /** For a command that waits for a condition: see `RowQuery.refuseMistyped()`. */
-  refuseMistypedConditions(): void
+  refuseMistypedConditions(options: { isFinal: boolean }): void
   /** Returns the columns of the declared `rows` that --columns or --where names. */
   namedColumns(): Promise<ReadonlySet<string>>
   /** The name of the --write-out format, or `tabSeparated` if only rows or their number are due. */

@@ -2,7 +2,7 @@
 // format prints the same cells on one line, separated by commas.
 import type { StatusResponse } from '../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../protocol/etcd/ids.js'
-import { booleanKind, type Column, listKind } from './column.js'
+import { booleanKind, type Column, idKind, listKind } from './column.js'
 import { humanSize, notInUsePercent } from './numbers.js'
 import type { ResultOf } from './result.js'
 import { parseInteger } from './value.js'
@@ -29,7 +29,7 @@ export const endpointColumn: Column<{ endpoint: string }> = {
 /** The columns of `endpoint status`. */
 const statusColumns: readonly Column<StatusRow>[] = [
   endpointColumn,
-  { name: 'id', value: (row) => hexId(memberId(row)) },
+  { name: 'id', kind: idKind, value: (row) => hexId(memberId(row)) },
   { name: 'version', fit: { minorRank: 8 }, value: ({ response }) => response.version },
   {
     name: 'storageVersion',

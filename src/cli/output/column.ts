@@ -47,9 +47,13 @@ export interface ColumnKind {
   readonly synonyms?: Readonly<Record<string, string>>
   /** Whether the value is a list, which equals each of its items. */
   readonly isList?: boolean
+  /** Whether the value is a hexadecimal ID. Leading zeros do not count, so 0 equals no ID. */
+  readonly isId?: boolean
 }
 
 export const booleanKind = { words: ['true', 'false'] } satisfies ColumnKind
+
+export const idKind: ColumnKind = { isId: true }
 
 export const listKind: ColumnKind = { isList: true }
 
@@ -88,9 +92,10 @@ export interface RowQuery {
   reportDoubts(): void
   /**
    * Throws if no row has had the text of a condition, and reading its quotes or commas as syntax
-   * would have selected other rows. An exit code must not depend on such a condition.
+   * would have selected other rows. An exit code must not depend on such a condition. Unless the
+   * result `isFinal`, a text that a later row may well have is left alone.
    */
-  refuseMistyped(): void
+  refuseMistyped(options: { isFinal: boolean }): void
 }
 
 export interface RowFilter<Row> {

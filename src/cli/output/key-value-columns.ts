@@ -3,7 +3,7 @@ import { type Event, KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import type { Change } from '../../protocol/etcd/key-value-view.js'
 import { previewBytes, type ValueChange, type ValueComparer } from './changes/value-change.js'
-import { type Column, type ColumnKind, columnOfPart, renderStoredValue } from './column.js'
+import { type Column, columnOfPart, idKind, renderStoredValue } from './column.js'
 import { maxCellLength } from './display-text.js'
 import { humanSize, zeroPaddedId } from './numbers.js'
 import { eventName, progressRevision } from './response-text.js'
@@ -64,12 +64,9 @@ export const valueColumn = (settings: KeyValueSettings): Column<KeyValueRow> => 
   fieldSource: (row) => row,
 })
 
-/** etcd and `find --lease` write 0 for a key without a lease. */
-export const leaseKind: ColumnKind = { synonyms: { '0': '' } }
-
 export const leaseColumn: Column<KeyValueRow> = {
   name: 'lease',
-  kind: leaseKind,
+  kind: idKind,
   fit: { minorRank: 2 },
   value: ({ lease }) => (lease === 0n ? undefined : zeroPaddedId(String(lease))),
 }

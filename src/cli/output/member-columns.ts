@@ -1,10 +1,10 @@
 // This module defines the columns of `member list`, which match those of etcdctl.
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../protocol/etcd/ids.js'
-import { booleanKind, type Column, listKind } from './column.js'
+import { booleanKind, type Column, idKind, listKind } from './column.js'
 
 export const memberColumns: readonly Column<Member>[] = [
-  { name: 'id', value: ({ ID }) => hexId(ID) },
+  { name: 'id', kind: idKind, value: ({ ID }) => hexId(ID) },
   // A member publishes its name when it starts for the first time, so an empty name means that it
   // has not started yet.
   {

@@ -20,7 +20,7 @@ import {
   snapshotStatusColumns,
   statusColumnsOf,
 } from './cluster-columns.js'
-import { booleanKind, type Column, columnOfPart, listKind } from './column.js'
+import { booleanKind, type Column, columnOfPart, idKind, listKind } from './column.js'
 import { displayText } from './display-text.js'
 import {
   eventRows,
@@ -262,7 +262,11 @@ const findingRows = ({
     ? [{ digest, finding: undefined }]
     : allFindings.map((finding) => ({ digest, finding }))
 
-const leaseIdColumn: Column<{ ID: string }> = { name: 'id', value: ({ ID }) => zeroPaddedId(ID) }
+const leaseIdColumn: Column<{ ID: string }> = {
+  name: 'id',
+  kind: idKind,
+  value: ({ ID }) => zeroPaddedId(ID),
+}
 
 const grantColumns: readonly Column<{ ID: string; TTL: string }>[] = [
   leaseIdColumn,
@@ -308,7 +312,7 @@ const leaseListColumns: readonly Column<LeaseRow>[] = [
 ]
 
 const alarmColumns: readonly Column<AlarmMember>[] = [
-  { name: 'memberId', value: ({ memberID }) => hexId(memberID) },
+  { name: 'memberId', kind: idKind, value: ({ memberID }) => hexId(memberID) },
   {
     name: 'alarm',
     kind: { words: ['NOSPACE', 'CORRUPT'] },

@@ -18,8 +18,7 @@ import {
   type Since,
 } from '../../framework/flags/deleted-flags.js'
 import { printRowsWithHeader } from '../../framework/terminal/header-line.js'
-import { type Column, columnOfPart } from '../../output/column.js'
-import { leaseKind } from '../../output/key-value-columns.js'
+import { type Column, columnOfPart, idKind } from '../../output/column.js'
 import { humanSize } from '../../output/numbers.js'
 import type { Listing } from './listing.js'
 
@@ -107,6 +106,6 @@ const deletionColumns: readonly Column<DeletedKey>[] = [
 
 const leaseColumn: Column<DeletedKey> = {
   name: 'lease',
-  kind: leaseKind,
+  kind: idKind,
   value: ({ kv: { lease } }) => (lease === 0n ? undefined : hexId(String(lease))),
 }

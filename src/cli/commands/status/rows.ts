@@ -13,7 +13,7 @@ import { hasNoId } from '../../../connection/diagnosis/endpoint-query.js'
 import { nameOrId } from '../../../connection/diagnosis/member-status.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
-import type { Column } from '../../output/column.js'
+import { type Column, idKind } from '../../output/column.js'
 import { humanSize } from '../../output/numbers.js'
 import { parseInteger } from '../../output/value.js'
 
@@ -113,6 +113,7 @@ export const statusColumns: readonly Column<StatusRow>[] = [
   { name: 'name', isLeftAligned: true, fit: { narrowing: 'middle' }, value: nameOf },
   {
     name: 'id',
+    kind: idKind,
     isLeftAligned: true,
     fit: { minorRank: 4 },
     value: ({ member }) => hexId(member.ID),

@@ -54,6 +54,6 @@ export async function waitForHealth(
 
 async function hasMatchingRow(ctx: CommandContext, health: ClusterHealth): Promise<boolean> {
   const rows = await ctx.filterRows(statusColumns, buildStatusRows(health))
-  ctx.refuseMistypedConditions()
+  ctx.refuseMistypedConditions({ isFinal: false })
   return rows.length > 0
 }

@@ -163,7 +163,7 @@ export function createResultPrinter(
       // A text that is printed without rows, such as that of `auth export`, is never empty.
       if (needsRow && rowCount === 0) throw new CommandError('', { code: 'conditionNotMet' })
     },
-    refuseMistypedConditions: () => query?.refuseMistyped(),
+    refuseMistypedConditions: (options) => query?.refuseMistyped(options),
     async filterRows(columns, rows) {
       const matching = rows.filter(selectRows(columns, await formatSettings()).matches)
       rowCount = matching.length

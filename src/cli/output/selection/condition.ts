@@ -36,19 +36,20 @@ export function parseCondition<Row>(
   if (start === undefined || field === undefined) {
     throw new UnsupportedFormatError(
       `invalid condition ${quoteGoString(argument)}; ` +
-        `use FIELD=TEXT or FIELD!=TEXT with one of: ${validNames(columns).join(', ')}`,
+        `use FIELD=TEXT or FIELD!=TEXT, without spaces, with one of: ${validNames(columns).join(', ')}`,
     )
   }
   const column = fields.findColumn(columns, field) ?? findColumn(columns, field)
   const typed = argument.subarray(Buffer.byteLength(start))
   const lowerCase = typed.toString().toLowerCase()
-  const { words, synonyms = {} } = column.kind ?? {}
+  const { words, synonyms = {}, isId } = column.kind ?? {}
   const word = ownValue(synonyms, lowerCase) ?? words?.find((it) => it.toLowerCase() === lowerCase)
   const bytes = word === undefined ? typed : Buffer.from(word)
   const text = bytes.toString()
   function hasText(value: Value): boolean {
     if (typeof value === 'boolean') return String(value) === lowerCase || String(value) === text
     const actual = fieldText(value)
+    if (isId) return withoutLeadingZeros(`${actual}`) === withoutLeadingZeros(lowerCase)
     return typeof actual === 'string' ? actual === text : actual.equals(bytes)
   }
   const isUnknownWord = words !== undefined && word === undefined && typed.length > 0
@@ -62,6 +63,8 @@ export function parseCondition<Row>(
     isEqual: (value) => hasText(value) || (itemsOf(value, column)?.some(hasText) ?? false),
   }
 }
+
+const withoutLeadingZeros = (id: string): string => id.replace(/^0+/, '')
 
 const openingBracket = 0x5b
 

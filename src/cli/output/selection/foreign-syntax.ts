@@ -1,19 +1,22 @@
-// This module recognizes the syntax of other tools in a condition of --where. Quotes and commas are
-// valid text, so they are a mistake only if no row has that text.
+// This module recognizes the syntax of other tools in a condition of --where. Quotes, commas and
+// spaces are valid text, so they are a mistake only if no row has that text.
 import type { Column } from '../column.js'
 import { UnsupportedFormatError } from '../result.js'
 import type { Decode } from '../value.js'
 import { conditionPattern, parseCondition } from './condition.js'
 import { FieldReader } from './value-fields.js'
 
-const quotedPattern = /^(["'])(.*)\1$/s
+const quotedPattern = /^(?:"(.*)"|'(.*)'|[“„‘](.*)[”“’])$/s
 
-/** Matches a comma or `&&` that is followed by another condition. */
-const separatorPattern = / ?(?:,|&&) ?(?=[\w.\\/-]+ ?!?=)/
+/** Matches a comma, `&&` or `and` that is followed by another condition. */
+const separatorPattern = /(?: ?(?:,|&&) ?| and )(?=[\w.\\/-]+ ?!?=)/i
+
+const quoteRule = '--where compares quotes too'
+const separatorRule = 'repeat --where for several conditions'
 
 const rules = [
-  { pattern: separatorPattern, rule: 'repeat --where for several conditions' },
-  { pattern: quotedPattern, rule: '--where compares quotes too' },
+  { pattern: separatorPattern, rule: separatorRule },
+  { pattern: quotedPattern, rule: quoteRule },
   { pattern: /^~|\*$/, rule: '--where has no patterns' },
 ]
 
@@ -21,35 +24,62 @@ const rules = [
 export const findBrokenRule = (text: string): string | undefined =>
   rules.find(({ pattern }) => pattern.test(text))?.rule
 
-/**
- * Returns a predicate for each other way to read a condition: without its quotes, or split into
- * several conditions.
- */
+/** Another way to read a condition. */
+export interface Reading<Row> {
+  /** The rule by which --where does not read it that way. */
+  readonly rule: string
+  /** Whether values often have such a text, so that a later row may still have it. */
+  readonly isCommonText: boolean
+  holds(row: Row): boolean
+}
+
+/** Returns the readings that differ from the literal one. Most conditions have none. */
 export function otherReadings<Row>(
   argument: string,
-  columns: readonly Column<Row>[],
+  { column, columns }: { column: Column<Row>; columns: readonly Column<Row>[] },
   decode: Decode | undefined,
-): ((row: Row) => boolean)[] {
+): Reading<Row>[] {
+  const { start, text } = splitCondition(argument)
   // The fields of a guess must cause no warnings.
   const fields = new FieldReader({ decode, onWarning: () => undefined })
-  const readings = [[argument], argument.split(separatorPattern)].map((it) => it.map(unquote))
-  return readings.flatMap((parts) => {
-    if (parts[0] === argument) return []
+  function read(parts: readonly string[], quantifier: 'every' | 'some') {
+    if (parts[0] === argument) return undefined
     try {
       const conditions = parts.map((part) => parseCondition(Buffer.from(part), columns, fields))
       return (row: Row): boolean => {
         fields.startRow()
-        return conditions.every((it) => it.isEqual(it.column.value(row)) === it.wantsEqual)
+        return conditions[quantifier]((it) => it.isEqual(it.column.value(row)) === it.wantsEqual)
       }
     } catch (error) {
       // A text such as `a=1,b=2` in a value is no list of conditions if there is no column `b`.
-      if (error instanceof UnsupportedFormatError) return []
+      if (error instanceof UnsupportedFormatError) return undefined
       throw error
     }
-  })
+  }
+  const conditions = read(argument.split(separatorPattern).map(unquote), 'every')
+  // Commas are the own spelling of a list.
+  const isList = column.kind?.isList || separatorPattern.test(text)
+  const texts = text.split(isList ? '|' : /[,|]/).filter((it) => it.trim() !== '')
+  const alternatives = texts.map((it) => unquote(start + it.trim()))
+  const readings = [
+    { rule: quoteRule, isCommonText: false, holds: read([unquote(argument)], 'every') },
+    { rule: separatorRule, isCommonText: false, holds: conditions },
+    {
+      rule: /[,|]/.test(text) ? '--where has no alternatives' : '--where compares white space too',
+      isCommonText: true,
+      holds: texts.length > 0 && read(alternatives, start.includes('!') ? 'every' : 'some'),
+    },
+  ]
+  return readings.flatMap(({ holds, ...reading }) => (holds ? { ...reading, holds } : []))
+}
+
+/** `start` is the field and the operator. */
+function splitCondition(condition: string): { start: string; text: string } {
+  const [start = ''] = conditionPattern.exec(condition) ?? []
+  return { start, text: condition.slice(start.length) }
 }
 
 function unquote(condition: string): string {
-  const [start = ''] = conditionPattern.exec(condition) ?? []
-  return start + condition.slice(start.length).replace(quotedPattern, '$2')
+  const { start, text } = splitCondition(condition)
+  return start + text.replace(quotedPattern, '$1$2$3')
 }

@@ -6,7 +6,7 @@ import { UnsupportedFormatError } from '../result.js'
 import { previewValue } from '../value-text.js'
 import { type Condition, itemsOf, parseCondition } from './condition.js'
 import { fieldText } from './field-text.js'
-import { findBrokenRule, otherReadings } from './foreign-syntax.js'
+import { findBrokenRule, otherReadings, type Reading } from './foreign-syntax.js'
 import { FieldReader, type FieldReaderOptions } from './value-fields.js'
 
 interface RowQueryOptions extends FieldReaderOptions {
@@ -17,12 +17,13 @@ interface RowQueryOptions extends FieldReaderOptions {
 /** What the rows have shown about one argument of --where. A run may create several filters. */
 interface Evidence {
   readonly argument: Buffer
-  /** The warning that applies if no row has the text, for a text that looks like foreign syntax. */
-  doubt?: string | undefined
+  /** The text as it is compared, and the rule that it breaks if it looks like foreign syntax. */
+  text?: Buffer
+  brokenRule?: string | undefined
   /** It is undefined until a row has been compared. */
   hasEqualRow?: boolean
-  /** Whether another reading of the condition has disagreed with it on a row. */
-  isAmbiguous?: boolean
+  /** Another reading of the condition that has disagreed with it on a row. */
+  otherReading?: Omit<Reading<never>, 'holds'> | undefined
 }
 
 /** Two different `=` on a stored value or its field. Only the rows show whether that is a list. */
@@ -59,9 +60,9 @@ export function createRowQuery({ conditions, decode, onWarning }: RowQueryOption
       if (warning !== undefined && !column.isStoredValue) warn(warning)
       else if (warning !== undefined && !contradictions.has(column.name))
         contradictions.set(column.name, { warning })
-      const rule = findBrokenRule(`${bytes}`)
-      evidence.doubt = rule && `no row has the text ${displayText(bytes)}; ${rule}`
-      const readings = rule ? otherReadings(`${evidence.argument}`, columns, decode) : []
+      evidence.text = bytes
+      evidence.brokenRule = findBrokenRule(`${bytes}`)
+      const readings = otherReadings(`${evidence.argument}`, { column, columns }, decode)
       return observe(condition, { evidence, contradictions, readings })
     })
   }
@@ -73,18 +74,26 @@ export function createRowQuery({ conditions, decode, onWarning }: RowQueryOption
       toFilter(comparable === 'none' ? [] : createTests(comparable), fields),
     reportDoubts() {
       fields.reportUnseenFields()
-      for (const { doubt, hasEqualRow } of allEvidence)
-        if (doubt !== undefined && hasEqualRow === false) warn(doubt)
+      for (const doubt of allEvidence.map(describeDoubt)) if (doubt !== undefined) warn(doubt)
       for (const { warning, hasList } of contradictions.values())
         if (hasList === false) warn(warning)
     },
-    refuseMistyped() {
-      const doubt = allEvidence.find((it) => it.isAmbiguous && !it.hasEqualRow)?.doubt
+    refuseMistyped({ isFinal }) {
+      const doubt = allEvidence
+        .filter(({ otherReading }) => otherReading && (isFinal || !otherReading.isCommonText))
+        .map(describeDoubt)
+        .find(Boolean)
       if (doubt === undefined) return
       warnings.add(doubt) // The error takes the place of the warning.
       throw new UnsupportedFormatError(doubt)
     },
   }
+}
+
+function describeDoubt({ text, hasEqualRow, brokenRule, otherReading }: Evidence) {
+  const rule = otherReading?.rule ?? brokenRule
+  if (text === undefined || hasEqualRow !== false || rule === undefined) return undefined
+  return `no row has the text ${displayText(text)}; ${rule}`
 }
 
 function describeContradiction<Row>(
@@ -102,7 +111,7 @@ function describeContradiction<Row>(
 interface Observation<Row> {
   readonly evidence: Evidence
   readonly contradictions: ReadonlyMap<string, Contradiction>
-  readonly readings: readonly ((row: Row) => boolean)[]
+  readonly readings: readonly Reading<Row>[]
 }
 
 /** Returns the test of a condition, which also records what each row shows. */
@@ -117,7 +126,8 @@ function observe<Row>(
       const hasText = isEqual(value)
       const holds = hasText === wantsEqual
       evidence.hasEqualRow ||= hasText
-      if (readings.length > 0) evidence.isAmbiguous ||= readings.some((it) => it(row) !== holds)
+      if (readings.length > 0)
+        evidence.otherReading ??= readings.find((it) => it.holds(row) !== holds)
       const contradiction = value === undefined ? undefined : contradictions.get(column.name)
       if (contradiction) contradiction.hasList ||= itemsOf(value, column) !== undefined
       return holds

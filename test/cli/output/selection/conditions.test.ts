@@ -1,6 +1,8 @@
 // Tests the conditions of --where that people type, and the gates that scripts build from them with
 // --exit-code, --count-only and `wait`.
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { connect } from '../../../../src/connection/connect.js'
+import { replaceCalls } from '../../../../src/connection/replace-calls.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { freePorts } from '../../../support/free-ports.js'
 import { liveRun } from '../../framework/live-run.js'
@@ -43,6 +45,12 @@ test.each([
   ['user get ann --where roles=ops --exit-code --columns user', '0 | ann'],
   ['user get ann --where roles=dev,ops --count-only', '0 | 1'],
   ['user get ann --where roles=dev --where roles=ops --count-only', '0 | 1'],
+  ['user get ann --where roles=dev,qa --exit-code', '7'],
+  [`${jobs} --where value.state=new,failed --exit-code`, '7'],
+  [
+    `${jobs} --where value.state=done,failed`,
+    '0 | no row has the text done,failed; --where has no alternatives',
+  ],
   ['user get ann --where roles!=ops --exit-code', '7'],
   ['role get ops --where permission=read --exit-code', '0 | ops\tREAD\tk'],
   ['lease timetolive 1234 --exit-code', '7 | lease 0000000000001234 already expired'],
@@ -79,6 +87,12 @@ test.each([
   'wait /jobs/ --prefix --deleted --where value.state=running,value.team=db',
   'wait /jobs/ --prefix --deleted --where value.state="running"&&value.team="db"',
   'wait /jobs/1 --where value.state!=done,value.team!=db',
+  'wait /jobs/ --prefix --deleted --where value.state=running,failed',
+  'wait /jobs/ --prefix --deleted --where value.state=failed|running',
+  'wait /jobs/ --prefix --deleted --where value.state=running\r',
+  'wait /jobs/ --prefix --deleted --where value.state=“running”',
+  'wait /jobs/1 --where value.state!=running,failed',
+  'wait /jobs/1 --timeout 1ms --where value.state=running,failed',
   'get /jobs/ --prefix --exit-code --where value.state="running"',
   'find /jobs --exit-code --where value.state!="running"',
   'diff /jobs --from 1 --exit-code --where key="/jobs/1"',
@@ -96,6 +110,41 @@ test.each([
   'wait /jobs/ --prefix --deleted --where value.stat=running',
 ])('`%s` fails with --strict', async (line) => {
   expect(await tsctl(`${line} --strict`)).toMatch(/^1 .*--strict makes this an error/s)
+})
+
+test('wait continues for a text with a comma that a later value has', async () => {
+  await tsctl('put /members a')
+  let resolve = (): void => {}
+  const isWatching = new Promise<void>((callback) => {
+    resolve = callback
+  })
+  const wait = liveRun(
+    'wait /members --timeout 0 --where value=a,b'.split(' '),
+    { ETCDCTL_ENDPOINTS: server.endpoint },
+    {
+      connect: (options, deps) =>
+        connect(options, {
+          ...deps,
+          wrapChannel: (channel) =>
+            replaceCalls(channel, {
+              unary: (...args) => channel.unary(...args),
+              stream(...args) {
+                resolve()
+                return channel.stream(...args)
+              },
+            }),
+        }),
+    },
+  )
+  await Promise.race([isWatching, wait.code])
+  await tsctl('put /members a,b')
+  expect([await wait.code, wait.stderr()]).toEqual([0, ''])
+})
+
+test('an ID matches in any letter case, and with or without leading zeros', async () => {
+  const id = (await tsctl('member list --where name=default --columns id')).slice('0 | '.length)
+  for (const command of ['member list', 'endpoint status', 'status'])
+    expect(await tsctl(`${command} --count-only --where id=00${id.toUpperCase()}`)).toBe('0 | 1')
 })
 
 test('with --strict, a warning about a condition does not hide another error', async () => {
