@@ -62,6 +62,7 @@ afterAll(async () => {
 const readState = async () => [
   await outputOf("get '' --prefix -w jsonl"),
   await outputOf('lease list'),
+  await outputOf('user list'),
   contexts.text(),
   existsSync(inFolder('started')),
 ]
@@ -82,6 +83,10 @@ test.each([
   ['wait /app/ --timeout 0', 'add --prefix'],
   ['watch /app/ --count 1 --timeout 1ms', 'add --prefix'],
   ['watch /app/ -- JOB', 'add --prefix'],
+  ['wait /app --deleted', 'add --prefix'],
+  ['find /app/* --exit-code', 'no wildcards'],
+  ['user add ann:', 'the password is empty'],
+  ['user add ann --interactive=false', 'the password is empty'],
   ['history /app', 'use /app/ instead'],
   ['ls /app/db/host', 'is a key'],
   ['--context typo put /k 1', 'readOnyl'],
@@ -144,12 +149,28 @@ test.each([
   await outputOf(line, strict)
 })
 
-test.each(['get /none --exit-code', 'get /x /y --exit-code', 'diff /app /none --exit-code'])(
-  '`%s` keeps exit code 7',
-  async (line) => {
-    expect(await tsctl(line, strict)).toMatchObject({ code: 7, stderr: '' })
-  },
-)
+test.each([
+  ...['get /none --exit-code', 'get /x /y --exit-code', 'diff /app /none --exit-code'],
+  // A script may test or wait for a key that has other keys below it.
+  ...['get /app --exit-code', 'wait /app --timeout 1ms', 'watch /app --count 1 --timeout 1ms'],
+])('`%s` keeps exit code 7', async (line) => {
+  expect(await tsctl(line, strict)).toMatchObject({
+    code: 7,
+    stderr: expect.not.stringContaining('--prefix'),
+  })
+})
+
+test('a password with a space is not cut', async () => {
+  const result = await tsctl('user add ann --interactive=false', { ...strict, stdin: 'a b\n' })
+  expect([result.code, await outputOf('user list')]).toEqual([1, ''])
+})
+
+test('rollback --deleted restores keys although others were created again', async () => {
+  for (const line of ['put /r/a 1', 'put /r/b 2', 'del /r/ --prefix', 'put /r/a 3'])
+    await outputOf(line)
+  await outputOf('rollback /r --deleted', strict)
+  expect(await outputOf('get /r/ --prefix --print-value-only')).toBe('3\n2\n')
+})
 
 test('a value of TSCTL_STRICT that is no boolean does not turn the checks off', async () => {
   const { code, stderr } = await tsctl('del /none', { env: { TSCTL_STRICT: 'yes' } })

@@ -1,7 +1,7 @@
 // `tsctl user` manages users, their passwords and their roles.
 
 import { noSecret, Secret } from '../../platform/secret.js'
-import type { ArgsDeclaration } from '../framework/arguments/declaration.js'
+import { type ArgsDeclaration, describeEmpty } from '../framework/arguments/declaration.js'
 import { optionalText, parseLocalPath } from '../framework/arguments/flag-values.js'
 import { requireNameArg, requireUtf8 } from '../framework/arguments/text-argument.js'
 import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
@@ -73,9 +73,12 @@ async function readPassword(
 ): Promise<Secret> {
   if (password === 'nowhere') return noSecret
   if (password === 'prompt') return promptWithConfirmation(ctx, user)
-  if (password !== 'input') return password.known
-  const [firstWord = ''] = (await ctx.promptPassword()).split(/\s/, 1)
-  return toPassword(firstWord)
+  const [text = '', ...ignored] =
+    password === 'input' ? (await ctx.promptPassword()).split(/\s/) : [password.known.reveal()]
+  // etcdctl accepts both in silence.
+  if (ctx.isStrict && text === '') ctx.mistake(describeEmpty('the password'))
+  if (ctx.isStrict && ignored.length > 0) ctx.mistake('the password would end at its first space')
+  return toPassword(text)
 }
 
 async function promptWithConfirmation(ctx: CommandContext, user: string): Promise<Secret> {

@@ -80,7 +80,12 @@ export const waitCommand = defineCommand({
     const signal = new LinkedAbortController(ctx.signal, timeoutController.signal).signal
     const connection = await ctx.connect({ logsInLazily: true })
     using _outages = reportOutages(ctx, connection)
-    const hintOptions = { command: 'wait', key, hasRangeFlag: options.isPrefix } as const
+    const hintOptions = {
+      command: 'wait',
+      key,
+      hasRangeFlag: options.isPrefix,
+      expectsAbsence: options.until !== 'deleted',
+    } as const
     const isSilent = (): boolean => progress.hasResponse && !tally.hadKeys
     await using _hint = scheduleNoKeysHint(ctx, hintOptions, isSilent)
     try {

@@ -44,7 +44,12 @@ export async function withHints(
     const { explainNoKeys } = await import('../../framework/hints/no-keys.js')
     const revision = Number(request.revision)
     const from = options.from ?? (revision > 0 ? { kind: 'cluster', revision } : undefined)
-    await explainNoKeys(ctx, { ...options.keyArgs, command: 'get', from })
+    await explainNoKeys(ctx, {
+      ...options.keyArgs,
+      command: 'get',
+      from,
+      expectsAbsence: options.exitCode,
+    })
   }
   return hasMatch
 }

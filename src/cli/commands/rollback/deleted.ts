@@ -32,7 +32,7 @@ export async function restoreDeletedKeys(
   const deleted = await openDeletedKeys(ctx, source, { directory, since, target, withValues: true })
   const { recreatedKeys } = deleted
   if (recreatedKeys.count > 0) {
-    ctx.mistake(
+    ctx.warning(
       'these deleted keys are not restored, because they have been created again: ' +
         recreatedKeys.format(displayText),
     )

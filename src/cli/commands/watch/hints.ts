@@ -13,7 +13,12 @@ export async function followWithHints(
   options: FollowOptions,
 ): ReturnType<typeof followWatch> {
   let hasEvents = false
-  const hintOptions = { ...options.keyArgs, command: 'watch', isUnchecked: true } as const
+  const hintOptions = {
+    ...options.keyArgs,
+    command: 'watch',
+    isUnchecked: true,
+    expectsAbsence: true,
+  } as const
   await using _hint = scheduleNoKeysHint(ctx, hintOptions, () => !hasEvents)
   const onResponse = ({ events }: WatchResponse): void => {
     hasEvents ||= events.length > 0

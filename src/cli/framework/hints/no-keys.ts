@@ -8,6 +8,7 @@ import { argToBytes, bytesToArg, type CommandContext, goQuote } from '../command
 import type { KeyArgs } from '../flags/range-flags.js'
 import { withSource } from '../sources/sources.js'
 import { describeKeysBelow } from './keys-below.js'
+import { showsHints } from './shows-hints.js'
 import { formatSuggestedCommand } from './suggested-command.js'
 
 export interface NoKeysOptions extends KeyArgs {
@@ -16,6 +17,8 @@ export interface NoKeysOptions extends KeyArgs {
   readonly from?: SourceSpec | undefined
   /** Whether the command has not read the key, so that it may exist. */
   readonly isUnchecked?: boolean
+  /** Whether the command is meant for a key that may be missing, which may have keys below it. */
+  readonly expectsAbsence?: boolean
 }
 
 const separator = Buffer.from('/')
@@ -39,14 +42,21 @@ export async function explainNoKeys(ctx: CommandContext, options: NoKeysOptions)
   const hasWildcard = wildcardPattern.test(key)
   if ((hasRangeFlag && !hasWildcard) || (isUnchecked && (await mayExist(ctx, options)))) return
   if (hasWildcard) return report(...suggestFind(ctx, options))
+  const isMistake = !options.expectsAbsence || key.endsWith('/')
+  if (!isMistake && !showsHints(ctx)) return
   const directory = { prefix: argToBytes(key), separator }
   const keysBelow = await withSource(ctx, from, (it) => describeKeysBelow(it, directory)).catch(
     () => undefined,
   )
   if (keysBelow === undefined) return
   const problem = `there is no such key, but ${keysBelow}`
-  if (command === 'get') return report(`${problem}; use --prefix for values, or \`ls\` for names`)
-  if (command !== 'del') return report(`${problem}; add --prefix to include them`)
+  if (command !== 'del') {
+    const advice =
+      command === 'get'
+        ? 'use --prefix for values, or `ls` for names'
+        : 'add --prefix to include them'
+    return (isMistake ? report : ctx.hint)(`${problem}; ${advice}`)
+  }
   // The prefix ends with the separator, because `del /dir --prefix` would also delete /dir2.
   const prefix = bytesToArg(childPrefix(directory))
   const args = prefix.startsWith('-') ? ['--prefix', '--', prefix] : [prefix, '--prefix']

@@ -106,7 +106,8 @@ export const currentClusterOf = (source: Source, spec: SourceSpec | undefined) =
   spec && formatMoment(spec) !== undefined ? undefined : source.liveCluster?.connection
 
 /**
- * Reports on a terminal that a prefix has no keys, which is not an error.
+ * Reports on a terminal that a prefix has no keys, which is no error unless --strict finds a
+ * wildcard in it.
  * @throws SourceError if the source is an export that does not cover the prefix
  */
 export async function reportNoKeys(
@@ -116,6 +117,8 @@ export async function reportNoKeys(
 ): Promise<void> {
   const { prefix } = directory
   coveredDirectory(source, directory)
+  if (ctx.isStrict && prefix.includes('*'))
+    ctx.mistake(`no keys below ${displayText(prefix)}, because a prefix has no wildcards`)
   if (!ctx.stderr.isTTY) return
   const location = prefix.length === 0 ? '' : ` below ${displayText(prefix)}`
   ctx.hint(`no keys${location} in ${source.name} at revision ${await source.revision()}`)

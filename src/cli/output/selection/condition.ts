@@ -36,7 +36,8 @@ export function parseCondition<Row>(
   if (start === undefined || field === undefined) {
     throw new UnsupportedFormatError(
       `invalid condition ${quoteGoString(argument)}; ` +
-        `use FIELD=TEXT or FIELD!=TEXT, without spaces, with one of: ${validNames(columns).join(', ')}`,
+        'use FIELD=TEXT or FIELD!=TEXT, without spaces, ' +
+        `with one of: ${validNames(columns).join(', ')}`,
     )
   }
   const column = fields.findColumn(columns, field) ?? findColumn(columns, field)
