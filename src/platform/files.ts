@@ -50,6 +50,11 @@ export interface Files {
   stat(file: string): Promise<FileStat | undefined>
   /** Returns the path with all symbolic links resolved. */
   realPath(file: string): Promise<string>
+  /**
+   * Returns the content of a symbolic link, or undefined for any other path. It is absent if the
+   * implementation has no links.
+   */
+  readLink?(file: string): Promise<string | undefined>
   /** Creates a directory and its missing parents with mode 0700. */
   makeDir(dir: string): Promise<void>
   /** Renames a file or directory. On Windows, this fails if `to` is open. */
@@ -58,6 +63,8 @@ export interface Files {
   link?(from: string, to: string): Promise<void>
   /** Removes a file or a directory tree. A missing path is not an error. */
   remove(file: string): Promise<void>
+  /** Removes a directory if it is empty and may be removed. It never fails. */
+  removeIfEmpty?(dir: string): Promise<void>
   /**
    * Makes the renames and removals inside `dir` durable. It does nothing on Windows, on file
    * systems that cannot sync a directory, such as some SMB mounts, and if `dir` is not readable.
@@ -70,10 +77,17 @@ export interface Files {
   copyOwner?(from: string, to: string): Promise<void>
   /** Changes the owner or the permission bits. It is absent if the implementation has neither. */
   setAccess?(file: string, access: { owner?: FileOwner; mode?: number | undefined }): Promise<void>
+  /** Like `setAccess`, but does not follow a link that another user may have put in its place. */
+  setOwner?(file: string, owner: FileOwner): Promise<void>
   /** Describes the file system that holds `dir`. It is absent if the files are on no disk. */
   statFileSystem?(dir: string): Promise<FileSystemStat>
   /** The system's file locks. They are absent if no other process can use these files. */
   readonly locks?: FileLocks
+  /**
+   * Runs `cleanUp` before SIGINT or SIGTERM ends the process, until the returned function is
+   * called. It is absent in the library, because the signals belong to the program that uses it.
+   */
+  cleanUpOnSignal?(cleanUp: () => Promise<void>): Promise<() => void>
 }
 
 /** The real file system. */
@@ -117,6 +131,7 @@ export const systemFiles: Files = {
     requireWorkingDirectory(file)
     return fs.realpath(file)
   },
+  readLink: (file) => fs.readlink(file).catch(() => undefined),
   makeDir,
   async rename(from, to) {
     // Refuse to replace a device. Otherwise, saving a snapshot to /dev/null as root would replace
@@ -128,6 +143,7 @@ export const systemFiles: Files = {
   },
   link: (from, to) => fs.link(from, to),
   remove: (file) => fs.rm(file, { recursive: true, force: true }),
+  removeIfEmpty: (dir) => fs.rmdir(dir).catch(() => undefined),
   async syncDir(dir) {
     if (process.platform === 'win32') return
     const { syncDirectory } = await import('./file-handle.js')
@@ -144,6 +160,7 @@ export const systemFiles: Files = {
     if (owner !== undefined) await fs.chown(file, owner.uid, owner.gid)
     if (mode !== undefined) await fs.chmod(file, mode)
   },
+  setOwner: (file, { uid, gid }) => fs.lchown(file, uid, gid),
   async statFileSystem(dir) {
     const { bsize, bavail, bfree, files, ffree } = await fs.statfs(dir).catch(rethrowWithPath(dir))
     const isReadOnly = await fs.access(dir, constants.W_OK).then(

@@ -204,7 +204,7 @@ export const exportCommand = defineCommand({
       const rows = toExportRows(source, batches)
       if ('folder' in to) {
         const { exportToFolder } = await import('./export/folder.js')
-        return exportToFolder(ctx, { folder: to.folder, directory, header, rows })
+        return exportToFolder(ctx, { folder: to.folder, from, directory, header, rows })
       }
       const encoder = await encoders[format ?? 'jsonl']()
       await ctx.write(encoder.header(header))

@@ -116,7 +116,11 @@ export function processIo(fromEntryPoint: EntryPointIo = {}): ProcessIo {
     program: programName([process.argv[1], process.argv0]),
     clock: systemClock,
     random: systemRandom,
-    files: blockingFiles,
+    files: {
+      ...blockingFiles,
+      cleanUpOnSignal: async (cleanUp) =>
+        (await import('./signal-cleanup.js')).cleanUpOnSignal(cleanUp),
+    },
     onInterrupt,
     useNonBlockingOutput,
     recordInheritance: async () =>

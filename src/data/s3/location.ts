@@ -103,8 +103,9 @@ export function parseS3Location(text: string): S3Location | undefined {
 export function withBuckets(files: Files, loadBucketFiles: () => Promise<Files>): Files {
   const filesFor = async (file: string): Promise<Files> =>
     parseS3Location(file) === undefined ? files : loadBucketFiles()
-  const { copyOwner, setAccess, statFileSystem, locks } = files
   return {
+    // The optional operations exist only for local files.
+    ...files,
     open: async (file, mode) => (await filesFor(file)).open(file, mode),
     readFile: async (file) => (await filesFor(file)).readFile(file),
     list: async (dir) => (await filesFor(dir)).list(dir),
@@ -115,9 +116,5 @@ export function withBuckets(files: Files, loadBucketFiles: () => Promise<Files>)
     rename: async (from, to) => (await filesFor(to)).rename(from, to),
     remove: async (file) => (await filesFor(file)).remove(file),
     syncDir: async (dir) => (await filesFor(dir)).syncDir(dir),
-    ...(copyOwner && { copyOwner: copyOwner.bind(files) }),
-    ...(setAccess && { setAccess: setAccess.bind(files) }),
-    ...(statFileSystem && { statFileSystem: statFileSystem.bind(files) }),
-    ...(locks && { locks }),
   }
 }

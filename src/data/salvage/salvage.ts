@@ -13,8 +13,10 @@
 // two, so even a purged log can be replayed across a lost page.
 import { tmpdir } from 'node:os'
 import path from 'node:path'
+import { cancelableFiles } from '../../platform/cancelable-files.js'
 import type { FileHandle, Files } from '../../platform/files.js'
 import type { Random } from '../../platform/random.js'
+import { createFileAnew } from '../claim/file-claim.js'
 import { SnapshotError } from '../snapshot/errors.js'
 import { unpackSnapshot } from '../snapshot/file/compressed.js'
 import { findDatabaseOfDamaged } from '../snapshot/wal/member-records.js'
@@ -41,9 +43,10 @@ export async function salvage(
   source: SalvageSource,
   deps: SalvageDeps,
 ): Promise<SalvageReport> {
-  const files = cancelable(deps)
-  const isMember = await checkPaths(target, source, files)
-  const job = { source, isMember, tempFile: `${target}.records.part` }
+  const files = cancelableFiles(deps)
+  const tempFile = `${target}.records.part`
+  const isMember = await checkPaths({ target, tempFile }, source, files)
+  const job = { source, isMember, tempFile }
   return withRecovery(job, { ...deps, files }, async ({ recovery: found, evidence, cluster }) => {
     if (!hasData(found)) {
       const problem = `nothing was saved: no etcd key could be read from ${source.path}`
@@ -96,7 +99,7 @@ export async function assessSalvage(
   const tempFile = path.join(tmpdir(), `tsctl-salvage-${deps.random.bytes(8).toString('hex')}`)
   const isMember = (await deps.files.stat(source.path))?.isDirectory === true
   const job = { source, isMember, tempFile }
-  return withRecovery(job, { ...deps, files: cancelable(deps) }, async (result) => {
+  return withRecovery(job, { ...deps, files: cancelableFiles(deps) }, async (result) => {
     const { recovery, cluster, uncommittedCount } = result
     const { revision, keyCount, losses, appliedIndex } = recovery
     const committedRevision = revision - uncommittedCount
@@ -163,21 +166,7 @@ async function sharesMember(evidence: Evidence, { local }: MemberCluster): Promi
 
 /** The file holds secrets. Without a name, it disappears however this process ends. */
 async function createTempFile(file: string, files: Files): Promise<FileHandle> {
-  await files.remove(file)
-  const handle = await files.open(file, 'create')
+  const handle = await createFileAnew(file, files)
   await files.remove(file)
   return handle
-}
-
-/** Every step of the salvage reads files, so a check before each read can cancel all of them. */
-function cancelable({ files, signal }: SalvageDeps): Files {
-  return {
-    ...files,
-    async open(file, mode) {
-      const handle = await files.open(file, mode)
-      const read: FileHandle['read'] = (buffer, position) =>
-        signal?.aborted ? Promise.reject(signal.reason) : handle.read(buffer, position)
-      return { ...handle, read }
-    },
-  }
 }

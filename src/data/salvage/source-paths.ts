@@ -1,7 +1,9 @@
 // This module checks the paths of a salvage before anything is read or written.
 import path from 'node:path'
 import type { Files } from '../../platform/files.js'
+import { refuseSources } from '../claim/target.js'
 import { SnapshotError } from '../snapshot/errors.js'
+import { checkSnapshotTarget, toSnapshotError } from '../snapshot/file/part-file.js'
 
 export interface SalvageSource {
   /** A data directory, a snapshot, or a database file. */
@@ -14,7 +16,7 @@ export interface SalvageSource {
 
 /** Refuses a target that is part of the source. Returns whether the source is a directory. */
 export async function checkPaths(
-  target: string,
+  { target, tempFile }: { target: string; tempFile: string },
   source: SalvageSource,
   files: Files,
 ): Promise<boolean> {
@@ -24,18 +26,10 @@ export async function checkPaths(
     if (!(await files.exists(name)))
       throw new SnapshotError(`stat ${name}: no such file or directory`)
   }
-  const isMember = (await files.stat(source.path))?.isDirectory === true
-  const realTarget = path.join(await files.realPath(targetDir), path.basename(target))
-  for (const name of [source.path, walDir ?? source.path]) {
-    const real = await files.realPath(name)
-    const isReplaced = ['', '.part', '.records.part'].some((suffix) => realTarget + suffix === real)
-    if (isReplaced || realTarget.startsWith(real + path.sep)) {
-      const effect = isReplaced ? 'overwrite' : 'write into'
-      throw new SnapshotError(
-        `saving ${target} would ${effect} ${name}, which is being salvaged; ` +
-          'save the snapshot elsewhere',
-      )
-    }
-  }
-  return isMember
+  const options = { files, sources: [source.path, walDir ?? source.path] }
+  await refuseSources(target, tempFile, options).catch((error: unknown) => {
+    throw toSnapshotError(target, 'open', error)
+  })
+  await checkSnapshotTarget(target, options)
+  return (await files.stat(source.path))?.isDirectory === true
 }

@@ -1,8 +1,11 @@
 // Tests the `context` commands, and that none of them prints a password.
+
 import { mkdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { titleWithoutSecrets } from '../../../src/cli/framework/arguments/secret-arguments.js'
+import { FileClaim } from '../../../src/data/claim/file-claim.js'
+import { systemFiles } from '../../../src/platform/files.js'
 import { isWindows, usePlatform } from '../../support/other-systems.js'
 import { skippingClock } from '../../support/skipping-clock.js'
 import { connectOptionsFor, withContexts } from '../framework/contexts/with-contexts.js'
@@ -372,11 +375,18 @@ test('concurrent commands lose no context', async () => {
   expect(`${stdout}`.trim().split('\n').sort()).toEqual(savedNames)
 })
 
-test('the lock file of a killed command is named, and nothing is changed', async () => {
+test('the lock file that a killed command of an earlier version has left blocks nothing', async () => {
   using contexts = await withContexts('contexts: {}\n')
   await writeFile(`${contexts.file}.lock`, '')
+  const result = await contexts.run(splitArgs('context set a --endpoints d:1'))
+  expect(result).toMatchObject({ code: 0, stderr: '' })
+})
+
+test('a command gives up if another keeps the file claimed', async () => {
+  using contexts = await withContexts('contexts: {}\n')
+  await using _claim = await FileClaim.acquire(contexts.file, { files: systemFiles })
   const clock = skippingClock()
   const result = await contexts.run(splitArgs('context set a --endpoints d:1'), { clock })
-  expect(result).toMatchObject({ code: 1, stderr: expect.stringMatching(/remove .*yaml\.lock/) })
+  expect(result).toMatchObject({ code: 1, stderr: expect.stringMatching(/is writing .*\.yaml/) })
   expect(contexts.text()).toBe('contexts: {}\n')
 })

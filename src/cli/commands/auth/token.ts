@@ -24,12 +24,14 @@ export async function printToken(ctx: CommandContext): Promise<void> {
   // An empty variable counts as unset, so the same script works on a cluster without users.
   if (token === undefined) return ctx.warning('authentication is disabled, so there is no token')
   if (context !== undefined) {
-    await recordToken({ token, options }, { env: ctx.env, wallMs: ctx.clock.wall() }).catch(
-      (error: unknown) =>
-        ctx.warning(
-          `commands that name the context ${context.name} will still log in, because the token ` +
-            `cannot be recorded: ${errorMessage(error)}`,
-        ),
+    await recordToken(
+      { token, options },
+      { env: ctx.env, wallMs: ctx.clock.wall(), files: ctx.files },
+    ).catch((error: unknown) =>
+      ctx.warning(
+        `commands that name the context ${context.name} will still log in, because the token ` +
+          `cannot be recorded: ${errorMessage(error)}`,
+      ),
     )
   }
   await ctx.write(`${token.reveal()}\n`)

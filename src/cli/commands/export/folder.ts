@@ -1,11 +1,11 @@
 // This module implements `export --to-dir`, which writes one file per key so that values can be
 // compared and edited with ordinary tools.
 //
-// The files are written to a staging directory inside the target, and replace any earlier export
-// once they are complete. The metadata file, which holds the export header and details such as each
-// key's lease, is moved last, so a directory without it is an interrupted export.
+// The files are written to the temporary folder of a claim, and replace any earlier export once
+// they are complete. The metadata file holds the header and details such as each key's lease.
 
 import path from 'node:path'
+import { FolderClaim } from '../../../data/claim/folder-claim.js'
 import type {
   StoredExportEnd,
   StoredExportHeader,
@@ -14,6 +14,7 @@ import type {
 } from '../../../data/keyspace/export/export-file.js'
 import {
   disambiguateName,
+  fileListName,
   folderKeysMax,
   isIgnoredName,
   keyToFileNames,
@@ -22,13 +23,17 @@ import {
   valueFileName,
 } from '../../../data/keyspace/export/file-names.js'
 import { childPrefix, type KeyDirectory } from '../../../data/keyspace/key-directory.js'
+import { listSourcePaths } from '../../../data/keyspace/sources/source-files.js'
+import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { startProgressBar } from '../../framework/terminal/progress-line.js'
 import { formatJson, type Value } from '../../output/value.js'
+import { formatFileList, replaceOldExport } from './old-export.js'
 
 export interface FolderExportOptions {
   /** The file system directory to write to. */
   folder: string
+  from: SourceSpec
   /** The key prefix that is exported, with its separator. */
   directory: KeyDirectory
   header: StoredExportHeader
@@ -39,53 +44,45 @@ export async function exportToFolder(
   ctx: CommandContext,
   options: FolderExportOptions,
 ): Promise<void> {
-  const { folder, header } = options
-  const { files } = ctx
+  const { folder, from, header } = options
   if (header.count > folderKeysMax) {
     const message = `there are ${header.count} keys, but --to-dir supports at most ${folderKeysMax}`
     throw new CommandError(`${message}: export them to a single file`)
   }
   await requireReplaceableFolder(ctx, folder)
-  const stagingDir = path.join(folder, stagingName)
-  await files.remove(stagingDir)
-  await files.makeDir(stagingDir)
-  let count = 0
+  const sources = await listSourcePaths(from, { target: folder, files: ctx.files })
+  const claimOptions = { files: ctx.files, sources, tempName: stagingName }
+  await using claim = await FolderClaim.acquire(folder, claimOptions)
+  const tree = new FileTreeWriter(claim)
+  const metadataLines: string[] = [toJsonLine({ ...header })]
   const progress = await startProgressBar(ctx, {
     title: 'Exporting',
     total: header.count,
     unit: 'keys',
   })
   try {
-    const tree = new FileTreeWriter(files, stagingDir)
-    const metadataLines: string[] = [toJsonLine({ ...header })]
     for await (const rows of options.rows) {
       for (const row of rows) {
-        await tree.add(
-          keyToFileNames(relativeKey(row, options.directory), options.directory.separator),
-          row.value,
-        )
-        const { key, lease, ttl } = row
-        const endsLine = row.value.at(-1) === 0x0a || undefined
+        const { key, value, lease, ttl } = row
+        const { directory } = options
+        const names = keyToFileNames(relativeKey(row, directory), directory.separator)
+        await tree.add(names, value)
+        const endsLine = value.at(-1) === 0x0a || undefined
         const entry: StoredExportListEntry = { key, lease, ttl, endsLine }
         if (lease !== undefined || endsLine) metadataLines.push(toJsonLine({ ...entry }))
-        count++
         progress.advance()
       }
     }
-    metadataLines.push(toJsonLine({ end: count } satisfies StoredExportEnd))
-    await writeFile(
-      files,
-      path.join(stagingDir, metadataFileName),
-      Buffer.from(metadataLines.join('')),
-    )
-    await promoteStagedExport(files, { stagingDir, folder })
-  } catch (error) {
-    await files.remove(stagingDir)
-    throw error
   } finally {
     progress.stop()
   }
-  await ctx.write(`${count} keys in ${folder}\n`)
+  const paths = tree.listFiles()
+  metadataLines.push(toJsonLine({ end: paths.length } satisfies StoredExportEnd))
+  await claim.writeFile(metadataFileName, Buffer.from(metadataLines.join('')))
+  await claim.writeFile(fileListName, formatFileList(paths))
+  await (claim.isNew ? claim.commit() : replaceOldExport(ctx, claim, paths))
+  await claim.release()
+  await ctx.write(`${paths.length} keys in ${folder}\n`)
 }
 
 const toJsonLine = (value: Value): string => `${formatJson(value)}\n`
@@ -96,46 +93,14 @@ function relativeKey({ key }: StoredExportRow, directory: KeyDirectory): Buffer 
   return key.length < start.length ? undefined : Buffer.from(key).subarray(start.length)
 }
 
-/**
- * Throws unless the target is missing, empty or an earlier export, because its contents will be
- * deleted.
- */
+/** Throws if the target is a folder that is neither empty nor an earlier export. */
 async function requireReplaceableFolder({ files }: CommandContext, folder: string): Promise<void> {
-  const stat = await files.stat(folder)
-  const names = stat?.isDirectory
-    ? (await files.list(folder)).filter((name) => !isIgnoredName(name))
-    : []
-  const isReplaceable =
-    names.length === 0 || names.includes(metadataFileName) || names.includes(stagingName)
-  if ((stat?.isDirectory ?? true) && isReplaceable) return
-  const message = stat?.isDirectory
-    ? 'is not empty and is not an earlier export'
-    : 'is not a folder'
-  throw new CommandError(`${folder} ${message}: choose another folder`)
-}
-
-type Files = CommandContext['files']
-
-async function promoteStagedExport(
-  files: Files,
-  { stagingDir, folder }: { stagingDir: string; folder: string },
-) {
-  // Remove the metadata file first: until the new one is in place, readers treat the directory as
-  // incomplete.
-  await files.remove(path.join(folder, metadataFileName))
-  for (const name of await files.list(folder)) {
-    if (name !== stagingName && !isIgnoredName(name)) await files.remove(path.join(folder, name))
-  }
-  const names = (await files.list(stagingDir)).filter((name) => name !== metadataFileName)
-  for (const name of [...names, metadataFileName]) {
-    await files.rename(path.join(stagingDir, name), path.join(folder, name))
-  }
-  await files.remove(stagingDir)
-}
-
-async function writeFile(files: Files, file: string, content: Uint8Array): Promise<void> {
-  await using handle = await files.open(file, 'create')
-  if (content.length > 0) await handle.write([content], 0)
+  if (!(await files.stat(folder))?.isDirectory) return
+  const names = await files.list(folder)
+  const exportNames = [metadataFileName, fileListName, stagingName]
+  if (names.every(isIgnoredName) || exportNames.some((name) => names.includes(name))) return
+  const problem = `${folder} is not empty and is not an earlier export`
+  throw new CommandError(`${problem}: choose another folder`)
 }
 
 /**
@@ -143,18 +108,18 @@ async function writeFile(files: Files, file: string, content: Uint8Array): Promi
  * for case-insensitive file systems.
  */
 class FileTreeWriter {
-  readonly #files: Files
-  readonly #root: string
+  readonly #claim: FolderClaim
   /** The entries created so far, by lowercase path. */
   readonly #entries = new Map<string, { name: string; isFolder: boolean }>()
+  /** The paths of the files. All paths are relative to the export, with `/` between names. */
+  readonly #paths = new Set<string>()
 
-  constructor(files: Files, root: string) {
-    this.#files = files
-    this.#root = root
+  constructor(claim: FolderClaim) {
+    this.#claim = claim
   }
 
   async add(names: readonly string[], value: Uint8Array): Promise<void> {
-    let folder = this.#root
+    let folder = ''
     const remaining = [...names]
     for (let name = remaining.shift(); name !== undefined; name = remaining.shift()) {
       const existing = this.#entries.get(caseFoldedPath(folder, name))
@@ -163,10 +128,16 @@ class FileTreeWriter {
       } else if (remaining.length > 0) {
         folder = await this.#ensureFolder(folder, name)
       } else {
+        const file = path.posix.join(folder, name)
         this.#entries.set(caseFoldedPath(folder, name), { name, isFolder: false })
-        await writeFile(this.#files, path.join(folder, name), value)
+        this.#paths.add(file)
+        await this.#claim.writeFile(file, value)
       }
     }
+  }
+
+  listFiles(): string[] {
+    return [...this.#paths].sort()
   }
 
   /**
@@ -174,19 +145,23 @@ class FileTreeWriter {
    * keys, so an existing file of that name is moved into the directory as `valueFileName`.
    */
   async #ensureFolder(parent: string, name: string): Promise<string> {
-    const folder = path.join(parent, name)
+    const folder = path.posix.join(parent, name)
     const existing = this.#entries.get(caseFoldedPath(parent, name))
     if (existing?.isFolder) return folder
     this.#entries.set(caseFoldedPath(parent, name), { name, isFolder: true })
-    const tempPath = path.join(this.#root, valueFileName)
-    if (existing !== undefined) await this.#files.rename(folder, `${tempPath}.moved`)
-    await this.#files.makeDir(folder)
+    const { files, tempPath } = this.#claim
+    const location = path.join(tempPath, folder)
+    const asidePath = path.join(tempPath, `${valueFileName}.moved`)
+    if (existing !== undefined) await files.rename(location, asidePath)
+    await files.makeDir(location)
     if (existing !== undefined) {
-      await this.#files.rename(`${tempPath}.moved`, path.join(folder, valueFileName))
+      await files.rename(asidePath, path.join(location, valueFileName))
+      this.#paths.delete(folder)
+      this.#paths.add(`${folder}/${valueFileName}`)
     }
     return folder
   }
 }
 
 const caseFoldedPath = (folder: string, name: string): string =>
-  path.join(folder, name).toLowerCase()
+  path.posix.join(folder, name).toLowerCase()

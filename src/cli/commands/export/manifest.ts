@@ -145,7 +145,7 @@ async function writeSelection(
   { selection, options }: { selection: Selection<Candidate>; options: ManifestExportOptions },
 ): Promise<readonly Candidate[]> {
   const { source, present, input } = deps
-  const { definition, deleted, folder } = options
+  const { definition, deleted, folder, from } = options
   const objects = selection.exported
   const isPresentState = present === source && deleted === undefined
   // After the definition has returned, its operator may have created objects that are in use.
@@ -183,6 +183,6 @@ async function writeSelection(
   ]
   // The notices come first, so that they are seen even if the reader of the manifests fails.
   for (const { kind, text } of notices) ctx[kind](text)
-  await writeManifests(ctx, deps, { objects: exported, restricted, folder })
+  await writeManifests(ctx, deps, { objects: exported, restricted, folder, from })
   return exported
 }

@@ -1,6 +1,8 @@
 // `tsctl snapshot restore` creates the data directory of a new member from a snapshot file, without
 // contacting a server. Both `tsctl server` and etcd can start from the result.
 
+import path from 'node:path'
+import { FolderClaim, isClaimEntry } from '../../../data/claim/folder-claim.js'
 import type { MomentSpec } from '../../../data/keyspace/backups/backup-moment.js'
 import { parseS3Location } from '../../../data/s3/location.js'
 import { createEtcdutlLog } from '../../../data/snapshot/etcdutl-log.js'
@@ -208,7 +210,7 @@ async function restoreNewMember(
   const backupSpec = await parseBackupSpec(job.file, ctx)
   const existingEntries = await ctx.files.list(absolutePath(dataDirOf(job.restore))).catch(() => [])
   // The restore will reject a non-empty data directory, so do not write a temporary file first.
-  if (existingEntries.length > 0) await restoreFile(ctx, job)
+  if (!existingEntries.every(isClaimEntry)) await restoreFile(ctx, job)
   else if (backupSpec !== undefined) return restoreMoment(ctx, backupSpec, job)
   else if (parseS3Location(job.file) !== undefined) await restoreObject(ctx, job)
   else {
@@ -224,16 +226,15 @@ async function restoreMoment(
   spec: MomentSpec,
   job: RestoreJob,
 ): Promise<RestoreReport> {
-  const tempFile = `${absolutePath(dataDirOf(job.restore))}.snapshot`
-  if (await ctx.files.exists(tempFile)) throw new CommandError(`${tempFile} already exists`)
+  // The claim is never committed. It lends its temporary folder, which no other run then uses.
+  const name = `${absolutePath(dataDirOf(job.restore))}.snapshot`
+  if (await ctx.files.exists(name)) throw new CommandError(`${name} already exists`)
+  await using claim = await FolderClaim.acquire(name, { files: ctx.files })
+  const tempFile = path.join(claim.tempPath, 'snapshot.db')
   const { prepareRestore } = await import('./restore-backup.js')
-  try {
-    const { restore, report } = await prepareRestore(ctx, spec, { ...job, tempFile })
-    await restoreFile(ctx, { ...job, file: tempFile, restore })
-    return report
-  } finally {
-    await ctx.files.remove(tempFile)
-  }
+  const { restore, report } = await prepareRestore(ctx, spec, { ...job, tempFile })
+  await restoreFile(ctx, { ...job, file: tempFile, restore })
+  return report
 }
 
 /**

@@ -3,16 +3,18 @@
 // such as a point in time of a backup. This module validates the arguments and shows progress;
 // `saveSnapshot` receives the stream, verifies its digest and writes the file.
 
-import path from 'node:path'
 import type { Connection } from '../../../connection/connect.js'
 import { ConnectionError } from '../../../connection/errors.js'
+import { resolveTarget, type Target } from '../../../data/claim/target.js'
 import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import type { SalvageSource } from '../../../data/salvage/source-paths.js'
+import { checkSnapshotTarget, toSnapshotError } from '../../../data/snapshot/file/part-file.js'
 import {
   type SaveProgress,
   type SnapshotTarget,
   saveSnapshot,
 } from '../../../data/snapshot/file/save.js'
+import { cancelableFiles } from '../../../platform/cancelable-files.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { isBucketPath } from '../../../platform/url-scheme.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
@@ -169,11 +171,16 @@ function parseSalvagePath(from: SourceSpec | undefined): string {
 
 /** Rejects an unusable target before any data is downloaded, and warns of a misleading name. */
 async function checkTarget(ctx: CommandContext, { file, ifAbsent }: SaveOptions): Promise<void> {
-  if (parseObjectLocation(file) === undefined) await checkTargetPath(ctx, file)
+  const isFile = parseObjectLocation(file) === undefined && file !== standardOutput
+  const target = isFile ? await resolveFile(ctx, file) : undefined
   if (ifAbsent && (await ctx.files.exists(file))) {
     const problem = `nothing saved: ${file} already exists`
     const advice = 'if it is from an earlier run of this command, continue with that file'
     throw new CommandError(`${problem}; ${advice}`, { code: 'conditionNotMet' })
+  }
+  if (target?.isLink) {
+    const problem = `${file} is a link, and the snapshot replaces the link itself`
+    ctx.warning(`${problem}; to write the file behind it, specify ${target.path}`)
   }
   if (/\.(gz|tgz|zip|zst|xz|bz2)$/i.test(file)) {
     const problem = `${file} is not compressed, despite its name`
@@ -181,21 +188,11 @@ async function checkTarget(ctx: CommandContext, { file, ifAbsent }: SaveOptions)
   }
 }
 
-async function checkTargetPath({ files }: CommandContext, file: string): Promise<void> {
-  const stats = await files.stat(file).catch(() => undefined)
-  if (stats === undefined || stats.isFile) return
-  if (stats.isDirectory) {
-    // This is etcdctl's message, which scripts may match.
-    const reason = `rename ${file}.part ${file}: file exists`
-    const error = saveError(`could not rename ${file}.part to ${file} (${reason})`)
-    const name = path.join(file, 'snapshot.db')
-    throw Object.assign(error, {
-      hint: `${file} is a folder; specify a file name, such as ${name}`,
-    })
-  }
-  const hint = `to write into a pipe or device, use: snapshot save - > ${file}`
-  throw saveError(`${file} is not a regular file, and saving would replace it with one; ${hint}`)
-}
+const resolveFile = ({ files }: CommandContext, file: string): Promise<Target> =>
+  resolveTarget(file, 'file', { files }).catch((cause: unknown) => {
+    const { message, hint } = toSnapshotError(file, 'open', cause)
+    throw new CommandError(message, { code: 'interrupted', cause, hint })
+  })
 
 async function saveFromSource(
   ctx: CommandContext,
@@ -203,13 +200,22 @@ async function saveFromSource(
   { from, yes }: { from: SourceSpec; yes: boolean },
 ): Promise<void> {
   const { saveSourceAsSnapshot } = await import('../../../data/keyspace/sources/save-source.js')
+  const { listSourcePaths } = await import('../../../data/keyspace/sources/source-files.js')
   const spec = await resolveStoredLocation(ctx, from)
-  const revision = await writeOrUpload(ctx, file, async (localFile) => {
-    const saved = await saveSourceAsSnapshot(localFile, spec, ctx, {
+  const { files, clock, openBucket } = ctx
+  // Catch Ctrl-C, so that the command exits with 5 as it does without --from.
+  ctx.catchInterrupts()
+  const revision = await writeOrUpload(ctx, file, async (target) => {
+    const sources = await listSourcePaths(spec, { target, files })
+    await checkSnapshotTarget(target, { files, sources })
+    const deps = { files: cancelableFiles(ctx), clock, openBucket, signal: ctx.signal }
+    const saved = await saveSourceAsSnapshot(target, spec, deps, {
       confirmUsers: (warnings) => confirmOtherUsers(ctx, warnings, { yes }),
     })
     printNotices(ctx, saved.notices)
     return saved.revision
+  }).catch((error: unknown) => {
+    throw ctx.signal.aborted ? saveError('interrupted, nothing was saved', error) : error
   })
   await ctx.write(`Snapshot saved at ${file}\nRevision ${revision}\n`)
 }

@@ -13,7 +13,7 @@ import type { Event } from '../../../protocol/etcd/gen/kv.js'
 import { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import type { EventFilter } from './rows.js'
-import { StateFile } from './state-file.js'
+import type { StateFile } from './state-file.js'
 import { checkpointAfter, type WatchStep } from './step.js'
 import { type StepOptions, watchSteps } from './step-source.js'
 
@@ -40,12 +40,14 @@ export async function* startResumableWatch(
   let remainingCount = eventCount ?? Number.POSITIVE_INFINITY
   let hasResponse = false
   try {
-    const state = stateFile === undefined ? undefined : new StateFile(stateFile, ctx.files)
-    const checkpoint = await state?.read()
-    const steps = watchSteps(ctx, { connection, createRequest, checkpoint, signal }, options)
+    await using state = stateFile === undefined ? undefined : await openState(ctx, stateFile)
+    const { checkpoint, origin } = (await state?.resume(ctx, createRequest)) ?? {}
+    const params = { connection, createRequest, checkpoint, origin, signal }
+    const steps = watchSteps(ctx, params, options)
     let previous = checkpoint ?? { revision: 0n, extraEvents: 0 }
     for await (const step of steps) {
-      hasResponse = true
+      if (step.kind === 'origin') state?.setOrigin(step.origin)
+      else hasResponse = true
       const response = responseOf(step)
       const events: Event[] = []
       for (const event of response?.events ?? []) {
@@ -77,6 +79,9 @@ export async function* startResumableWatch(
     })
   }
 }
+
+const openState = async ({ files }: CommandContext, name: string): Promise<StateFile> =>
+  (await import('./state-file.js')).StateFile.open(name, files)
 
 /** Returns what the consumer receives for a step, if anything. */
 function responseOf(step: WatchStep): WatchResponse | undefined {

@@ -13,6 +13,7 @@ import { keyAfter } from '../../../protocol/etcd/key-order.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
+import type { Origin } from './origin.js'
 import type { WatchStep } from './step.js'
 
 export interface StepOptions {
@@ -29,6 +30,8 @@ interface WatchParams {
   createRequest: WatchCreate
   /** The checkpoint saved by an earlier run, if any. */
   checkpoint: Checkpoint | undefined
+  /** The origin of that checkpoint, if it is known. */
+  origin: Origin | undefined
   signal: AbortSignal
 }
 
@@ -45,13 +48,21 @@ export async function* watchSteps(
     ...(only !== undefined && { filters: [filters[only]] }),
   }
   const { connection, signal, checkpoint } = params
+  const call = { deadlineMs: ctx.globals.commandTimeoutMs, signal }
+  const findOrigin = async (saved?: Origin) =>
+    stateFile === undefined
+      ? undefined
+      : (await import('./origin.js')).readOrigin({ ...params, call }, saved)
   if (checkpoint === undefined && !initial) {
     for await (const response of connection.watch(request, { signal })) {
       yield { kind: 'response', response }
+      if (!response.created) continue
       // The first checkpoint is the revision at which the watch was created. Every later change
       // arrives as an event.
-      if (response.created)
-        yield { kind: 'checkpoint', revision: BigInt(response.header?.revision ?? '0') }
+      yield { kind: 'checkpoint', revision: BigInt(response.header?.revision ?? '0') }
+      // The watch outlasts an outage or ends by its timeout, so this read must not fail it.
+      const found = response.canceled ? undefined : await findOrigin().catch(() => undefined)
+      if (found) yield { kind: 'origin', origin: found.origin, isResumed: true }
     }
     return
   }
@@ -60,7 +71,23 @@ export async function* watchSteps(
     extraEvents: 0,
     list: { since: 0n, after: undefined },
   }
+  const restartAfter = (failure: ResumeFailure): Checkpoint => {
+    if (initial) return restartListing(ctx, failure, position.revision)
+    const advice = 'use --initial to print the existing keys and watch from there'
+    throw new CommandError(`${failure.reason}; ${advice}`)
+  }
+  let found = await findOrigin(params.origin)
+  if (found?.evidence !== undefined) {
+    const reason = `the cluster was restored or replaced: ${found.evidence}`
+    position = restartAfter({ reason, isRestored: true })
+  }
   while (true) {
+    if (found) {
+      // A checkpoint that is ahead of the cluster is not of this origin, and will be refused.
+      const isResumed =
+        position === checkpoint && position.revision <= found.origin.position.revision
+      yield { kind: 'origin', origin: found.origin, isResumed }
+    }
     if (position.list !== undefined) {
       const revision =
         only === 'delete'
@@ -75,12 +102,8 @@ export async function* watchSteps(
       checkpoint: position,
     })
     if (resumeFailure === undefined) return
-    if (!initial) {
-      const advice = 'use --initial to print the existing keys and watch from there'
-      const problem = `${resumeFailure.reason}; ${advice}`
-      throw new CommandError(problem)
-    }
-    position = restartListing(ctx, resumeFailure, position.revision)
+    position = restartAfter(resumeFailure)
+    found = await findOrigin()
   }
 }
 

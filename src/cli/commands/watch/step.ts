@@ -5,12 +5,15 @@ import type { Checkpoint } from '../../../connection/watch/watch-checkpoint.js'
 import { revisionOf } from '../../../connection/watch/watch-position.js'
 import type { Event } from '../../../protocol/etcd/gen/kv.js'
 import type { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
+import type { Origin } from './origin.js'
 
 export type WatchStep =
   | { readonly kind: 'response'; readonly response: WatchResponse }
   | ListingStep
   /** All events up to `revision` have been handled. Nothing is printed. */
   | { readonly kind: 'checkpoint'; readonly revision: bigint }
+  /** The following checkpoints have this origin, and with `isResumed` so has the previous one. */
+  | { readonly kind: 'origin'; readonly origin: Origin; readonly isResumed: boolean }
 
 /** A batch of the keys that exist at `revision` and were modified after `since`, as put events. */
 export interface ListingStep {
@@ -37,6 +40,8 @@ export function checkpointAfter(
       return checkpointAfterKeys(step, count)
     case 'checkpoint':
       return { revision: step.revision, extraEvents: 0 }
+    case 'origin':
+      return step.isResumed ? previous : undefined
   }
 }
 

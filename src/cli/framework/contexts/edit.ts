@@ -1,19 +1,18 @@
 // This module edits the contexts file, in which users save cluster configurations by name, while
-// preserving comments, order and unknown fields. As in Git, the new text is written to FILE.lock,
-// which only one command can create, and that file is then renamed. Concurrent edits are therefore
-// not lost, and readers never see a partial file. Only its owner can read the file, because it may
-// contain passwords.
+// preserving comments, order and unknown fields. The file is claimed before it is read, so
+// concurrent edits are not lost, and readers never see a partial file. Only its owner can read the
+// file, because it may contain passwords.
 
-import { fsyncSync } from 'node:fs'
-import { type FileHandle, mkdir, open, realpath, rename, rm } from 'node:fs/promises'
-import path from 'node:path'
 import { type Document, isMap, isNode, isScalar, type YAMLMap } from 'yaml'
-import type { Clock } from '../../../platform/clock.js'
+import { FileClaim } from '../../../data/claim/file-claim.js'
+import { ClaimError } from '../../../data/claim/target.js'
+import type { Files } from '../../../platform/files.js'
 import { OperatingError } from '../../../platform/operating-error.js'
 import { systemErrorText } from '../../../platform/system-error.js'
 import { type CommandContext, UsageError } from '../command.js'
+import { parseWithOwnComments, removeEntry } from './comments.js'
 import { createConfigError } from './content.js'
-import { type ContextsDocument, findMapEntry, parseContextsDocument } from './document.js'
+import { type ContextsDocument, findMapEntry } from './document.js'
 import { normalizeFieldName, readContextsText } from './file.js'
 import { locateContextsFile } from './location.js'
 
@@ -38,11 +37,11 @@ export function applyContextEdit(
   file: string,
 ): string {
   const usesCrlf = text?.includes('\r\n') === true
-  const document = parseContextsDocument((text ?? newFileHeader).replaceAll('\r\n', '\n'), file)
+  const document = parseWithOwnComments((text ?? newFileHeader).replaceAll('\r\n', '\n'), file)
   const { yaml } = document
   if (edit.kind === 'use') setCurrent(yaml, edit.name)
   else if (edit.kind === 'remove') {
-    yaml.deleteIn(['contexts', edit.name])
+    removeEntry(yaml.get('contexts', true), edit.name, { keepsComment: false })
     if (isCurrent(yaml, edit.name)) setCurrent(yaml, undefined)
   } else setContext(document, edit)
   const editedText = yaml.toString({ lineWidth: 0, flowCollectionPadding: false })
@@ -50,7 +49,8 @@ export function applyContextEdit(
 }
 
 function setCurrent(yaml: Document, name: string | undefined): void {
-  if (name === undefined) yaml.delete('current')
+  // The comment above `current` is often that of the whole file.
+  if (name === undefined) removeEntry(yaml.contents, 'current', { keepsComment: true })
   else if (yaml.has('current') || !isMap(yaml.contents)) yaml.set('current', name)
   else yaml.contents.items.unshift(yaml.createPair('current', name))
 }
@@ -112,58 +112,36 @@ function setField(
   entry.value = node
 }
 
+/** An edit takes milliseconds, so 5 seconds suffice for many concurrent commands. */
+const attemptsMax = 200
+const retryMs = 25
+
 /** Reads the contexts file, applies `edit`, and replaces the file atomically. */
 export async function updateContextsFile(
-  { env, clock }: Pick<CommandContext, 'env' | 'clock'>,
+  { env, clock, files }: Pick<CommandContext, 'env' | 'clock' | 'files'>,
   edit: ContextEdit,
 ): Promise<void> {
   const { file } = locateContextsFile(env)
   if (file === undefined) {
     throw new UsageError('cannot save contexts: neither HOME nor XDG_CONFIG_HOME is set', 'failure')
   }
-  try {
-    await replaceUnderLock(file, clock, async () =>
-      applyContextEdit(await readContextsText(file), edit, file),
-    )
-  } catch (error) {
-    if (error instanceof OperatingError) throw error
-    throw new UsageError(`${file} cannot be written: ${systemErrorText(error) ?? error}`, 'failure')
-  }
-}
-
-async function replaceUnderLock(file: string, clock: Clock, getText: () => Promise<string>) {
-  await mkdir(path.dirname(file), { recursive: true, mode: 0o700 })
-  // The file may be a symbolic link, as with managed dotfiles, so replace its target.
-  const target = await realpath(file).catch(() => file)
-  const lockPath = `${target}.lock`
-  const handle = await createLockFile(lockPath, clock)
-  try {
+  for (let attempt = 1; ; attempt++) {
     try {
-      await handle.writeFile(await getText())
-      fsyncSync(handle.fd) // Under Yarn's Plug'n'Play, `handle.sync` is not implemented.
-    } finally {
-      await handle.close()
-    }
-    await rename(lockPath, target)
-  } catch (error) {
-    await rm(lockPath, { force: true })
-    throw error
-  }
-}
-
-/** An edit takes milliseconds, so 5 seconds suffice for many concurrent commands. */
-const lockAttemptsMax = 200
-const lockRetryMs = 25
-
-async function createLockFile(lockPath: string, clock: Clock): Promise<FileHandle> {
-  for (let attempt = 0; attempt < lockAttemptsMax; attempt++) {
-    try {
-      return await open(lockPath, 'wx', 0o600)
+      return await editUnderClaim(file, edit, files)
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error
+      const isInUse = error instanceof ClaimError && error.refusal === 'inUse'
+      if (!isInUse || attempt === attemptsMax) {
+        if (error instanceof OperatingError) throw error
+        const reason = systemErrorText(error) ?? error
+        throw new UsageError(`${file} cannot be written: ${reason}`, 'failure')
+      }
     }
-    await new Promise<void>((resolve) => clock.after(lockRetryMs, resolve))
+    await new Promise<void>((resolve) => clock.after(retryMs, resolve))
   }
-  const problem = 'another command is changing the contexts'
-  throw new UsageError(`${problem}; if none is running, remove ${lockPath}`, 'failure')
+}
+
+/** Inside the loop, esbuild's translation of `using` would rethrow an earlier attempt's error. */
+async function editUnderClaim(file: string, edit: ContextEdit, files: Files): Promise<void> {
+  await using claim = await FileClaim.acquire(file, { files, createsParents: true })
+  await claim.replace(Buffer.from(applyContextEdit(await readContextsText(file), edit, file)))
 }

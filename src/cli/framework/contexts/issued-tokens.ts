@@ -6,9 +6,10 @@
 // commands only log in again.
 import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises'
+import { readdir, rm, stat, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { parseProxyUrl } from '../../../connection/proxy/proxy-url.js'
+import type { Files } from '../../../platform/files.js'
 import { GeneralError } from '../../../platform/operating-error.js'
 import type { Secret } from '../../../platform/secret.js'
 import { loginNameOf } from '../cluster/connect-options.js'
@@ -44,12 +45,14 @@ export function isTokenOnRecord(issued: IssuedToken, env: Environment): boolean 
 
 export async function recordToken(
   issued: IssuedToken,
-  { env, wallMs }: { env: Environment; wallMs: number },
+  { env, wallMs, files }: { env: Environment; wallMs: number; files: Files },
 ): Promise<void> {
   const file = recordPath(issued, env)
   if (file === undefined) throw new GeneralError('neither HOME nor XDG_STATE_HOME is set')
   const folder = path.dirname(file)
-  await mkdir(folder, { recursive: true, mode: 0o700 })
+  // A state directory that belongs to root would keep its user from saving undo data.
+  const { findInheritedOwner, withOwner } = await import('../../../data/claim/owner.js')
+  await withOwner(files, await findInheritedOwner(folder, files)).makeDir(folder)
   for (const name of await readdir(folder)) {
     const other = path.join(folder, name)
     // Another process may remove the same record.

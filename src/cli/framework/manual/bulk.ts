@@ -11,7 +11,8 @@ With --nested, it writes nested YAML for editing, which \`import --to-prefix PRE
 with a lease are left out, and all others must be text.
 
 With --to-dir, it writes one file per key, for up to 100,000 keys, into a directory that \`import\`
-can read. docs/reference/file-formats.md describes the file names.
+can read. A later export removes only the files that an earlier one wrote.
+docs/reference/file-formats.md describes the file names.
 
 With --manifest, it writes Kubernetes objects for kubectl: a single object, all objects of a kind, a
 namespace, or a CustomResourceDefinition with its objects. It leaves out what Kubernetes or an

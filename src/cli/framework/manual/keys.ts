@@ -136,8 +136,8 @@ variable that is too large for the system (128 KiB on Linux) is left unset.
 
 With --state, the watch resumes where its previous run stopped; give each watch its own file. After
 a kill, the last events may be repeated. If the changes since the previous run are compacted, it
-exits with 1, or with --initial continues and warns that it may miss deletions. Delete the file
-if the cluster is restored or emptied: a later run notices that only while the revision is lower.
+exits with 1, or with --initial continues and warns that it may miss deletions. The same
+happens if it finds that the cluster was restored. A missing or empty file means a first run.
 
 With -i, each line of standard input is \`progress\` or \`watch KEY\`. A line takes only --prefix,
 --rev, --prev-kv and --progress-notify. --decode and --where go on the command line.

@@ -82,7 +82,7 @@ $ tsctl snapshot save s3://backups/prod.db
 $ tsctl snapshot save salvaged.db --from /var/lib/etcd --salvage
 ! needs a stopped member
 * If the command is interrupted, it leaves no file behind and exits with code 5.
-* An existing file is replaced, unless --if-absent is set.
+* An existing file is replaced, unless --if-absent is set. So is a link, with a warning.
 * If a backup's cluster has lost its data and started empty, --from needs a moment, such as
 FOLDER@h1. Without one, the exit code is 7.
 * --salvage never writes to its source. If the saved snapshot may lack something, it prints what,

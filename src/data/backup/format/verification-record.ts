@@ -62,21 +62,30 @@ function parseVerification(text: string): Verification | undefined {
 }
 
 export async function writeVerification(store: Store, verification: Verification): Promise<void> {
-  const existing = (await store.list()).map(({ name }) => name).filter(isVerificationFile)
+  const names = (await store.list()).map(({ name }) => name)
   const name = `verified-${formatTimestamp(verification.time)}.json`
-  if (existing.includes(name)) return
+  if (names.includes(name)) return
   const stored: StoredVerification = {
     time: verification.time,
     history: verification.history,
     revision: verification.revision,
     snapshot: verification.snapshot,
   }
+  const content = Buffer.from(`${JSON.stringify(stored)}\n`)
+  await (store.publish?.(name, content) ?? createWith(store, name, content))
+  // A killed run leaves a partial file. One with a later time belongs to a run that has just begun.
+  const isLeftOver = (other: string): boolean =>
+    other < name && isVerificationFile(other.replace(/\.part$/, ''))
+  for (const other of names)
+    if (isVerificationFile(other) || isLeftOver(other)) await removeIfAllowed(store, other)
+}
+
+async function createWith(store: Store, name: string, content: Buffer): Promise<void> {
   const file = await store.create(name)
   try {
-    await file.append([Buffer.from(`${JSON.stringify(stored)}\n`)])
+    await file.append([content])
     await file.sync()
   } finally {
     await file.close()
   }
-  for (const oldName of existing) await removeIfAllowed(store, oldName)
 }

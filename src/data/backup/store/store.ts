@@ -51,6 +51,11 @@ export interface Store {
    * created is stored, and failures are reported by the file. Only a bucket has this method.
    */
   createDeferred?(name: string): AppendOnlyFile
+  /**
+   * Stores a small file for another process than the agent, so that the file appears complete and
+   * the agent can read it. It is absent in a bucket, where `create` does both.
+   */
+  publish?(name: string, content: Uint8Array): Promise<void>
   /** Removes a file. A missing file is not an error. */
   remove(name: string): Promise<void>
   /** Returns whether an agent's lock file exists. It is absent in a bucket, which has none. */
@@ -163,6 +168,11 @@ export function createFolderStore(folder: string, files: Files): Store {
       return new LocalAppendOnlyFile(name, await files.open(pathOf(name), 'create'), () =>
         files.syncDir(folder),
       )
+    },
+    async publish(name, content) {
+      const { FileClaim } = await import('../../claim/file-claim.js')
+      await using claim = await FileClaim.acquire(pathOf(name), { files, unlockedSuffix: '.part' })
+      await claim.replace(content)
     },
     async remove(name) {
       const { objects = [] } = (await findWithParts(name)) ?? {}

@@ -177,6 +177,12 @@ function decodeName(name: string): Buffer | undefined {
  * keys, the final line ending that editors add to a file is removed on reading.
  */
 export const metadataFileName = '%export.jsonl'
+/**
+ * Persisted format: the file that lists the paths of an export's key files, one on each line and
+ * with `/` between names, so that the next export removes no others. Its name hides it from the
+ * readers of all versions.
+ */
+export const fileListName = '.tsctl-files'
 /** The name of the subdirectory in which an export is written until it is complete. */
 export const stagingName = '%new'
 

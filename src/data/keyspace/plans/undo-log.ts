@@ -19,6 +19,7 @@ import type { Files } from '../../../platform/files.js'
 import { GeneralError } from '../../../platform/operating-error.js'
 import { withoutUserInfo } from '../../../platform/user-info.js'
 import { unsignedHexId } from '../../../protocol/etcd/ids.js'
+import { FileClaim } from '../../claim/file-claim.js'
 import { type Row, readJsonRows, rowBytes, rowLease } from '../export/export-file.js'
 import { compareToRange } from '../export/export-source.js'
 import type { RevisionSpan } from '../history/touched-keys.js'
@@ -94,37 +95,37 @@ async function listUndoFiles({ files, folder }: UndoFolder): Promise<UndoFile[]>
  */
 export class UndoWriter {
   readonly #undoFolder: UndoFolder
-  readonly #file: string
-  #handle: Awaited<ReturnType<Files['open']>> | undefined
+  readonly #claim: Promise<FileClaim>
   #size = 0
-  #writing: Promise<void>
+  #writing: Promise<unknown>
 
   constructor(undoFolder: UndoFolder, random: number) {
+    const { files, folder, wallMs } = undoFolder
     this.#undoFolder = undoFolder
-    this.#file = path.join(undoFolder.folder, `undo-${undoFolder.wallMs}-${random}.part`)
-    this.#writing = this.#open()
+    // The name is unique, so no lock is needed. The final name is known only at the end.
+    const name = path.join(folder, `undo-${wallMs}-${random}`)
+    this.#claim = FileClaim.acquire(name, { files, unlockedSuffix: '.part', createsParents: true })
+    this.#writing = this.#claim
     this.#writing.catch(() => undefined)
-  }
-
-  async #open(): Promise<void> {
-    const { files, folder } = this.#undoFolder
-    await files.makeDir(folder)
-    this.#handle = await files.open(this.#file, 'create')
   }
 
   /**
    * Appends the previous state of the keys that one revision changed. After a failure, every later
    * call fails too.
    */
-  add(keys: readonly UndoEntry[], revision: number, hashes: readonly number[]): Promise<void> {
+  async add(
+    keys: readonly UndoEntry[],
+    revision: number,
+    hashes: readonly number[],
+  ): Promise<void> {
     const lines = keys.map((key, index) => formatEntry(key, { revision, hash: hashes[index] ?? 0 }))
     const text = Buffer.from(lines.join(''))
     this.#writing = this.#writing.then(async () => {
       if (this.#size + text.length > bytesMax) throw new GeneralError('they are larger than 100 MB')
-      await this.#handle?.write([text], this.#size)
+      await (await this.#claim).handle.write([text], this.#size)
       this.#size += text.length
     })
-    return this.#writing
+    await this.#writing
   }
 
   /**
@@ -139,15 +140,16 @@ export class UndoWriter {
     await this.#writing
     const trailer: StoredUndoTrailer = { endpoints: endpoints.map(normalizeEndpoint) }
     const end = `${JSON.stringify(trailer)}\n`
-    await this.#handle?.write([Buffer.from(end)], this.#size)
-    await this.#handle?.close()
-    this.#handle = undefined
+    await using claim = await this.#claim
+    await claim.handle.write([Buffer.from(end)], this.#size)
     const name = `undo-${wallMs}-${clusterId}-${first}-${last}.jsonl`
-    await files.rename(this.#file, path.join(folder, name))
+    await claim.commit(name)
     let totalBytes = 0
     for (const other of await listUndoFiles(this.#undoFolder)) {
       const file = path.join(folder, other.name)
-      totalBytes += (await files.stat(file))?.size ?? 0
+      const stats = await files.stat(file)
+      if (!stats?.isFile) continue
+      totalBytes += stats.size
       const isKept = totalBytes <= bytesMax && wallMs - other.wallMs <= ageMaxMs
       if (other.name !== name && !isKept) await files.remove(file)
     }
@@ -156,8 +158,7 @@ export class UndoWriter {
   /** Closes and removes the unfinished file. */
   async abandon(): Promise<void> {
     await this.#writing.catch(() => undefined)
-    await this.#handle?.close().catch(() => undefined)
-    await this.#undoFolder.files.remove(this.#file).catch(() => undefined)
+    await (await this.#claim.catch(() => undefined))?.release()
   }
 }
 

@@ -1,71 +1,77 @@
-// This module writes a snapshot to FILE.part, as etcdctl does, and renames it to FILE when it is
-// complete. A run replaces an existing FILE.part, because a killed or stalled run must not block
-// later ones. If that run continues, it must neither rename nor remove the other's unfinished file.
-import { fstatSync } from 'node:fs'
+// This module claims a snapshot file with the names and error texts of etcdctl, which writes
+// FILE.part and renames it to FILE when it is complete.
 import path from 'node:path'
-import type { FileHandle, Files } from '../../../platform/files.js'
+import type { FileHandle } from '../../../platform/files.js'
 import { formatSystemError } from '../../../platform/system-error.js'
+import { FileClaim } from '../../claim/file-claim.js'
+import { ClaimError, type TargetOptions } from '../../claim/target.js'
 import { SnapshotError } from '../errors.js'
 
-/** Lets `write` fill and sync the partial file. If this rejects, that file has been removed. */
+const partSuffix = '.part'
+
+/** Lets `write` fill the partial file, and commits it. If this rejects, that file was removed. */
 export async function writeThroughPartFile<T>(
   target: string,
-  files: Files,
+  options: TargetOptions,
   write: (handle: FileHandle, partFile: string) => Promise<T>,
 ): Promise<T> {
-  const partFile = `${target}.part`
-  const handle = await openPartFile(files, partFile)
-  // The inode identifies the file only while it is open, because it may be reused afterwards.
-  const { descriptor } = handle
-  const inode = descriptor === undefined ? undefined : fstatSync(descriptor, { bigint: true }).ino
-  const isOwn = async () => inode === undefined || (await files.stat(partFile))?.inode === inode
-  try {
-    const result = await write(handle, partFile)
-    if (!(await isOwn())) {
-      const reason = `another process has replaced or removed ${partFile}`
-      throw new SnapshotError(`nothing was saved: ${reason}; give each run its own file`)
-    }
-    await handle.close()
-    await wrapErrors(files.rename(partFile, target), (error) => {
-      const reason = formatSystemError('rename', `${partFile} ${target}`, error)
-      return `could not rename ${partFile} to ${target} (${reason})`
-    })
-    await files.syncDir(path.dirname(target))
-    return result
-  } catch (error) {
-    const isRemovable = await isOwn().catch(() => false)
-    // The first error names the cause, also if the file cannot be closed or removed either.
-    await handle.close().catch(() => undefined)
-    if (isRemovable) await files.remove(partFile).catch(() => undefined)
-    throw error
-  }
-}
-
-/**
- * Creates the partial file. One that already exists is replaced instead of truncated, because it
- * may be a link to another file, or be readable by others.
- */
-async function openPartFile(files: Files, partFile: string): Promise<FileHandle> {
-  const opened = files.open(partFile, 'create').catch(async (error: NodeJS.ErrnoException) => {
-    if (error.code !== 'EEXIST') throw error
-    if ((await files.stat(partFile))?.isDirectory) throw Object.assign(error, { code: 'EISDIR' })
-    await files.remove(partFile)
-    return files.open(partFile, 'create')
+  await using claim = await claimSnapshotFile(target, options)
+  const result = await write(claim.handle, claim.tempPath)
+  await claim.commit().catch((error: unknown) => {
+    const isRename = Object(error).syscall === 'rename'
+    throw toSnapshotError(target, isRename ? 'rename' : 'sync', error)
   })
-  return wrapErrors(
-    opened,
-    (error) => `could not open ${partFile} (${formatSystemError('open', partFile, error)})`,
-  )
+  return result
 }
 
-/** Rethrows a failure of `operation` as a SnapshotError. */
-export async function wrapErrors<T>(
-  operation: Promise<T>,
-  message: (error: unknown) => string,
-): Promise<T> {
-  try {
-    return await operation
-  } catch (error) {
-    throw new SnapshotError(message(error), { cause: error })
+/** Throws unless a snapshot can be saved as `target`, for a caller that has to read much first. */
+export async function checkSnapshotTarget(target: string, options: TargetOptions): Promise<void> {
+  await (await claimSnapshotFile(target, options)).release()
+}
+
+function claimSnapshotFile(target: string, options: TargetOptions): Promise<FileClaim> {
+  const etcdctlRules = { unlockedSuffix: partSuffix, isLikeEtcdctl: true }
+  return FileClaim.acquire(target, { ...options, ...etcdctlRules }).catch((error: unknown) => {
+    throw toSnapshotError(target, 'open', error)
+  })
+}
+
+export function toSnapshotError(
+  target: string,
+  syscall: 'open' | 'sync' | 'rename',
+  cause: unknown,
+): SnapshotError {
+  if (cause instanceof ClaimError) return describeRefusal(target, cause)
+  const partFile = `${target}${partSuffix}`
+  const paths = syscall === 'rename' ? `${partFile} ${target}` : partFile
+  const reason = formatSystemError(syscall, paths, cause)
+  const messages = {
+    open: `could not open ${partFile} (${reason})`,
+    sync: `could not fsync snapshot: ${reason}`,
+    rename: `could not rename ${partFile} to ${target} (${reason})`,
+  }
+  return new SnapshotError(messages[syscall], { cause })
+}
+
+function describeRefusal(target: string, cause: ClaimError): SnapshotError {
+  switch (cause.refusal) {
+    case 'isFolder': {
+      // etcdctl fails at the rename, and scripts may match its message.
+      const { message } = toSnapshotError(target, 'rename', { code: 'EISDIR' })
+      const name = path.join(target, 'snapshot.db')
+      const hint = `${target} is a folder; specify a file name, such as ${name}`
+      return new SnapshotError(message, { cause, hint })
+    }
+    case 'isSpecial': {
+      const problem = `${cause.message}, and saving would replace it with one`
+      const advice = `to write into a pipe or device, use: snapshot save - > ${target}`
+      return new SnapshotError(`${problem}; ${advice}`, { cause })
+    }
+    case 'inUse': {
+      const problem = `nothing was saved: ${cause.message}`
+      return new SnapshotError(`${problem}; give each run its own file`, { cause })
+    }
+    default:
+      return new SnapshotError(cause.message, { cause })
   }
 }

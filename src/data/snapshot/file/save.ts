@@ -4,7 +4,7 @@ import type { FileHandle, Files } from '../../../platform/files.js'
 import { formatSystemError, originalError } from '../../../platform/system-error.js'
 import { SnapshotError } from '../errors.js'
 import { digestMismatchMessage, StreamingDigest } from './digest.js'
-import { wrapErrors, writeThroughPartFile } from './part-file.js'
+import { writeThroughPartFile } from './part-file.js'
 
 /** The fields of a Maintenance.Snapshot response that are used here. */
 export interface SnapshotBlob {
@@ -51,7 +51,7 @@ export async function saveSnapshot(
   options: SaveOptions,
 ): Promise<SavedSnapshot> {
   if (typeof target !== 'string') return receiveSnapshot(blobs, target, options)
-  return writeThroughPartFile(target, options.files, (handle, partFile) =>
+  return writeThroughPartFile(target, { files: options.files }, (handle, partFile) =>
     receiveToFile(handle, partFile, blobs, options),
   ).catch((error: unknown) => {
     throw originalError(error)
@@ -68,9 +68,6 @@ async function receiveToFile(
   try {
     const result = await receiveSnapshot(blobs, writer, options)
     await writer.flush()
-    const formatError = (error: unknown) =>
-      `could not fsync snapshot: ${formatSystemError('sync', partFile, error)}`
-    await wrapErrors(handle.sync(), formatError)
     return result
   } finally {
     await writer.idle()
@@ -142,9 +139,10 @@ class BatchWriter implements SnapshotTarget {
     ;[this.#batch, this.#spareBatch] = [this.#spareBatch, this.#batch]
     this.#position += this.#batchBytes
     this.#batchBytes = 0
-    const formatError = (error: unknown) =>
-      `could not write snapshot: ${formatSystemError('write', this.#file, error)}`
-    this.#writing = wrapErrors(this.#handle.write([batch], position), formatError)
+    this.#writing = this.#handle.write([batch], position).catch((cause: unknown) => {
+      const reason = formatSystemError('write', this.#file, cause)
+      throw new SnapshotError(`could not write snapshot: ${reason}`, { cause })
+    })
     this.#writing.catch(() => {}) // The rejection is handled by the next await of `#writing`.
   }
 }

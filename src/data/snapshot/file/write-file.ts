@@ -17,11 +17,10 @@ export async function writeSnapshotFile(
   buckets: readonly (Bucket | BucketStream)[],
   { files, checkSource }: WriteDeps,
 ): Promise<void> {
-  await writeThroughPartFile(target, files, async (handle) => {
+  await writeThroughPartFile(target, { files }, async (handle) => {
     const checking = checkSource?.() ?? Promise.resolve()
     await awaitBoth(checking, writeDatabase(handle, buckets, {}))
     const { computed, contentBytes } = await readDigest(handle)
     await handle.write([computed], contentBytes)
-    await handle.sync()
   })
 }

@@ -7,15 +7,13 @@
 //     DATA/member/wal/0-0.wal                one entry per member, all committed
 //
 // The snapshot's digest is computed concurrently on another thread. The new file does not become a
-// valid database until the digest has been verified. On any failure, everything that was created is
-// removed.
+// valid database until the digest has been verified. The files are written to a temporary folder,
+// and appear in the data directory only when all of them are complete.
 
 import path from 'node:path'
-import { absolutePath } from '../../../platform/absolute-path.js'
 import { type Clock, systemClock } from '../../../platform/clock.js'
 import type { FileHandle, Files } from '../../../platform/files.js'
 import { type Log, silentLog } from '../../../platform/log.js'
-import { hasErrorCode } from '../../../platform/operating-error.js'
 import {
   formatSystemError,
   originalError,
@@ -33,12 +31,14 @@ import {
 import type { MemberRecord } from '../../../storage/schema.js'
 import { writeSnapFile } from '../../../storage/snap-file.js'
 import { createWal } from '../../../storage/wal/open.js'
+import { isClaimEntry } from '../../claim/folder-claim.js'
+import { ClaimError } from '../../claim/target.js'
 import { awaitBoth } from '../await-both.js'
 import { SnapshotError } from '../errors.js'
 import { unpackSnapshot } from '../file/compressed.js'
 import { diagnoseFile } from '../file/diagnose-file.js'
 import { digestMismatchMessage, hasDigest, openForReading, readDigest } from '../file/digest.js'
-import { findOwner, giveToOwner, listPaths } from './ownership.js'
+import { type ClaimedDirs, claimDirs } from './claimed-dirs.js'
 import { rebuildDatabase } from './rebuild.js'
 import { findStartRevisionProblem } from './start-revision.js'
 
@@ -124,7 +124,15 @@ export async function restoreSnapshot(
   const localMember = members.find(({ name }) => name === options.name)
   if (localMember === undefined) throw new SnapshotError(`no member ${options.name}`)
   const paths = await resolveTargetPaths(options, deps.files)
-  await using unpacked = await unpackSnapshot(file, deps)
+  const rethrow = (thrown: unknown): never => {
+    const cause = originalError(thrown)
+    if (cause instanceof ClaimError) throw new SnapshotError(cause.message, { cause })
+    if (systemErrorText(cause) === undefined) throw cause
+    const reason = formatSystemError('write', paths.dataDir, cause)
+    throw new SnapshotError(`could not restore ${file} (${reason})`, { cause })
+  }
+  await using dirs = await claimDirs(paths, deps.files).catch(rethrow)
+  await using unpacked = await unpackSnapshot(file, { ...deps, files: dirs.files })
   const { files } = unpacked
   await using source = await openForReading(file, files)
   await checkHasDigest(file, source, options)
@@ -139,23 +147,14 @@ export async function restoreSnapshot(
   log.info('restoring snapshot', logFields(file, paths))
   const verified = checkDigest(source, options, deps)
   try {
-    const written = writeDataDir(
-      file,
-      restored,
-      paths,
-      { ...options, verified },
-      { ...deps, files },
-    )
+    const written = writeDataDir(file, restored, dirs, { ...options, verified }, { ...deps, files })
     await awaitBoth(verified, written)
-  } catch (thrown) {
-    const error = originalError(thrown)
-    await removeUnfinished(paths, deps.files)
+    await dirs.commit()
+  } catch (error) {
     // For a damaged file, report the digest mismatch as etcd's tools do, even if a damaged page was
     // noticed first.
     await verified
-    if (systemErrorText(error) === undefined) throw error
-    const reason = formatSystemError('write', paths.dataDir, error)
-    throw new SnapshotError(`could not restore ${file} (${reason})`, { cause: error })
+    rethrow(error)
   }
   for (const { id, peerUrls } of members) {
     log.info('added member', {
@@ -172,7 +171,7 @@ interface RestorePaths {
   readonly dataDir: string
   readonly snapDir: string
   readonly walDir: string
-  /** Whether the data directory already existed (empty). If so, it is kept after a failure. */
+  /** Whether the data directory already existed (empty). */
   readonly hadDataDir: boolean
 }
 
@@ -195,7 +194,7 @@ async function resolveTargetPaths(options: RestoreOptions, files: Files): Promis
   const dataDir = dataDirOf(options)
   const walDir = options.walDir || path.join(dataDir, 'member', 'wal')
   const names = await listIfExists(dataDir, files)
-  if (names !== undefined && names.length > 0)
+  if (names?.some((name) => !isClaimEntry(name)))
     throw new SnapshotError(dataDirNotEmptyMessage(dataDir))
   if (options.walDir && (await files.exists(walDir))) {
     throw new SnapshotError(`wal-dir "${walDir}" exists`)
@@ -260,7 +259,7 @@ async function checkDigest(
 async function writeDataDir(
   file: string,
   { memberId, clusterId: cluster, members }: RestoredMember,
-  { dataDir, snapDir, walDir, hadDataDir }: RestorePaths,
+  { snapDir, walDir }: ClaimedDirs,
   { verified, ...options }: RestoreOptions & { verified: Promise<void> },
   { files, log = silentLog, clock = systemClock, progress, signal }: RestoreDeps,
 ): Promise<void> {
@@ -292,25 +291,6 @@ async function writeDataDir(
   } finally {
     await wal.close()
   }
-  if (hadDataDir) await inheritOwner({ dataDir, snapDir, walDir }, files)
-  const dirs = [snapDir, walDir, path.dirname(walDir), path.join(dataDir, 'member'), dataDir]
-  for (const dir of [...dirs, path.dirname(absolutePath(dataDir))]) await files.syncDir(dir)
-}
-
-/** Gives the new files to the owner of the data directory, as whom the member will run. */
-async function inheritOwner(
-  { dataDir, snapDir, walDir }: Omit<RestorePaths, 'hadDataDir'>,
-  files: Files,
-): Promise<void> {
-  const owner = await findOwner([dataDir], files)
-  const paths = [...(await listPaths(snapDir, files)), ...(await listPaths(walDir, files))]
-  try {
-    for (const file of [...paths, snapDir, walDir, path.dirname(snapDir)])
-      await giveToOwner(file, owner, files)
-  } catch (error) {
-    // Root in a container may lack the capability, and etcdutl succeeds there.
-    if (!hasErrorCode(error, 'EPERM')) throw error
-  }
 }
 
 function chooseRevision(
@@ -341,11 +321,3 @@ const confStateOfVoters = (members: readonly MemberRecord[]): ConfState =>
 
 /** Omits the name and the client URLs, because each member publishes its own when it starts. */
 const withoutName = ({ id, peerUrls, isLearner }: MemberRecord) => ({ id, peerUrls, isLearner })
-
-async function removeUnfinished(paths: RestorePaths, files: Files): Promise<void> {
-  const { dataDir, walDir, hadDataDir } = paths
-  await files.remove(hadDataDir ? path.join(dataDir, 'member') : dataDir)
-  // This cannot remove existing data: `resolveTargetPaths` has checked that the WAL directory did
-  // not exist.
-  await files.remove(walDir)
-}

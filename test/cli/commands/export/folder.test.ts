@@ -79,7 +79,7 @@ test('keys that differ only in case get distinct files on a case-insensitive fil
   await tsctl('export', '--to-dir', folder)
   const names = execFileSync('find', [folder, '-type', 'f'], { encoding: 'utf8' })
   const lowercaseNames = names.toLowerCase().trimEnd().split('\n')
-  expect(new Set(lowercaseNames).size).toBe(6)
+  expect(new Set(lowercaseNames).size).toBe(7)
 })
 
 describe('an exported folder', () => {
@@ -111,7 +111,106 @@ describe('an exported folder', () => {
     await mkdir(inFolder('.git'))
     await etcd.delete('app/a')
     expect(await tsctl('export', 'app', '--to-dir', folder)).toMatch(/^0 /)
-    expect((await readdir(folder)).sort()).toEqual(['%export.jsonl', '.git', 'b', 'pem'])
+    expect((await readdir(folder)).sort()).toEqual([
+      '%export.jsonl',
+      '.git',
+      '.tsctl-files',
+      'b',
+      'pem',
+    ])
+  })
+
+  const exportAgain = (): Promise<string> => tsctl('export', 'app', '--to-dir', folder)
+  const listFiles = (): string =>
+    execFileSync(
+      'find',
+      ['.', '-mindepth', '1', '!', '-name', '%export.jsonl', '!', '-name', '.tsctl-files'],
+      { cwd: folder, encoding: 'utf8' },
+    )
+      .trimEnd()
+      .replaceAll('./', '')
+      .split('\n')
+      .sort()
+      .join(' ')
+
+  test('keeps the files that no export wrote, and names them', async () => {
+    await mkdir(inFolder('scripts'))
+    for (const name of ['README.md', 'scripts/deploy.sh', 'b/notes', 'b/.keep'])
+      await writeFile(inFolder(name), 'x')
+    await etcd.delete('app/b/c')
+    await put({ 'app/b/d': '4' })
+    expect(await exportAgain()).toMatch(
+      /^0 .*so they stay.*: README.md, b\/notes, scripts\/deploy.sh$/,
+    )
+    expect(listFiles()).toBe('README.md a b b/.keep b/d b/notes pem scripts scripts/deploy.sh')
+  })
+
+  test('changes files into folders and back without a warning', async () => {
+    await etcd.delete('app/b/c')
+    await put({ 'app/b': '1', 'app/a/é': '2' })
+    expect(await exportAgain()).toBe(`0 | 4 keys in ${folder}`)
+    expect(listFiles().normalize()).toBe('a a/%value a/é b pem')
+    await etcd.deletePrefix('app/a')
+    expect(await exportAgain()).toBe(`0 | 2 keys in ${folder}`)
+    expect(listFiles()).toBe('b pem')
+  })
+
+  test('replaces an added file that has become a key, with a warning', async () => {
+    await writeFile(inFolder('new'), 'mine')
+    await put({ 'app/new': '1' })
+    expect(await exportAgain()).toMatch(/^0 .*keys replace them: new$/)
+    expect(await exportAgain()).toBe(`0 | 4 keys in ${folder}`)
+  })
+
+  test.each([
+    ['scripts/deploy.sh', 'app/scripts'],
+    ['scripts', 'app/scripts/x'],
+  ])('is unchanged if its file %s is in the way of %s', async (file, key) => {
+    await mkdir(path.dirname(inFolder(file)), { recursive: true })
+    await writeFile(inFolder(file), 'mine')
+    await put({ [key]: '1' })
+    const before = listFiles()
+    expect(await exportAgain()).toMatch(/^1 .*is in the way of a key/)
+    expect(listFiles()).toBe(before)
+  })
+
+  test('of a version that listed no files is replaced, and the removed files are named', async () => {
+    await rm(inFolder('.tsctl-files'))
+    await writeFile(inFolder('README.md'), 'x')
+    await etcd.delete('app/b/c')
+    expect(await exportAgain()).toMatch(/^0 .*are removed: README.md, b\/c$/)
+    expect(listFiles()).toBe('a pem')
+  })
+
+  test('loses nothing outside it or in .git through its list or a link', async () => {
+    const outside = `${folder}-outside`
+    await mkdir(outside)
+    await mkdir(inFolder('.git'))
+    await writeFile(path.join(outside, 'c'), 'mine')
+    await symlink(outside, inFolder('link'))
+    const listed = ['a', 'b/c', 'pem', '.git', 'link/c', `../${path.basename(outside)}/c`]
+    await writeFile(inFolder('.tsctl-files'), listed.join('\r\n'))
+    expect(await exportAgain()).toMatch(/^0 .*so they stay.*: link$/)
+    expect(listFiles()).toBe('.git a b b/c link pem')
+    expect(await readdir(outside)).toEqual(['c'])
+  })
+
+  test('is completed by the next export, whichever rename has failed', async () => {
+    await writeFile(inFolder('README.md'), 'x')
+    for (let failing = 1, code = 1; code !== 0; failing++) {
+      await put({ 'app/gone': '1' })
+      let renameCount = 0
+      const rename: Files['rename'] = (from, to) =>
+        ++renameCount === failing ? Promise.reject(new Error('EIO')) : systemFiles.rename(from, to)
+      const env = { ETCDCTL_ENDPOINTS: server.endpoint }
+      const options = { env, connection: 'real', files: { ...systemFiles, rename } } as const
+      code = (await run(['export', 'app', '--to-dir', folder], options)).code
+      if (code !== 0 && failing > 1)
+        expect(await tsctl('ls', '--from', folder)).toMatch(/interrupted/)
+      await etcd.delete('app/gone')
+      expect(await exportAgain()).toMatch(/^0 .*: README.md$/)
+      expect(listFiles()).toBe('README.md a b b/c pem')
+    }
   })
 })
 

@@ -2,7 +2,7 @@
 // arguments, output and exit codes, and how they handle damaged files.
 import { readFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
-import type { Files } from '../../../../src/platform/files.js'
+import type { Files, OpenMode } from '../../../../src/platform/files.js'
 import {
   database,
   readRecordedResults,
@@ -108,10 +108,15 @@ function expectClearOutcome({ code, stderr }: Run): void {
 }
 
 /** Returns a file system that contains only the file `s`. */
-const diskWith = (bytes: Uint8Array): Files => ({
-  ...inMemoryFiles(bytes),
-  exists: async (file) => file === 's',
-})
+/** Returns a disk in memory, on which `open` provides the file `s`. */
+function diskWith(bytes: Uint8Array, open = inMemoryFiles(bytes).open): Files {
+  const disk = new FakeFiles({ random: seededRandom(1) })
+  const [openOther, hasOther] = [disk.open.bind(disk), disk.exists.bind(disk)]
+  return Object.assign(disk, {
+    open: (file: string, mode: OpenMode) => (file === 's' ? open : openOther)(file, mode),
+    exists: async (file: string) => file === 's' || hasOther(file),
+  })
+}
 
 const smallSnapshot = () =>
   snapshotOf(database([record(2, 'a', '1'), record(3, 'b', '2')]), { pageSizeBytes: 1024 })
@@ -182,7 +187,7 @@ test('with --skip-hash-check, a damaged file is either restored or rejected with
 
 test('every command names a file that it may not read', async () => {
   const denied = Object.assign(new Error('EACCES'), { code: 'EACCES', syscall: 'open' })
-  const files = { ...diskWith(Buffer.alloc(0)), open: () => Promise.reject(denied) }
+  const files = diskWith(Buffer.alloc(0), () => Promise.reject(denied))
   for (const args of [
     ['snapshot', 'status', 's'],
     ['snapshot', 'verify', 's'],

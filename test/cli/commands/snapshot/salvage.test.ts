@@ -123,7 +123,7 @@ test('--include-uncommitted applies the end of the log, which other voters may h
 test('a target within the source and a source without keys are refused', async () => {
   const { dir, db, parent, target } = await createMember(puts(4))
   for (const from of [dir, db]) {
-    expect(lastLine(await salvage(db, from))).toContain('save the snapshot elsewhere')
+    expect(lastLine(await salvage(db, from))).toContain('is the database of a member')
   }
   await writeFile(db, 'text')
   expect(lastLine(await salvage(target, db))).toContain('no etcd key could be read')
@@ -134,7 +134,7 @@ test('a target that a link leads into the source is refused', async ({ skip }) =
   const { dir, parent } = await createMember(puts(4))
   await symlinkOrSkip(dir, `${parent}/link`, skip)
   const result = await salvage(`${parent}/link/out.db`, dir)
-  expect(lastLine(result)).toContain('save the snapshot elsewhere')
+  expect(lastLine(result)).toContain('which this command reads')
   expect(await readdir(parent)).toEqual(['data', 'link'])
 })
 

@@ -1,10 +1,11 @@
 // Tests `watch --state --initial` after the cluster was restored from a snapshot. Keys that
 // returned to older values must be reported, whether or not the revision was bumped, on the bundled
 // server and on etcd.
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { hexId } from '../../../../src/protocol/etcd/ids.js'
 import { startEmbedded } from '../../../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/real-etcd.js'
 import { run } from '../../framework/run.js'
@@ -15,7 +16,8 @@ beforeAll(async () => {
   dir = await mkdtemp(path.join(tmpdir(), 'restored-'))
   await using server = await startEmbedded({ storage: 'memory' })
   const { endpoint } = server
-  await tsctl(endpoint, 'put', 'w/a', 'old')
+  // The log shows a restore only if the snapshot has more revisions than a start has entries.
+  for (let count = 0; count < 10; count++) await tsctl(endpoint, 'put', 'w/a', 'old')
   await tsctl(endpoint, 'put', 'w/b', 'same')
   await tsctl(endpoint, 'snapshot', 'save', path.join(dir, 'backup.db'))
   for (const value of ['1', '2', '3']) await tsctl(endpoint, 'put', 'w/a', value)
@@ -59,7 +61,42 @@ const restoreModes: [string, readonly string[]][] = [
   ['raised', bumpFlags],
 ]
 
+/** The first server has had a random peer URL, and so another ID than a restored one can get. */
+async function giveOriginTheIdOf(endpoint: string): Promise<void> {
+  const [, id = ''] =
+    /"ClusterID" : (\d+)/.exec(await tsctl(endpoint, 'get', 'k', '-w', 'fields')) ?? []
+  const file = path.join(dir, '.before.tsctl-origin')
+  const origin = JSON.parse(await readFile(file, 'utf8'))
+  await writeFile(file, JSON.stringify({ ...origin, clusterId: hexId(id), raftTerm: '0' }))
+}
+
+/** Writes until the restored cluster has passed the saved revision, and resumes with the origin. */
+async function expectRestoreNoticed(endpoint: string, name: string): Promise<void> {
+  await copyFile(
+    path.join(dir, '.before.tsctl-origin'),
+    path.join(dir, `.${name}.state.tsctl-origin`),
+  )
+  for (const value of ['1', '2', '3', '4']) await tsctl(endpoint, 'put', 'w/c', value)
+  const args = ['watch', 'w/', '--prefix', '--state', path.join(dir, `${name}.state`), '--count=1']
+  const refused = await run(args, { env: { ETCDCTL_ENDPOINTS: endpoint }, connection: 'real' })
+  expect(`${refused.code} ${refused.stderr}`).toMatch(/^1 Error: the cluster was restored or repl/)
+  expect(await runWatch(endpoint, `${name}.state`, '1')).toEqual(['w/a=old'])
+  expect(await runWatch(endpoint, `${name}.state`, '2')).toEqual(['w/b=same', 'w/c=4'])
+}
+
 describe('the bundled server', () => {
+  test('is noticed at a higher revision by its ID', async () => {
+    const dataDir = await restoreSnapshot('other', ['--initial-cluster-token', 'other'])
+    await using server = await startEmbedded({ dataDir })
+    await expectRestoreNoticed(server.endpoint, 'other')
+  })
+
+  test('is noticed at a higher revision by its log, if it has kept its ID', async () => {
+    await using server = await startEmbedded({ dataDir: await restoreSnapshot('same', []) })
+    await giveOriginTheIdOf(server.endpoint)
+    await expectRestoreNoticed(server.endpoint, 'same')
+  })
+
   test.each(restoreModes)('reports restored values with revisions %s', async (name, flags) => {
     await using server = await startEmbedded({ dataDir: await restoreSnapshot(name, flags) })
     await expectRestoredValues(server.endpoint, name)
@@ -67,6 +104,13 @@ describe('the bundled server', () => {
 })
 
 describeWithEtcd('etcd', () => {
+  test('is noticed at a higher revision by its log, if it has kept its ID', async () => {
+    const dataDir = await restoreSnapshot('etcd same', [])
+    await using etcd = await startRealEtcd({ flags: [`--data-dir=${dataDir}`] })
+    await giveOriginTheIdOf(etcd.endpoint)
+    await expectRestoreNoticed(etcd.endpoint, 'etcd same')
+  })
+
   test.each(restoreModes)('reports restored values with revisions %s', async (name, flags) => {
     const dataDir = await restoreSnapshot(`etcd ${name}`, flags)
     await using etcd = await startRealEtcd({ flags: [`--data-dir=${dataDir}`] })

@@ -12,13 +12,14 @@ async function openStateFile() {
   onTestFinished(() => rm(dir, { recursive: true }))
   const file = path.join(dir, 'state')
   let method = ''
-  const state = new StateFile(file, {
+  const state = await StateFile.open(file, {
     ...systemFiles,
     rename(from, to) {
       method = 'replaced'
       return systemFiles.rename(from, to)
     },
   })
+  onTestFinished(() => state[Symbol.asyncDispose]())
   async function write(revision: bigint, list?: Checkpoint['list']): Promise<string> {
     method = 'in place'
     await state.write({ revision, extraEvents: 0, list })

@@ -1,5 +1,6 @@
 // Tests restoring a snapshot: what it creates, what it rejects, and that it leaves nothing behind
 // when it fails. A separate test runs a real etcd on the result.
+import { mkdirSync } from 'node:fs'
 import { mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { snapshotStatus } from '../../../../src/data/snapshot/checks/status.js'
@@ -288,7 +289,8 @@ test('a restore that is killed before the file is verified leaves no usable data
   const files: Files = { ...systemFiles, remove: async () => {} }
   const options = { ...restoreDefaults, dataDir: tempDir.file('data') }
   await expect(restoreSnapshot(tempDir.file('s'), options, { files })).rejects.toThrow('sha256')
-  const db = tempDir.file('data/member/snap/db')
+  expect(await readdir(tempDir.dir)).not.toContain('data')
+  const db = tempDir.file('.data.tsctl-new/member/snap/db')
   await expect(openDatabase(db, { files })).rejects.toThrow('expected a bbolt database')
 })
 
@@ -312,6 +314,27 @@ test('leaves nothing behind, whichever file operation fails', async () => {
     expect(await readdir(tempDir.file('empty'))).toEqual([])
     expect((await readdir(tempDir.dir)).sort()).toEqual(['counted', 'empty'])
   }
+})
+
+test.each(['data/member/wal', 'data/log', 'elsewhere/wal'])(
+  'the WAL is in %s if --wal-dir names that, and no temporary folder stays',
+  async (name) => {
+    await using tempDir = await temporaryDir()
+    await restoreRecorded(tempDir.file('data'), { walDir: tempDir.file(name) })
+    expect(await readdir(tempDir.file(name))).toContain('0000000000000000-0000000000000000.wal')
+    expect(`${await readdir(tempDir.dir, { recursive: true })}`).not.toContain('.tsctl-')
+  },
+)
+
+test('a restore whose directory another program has filled removes only its own files', async () => {
+  await using tempDir = await temporaryDir()
+  const [dataDir, walDir] = [tempDir.file('data'), tempDir.file('wal')]
+  const progress = (): void => void mkdirSync(`${dataDir}/member`, { recursive: true })
+  const options = { ...restoreDefaults, dataDir, walDir }
+  const restoring = restoreSnapshot(recordedFile, options, { ...deps, progress })
+  await expect(restoring).rejects.toThrow('could not restore')
+  expect(await readdir(tempDir.dir)).toEqual(['data'])
+  expect(await readdir(dataDir, { recursive: true })).toEqual(['member'])
 })
 
 test('an aborted restore leaves nothing behind', async () => {

@@ -1,7 +1,9 @@
 // This module writes the manifests of an export, as one YAML stream or as one file per object.
 
 import assert from 'node:assert'
-import path from 'node:path'
+import { FolderClaim, isClaimEntry } from '../../../../data/claim/folder-claim.js'
+import { listSourcePaths } from '../../../../data/keyspace/sources/source-files.js'
+import type { SourceSpec } from '../../../../data/keyspace/sources/source-spec.js'
 import type { JsonObject } from '../../../../data/kubernetes/json.js'
 import {
   getApplyRank,
@@ -28,16 +30,17 @@ export interface WriteOptions {
   /** These Namespaces are written twice: without their Pod Security level, and later with it. */
   readonly restricted: readonly Candidate[]
   readonly folder: string | undefined
+  readonly from: SourceSpec
 }
 
 /** Reads the objects again, and writes their manifests in the order in which they are applied. */
 export async function writeManifests(
   ctx: CommandContext,
   { reader, keys, buildManifest }: ManifestDeps,
-  { objects, restricted, folder }: WriteOptions,
+  { objects, restricted, folder, from }: WriteOptions,
 ): Promise<void> {
-  const write =
-    folder === undefined ? createStreamWriter(ctx) : await createFolderWriter(ctx, folder)
+  await using claim = folder === undefined ? undefined : await claimEmptyFolder(ctx, folder, from)
+  const write = claim === undefined ? createStreamWriter(ctx) : createFolderWriter(claim)
   const steps = objects.flatMap((object) => {
     const step = { object, rank: getApplyRank(object.groupKind), isRelaxed: false }
     if (!restricted.includes(object)) return [step]
@@ -59,6 +62,7 @@ export async function writeManifests(
       await write(step, step.isRelaxed ? withoutPodRestriction(manifest) : manifest)
     }
   }
+  await claim?.commit()
   if (folder !== undefined) await ctx.write(`${objects.length} objects in ${folder}\n`)
 }
 
@@ -75,19 +79,24 @@ const createStreamWriter = (ctx: CommandContext): ManifestWriter => {
   }
 }
 
+async function claimEmptyFolder(
+  { files }: CommandContext,
+  folder: string,
+  from: SourceSpec,
+): Promise<FolderClaim> {
+  const stat = await files.stat(folder)
+  if (stat !== undefined && !(stat.isDirectory && (await files.list(folder)).every(isClaimEntry))) {
+    throw new CommandError(`${folder} exists and is not empty: choose another folder`)
+  }
+  const sources = await listSourcePaths(from, { target: folder, files })
+  return FolderClaim.acquire(folder, { files, sources })
+}
+
 /**
  * Returns a writer that creates one file per object. File names start with the apply order, because
  * `kubectl apply -f DIR` processes files by name.
  */
-async function createFolderWriter(
-  { files }: CommandContext,
-  folder: string,
-): Promise<ManifestWriter> {
-  const stat = await files.stat(folder)
-  if (stat !== undefined && !(stat.isDirectory && (await files.list(folder)).length === 0)) {
-    throw new CommandError(`${folder} exists and is not empty: choose another folder`)
-  }
-  await files.makeDir(folder)
+function createFolderWriter(claim: FolderClaim): ManifestWriter {
   const usedNames = new Set<string>()
   return async ({ object: { kind, name, namespace }, rank }, manifest) => {
     const nameParts = [String(rank).padStart(2, '0'), kind, namespace, name].filter(
@@ -100,7 +109,6 @@ async function createFolderWriter(
     let file = baseName
     for (let copy = 2; usedNames.has(file); copy++) file = `${baseName}-${copy}`
     usedNames.add(file)
-    await using handle = await files.open(path.join(folder, `${file}.yaml`), 'create')
-    await handle.write([Buffer.from(formatYaml(manifest))], 0)
+    await claim.writeFile(`${file}.yaml`, Buffer.from(formatYaml(manifest)))
   }
 }

@@ -1,0 +1,151 @@
+// This module moves a new export into a folder that may hold an earlier one. It removes only the
+// files that the earlier export has listed, and only those that it finds by walking the folder, so
+// a list from a git checkout cannot lead it elsewhere.
+//
+// While the files are exchanged, the folder has no metadata file, so readers refuse it. Its list
+// then has the files of both exports, so that the next run can remove them after a crash.
+import path from 'node:path'
+import type { FolderClaim } from '../../../data/claim/folder-claim.js'
+import {
+  fileListName,
+  isIgnoredName,
+  metadataFileName,
+  stagingName,
+} from '../../../data/keyspace/export/file-names.js'
+import type { Files } from '../../../platform/files.js'
+import { type CommandContext, CommandError } from '../../framework/command.js'
+
+interface FolderContent {
+  /** The files, the links, and the folders that were not entered. */
+  readonly paths: string[]
+  /** Each folder comes after the folders inside it. */
+  readonly dirs: string[]
+}
+
+const unfinishedListName = `${fileListName}.unfinished`
+
+export const formatFileList = (paths: readonly string[]): Buffer =>
+  Buffer.from(paths.map((file) => `${file}\n`).join(''))
+
+/** `paths` are the new key files. Like all paths here, they are written as in the list. */
+export async function replaceOldExport(
+  ctx: CommandContext,
+  claim: FolderClaim,
+  paths: readonly string[],
+): Promise<void> {
+  const { path: folder, tempPath } = claim
+  const { removed, emptiedDirs } = await planReplacement(ctx, folder, paths)
+  await claim.writeFile(unfinishedListName, formatFileList([...removed, ...paths]))
+  await claim.commit(async (files) => {
+    const moveIn = async (name: string, newName = name): Promise<void> => {
+      await files.rename(path.join(tempPath, name), path.join(folder, newName))
+      await files.syncDir(folder)
+    }
+    await moveIn(unfinishedListName, fileListName)
+    await files.remove(path.join(folder, metadataFileName))
+    await files.syncDir(folder)
+    for (const file of removed) await files.remove(path.join(folder, file))
+    for (const dir of emptiedDirs) await files.removeIfEmpty?.(path.join(folder, dir))
+    await mergeFolder({ from: tempPath, to: folder }, files)
+    await moveIn(fileListName)
+    await moveIn(metadataFileName)
+  })
+}
+
+/** Decides what to remove, and warns of the files that no export is known to have written. */
+async function planReplacement(
+  ctx: CommandContext,
+  folder: string,
+  newPaths: readonly string[],
+): Promise<{ removed: string[]; emptiedDirs: string[] }> {
+  const { files } = ctx
+  const ignoresCase = await files.exists(path.join(folder, stagingName.toUpperCase()))
+  // A file system may also return accented letters in decomposed form.
+  const normalize = (file: string): string =>
+    (ignoresCase ? file.toLowerCase() : file).normalize('NFC')
+  const createMatcher = (list: readonly string[]): ((file: string) => boolean) => {
+    const set = new Set(list.map(normalize))
+    return (file) => set.has(normalize(file))
+  }
+  const content = await listContent(folder, files)
+  const recorded = await readFileList(folder, files)
+  const isHidden = (file: string): boolean => isIgnoredName(path.posix.basename(file))
+  const isListed = createMatcher(recorded ?? content.paths)
+  const isOld = (file: string): boolean => isListed(file) && !isHidden(file)
+  const isNew = createMatcher(newPaths)
+  const isNewDir = createMatcher(newPaths.flatMap(listParents))
+  const removed = content.paths.filter(isOld)
+  const others = content.paths.filter((file) => !isOld(file))
+
+  const obstacle = others.find((file) => isNewDir(file) || listParents(file).some(isNew))
+  if (obstacle !== undefined) {
+    const problem = `${path.join(folder, obstacle)} is in the way of a key, and no export wrote it`
+    throw new CommandError(`nothing exported: ${problem}; move it, or choose another folder`)
+  }
+  const warn = (problem: string, list: readonly string[]): void => {
+    if (list.length > 0) ctx.warning(`${problem}: ${formatSample(list)}`)
+  }
+  warn(
+    `${folder} has no list of its exported files, so all that are not keys now are removed`,
+    recorded ? [] : removed.filter((file) => !isNew(file)),
+  )
+  warn(`no export wrote these files in ${folder}, but keys replace them`, others.filter(isNew))
+  warn(
+    `no export wrote these files in ${folder}, so they stay, and \`import\` reads them as keys`,
+    others.filter((file) => !isNew(file) && !isHidden(file)),
+  )
+  const isOldDir = createMatcher((recorded ?? removed).flatMap(listParents))
+  const isInTheWay = (dir: string): boolean => [dir, ...listParents(dir)].some(isNew)
+  return { removed, emptiedDirs: content.dirs.filter((dir) => isOldDir(dir) || isInTheWay(dir)) }
+}
+
+const listParents = (file: string): string[] =>
+  [...file.matchAll(/\//g)].map(({ index }) => file.slice(0, index))
+
+const namedFilesMax = 10
+
+function formatSample(list: readonly string[]): string {
+  const rest = list.length > namedFilesMax ? ` and ${list.length - namedFilesMax} more` : ''
+  return `${list.slice(0, namedFilesMax).join(', ')}${rest}`
+}
+
+/** Follows no link, and does not look into a folder such as `.git`. */
+async function listContent(folder: string, files: Files): Promise<FolderContent> {
+  const content: FolderContent = { paths: [], dirs: [] }
+  async function walk(prefix: string): Promise<void> {
+    for (const name of await files.list(path.join(folder, prefix))) {
+      const entry = `${prefix}${name}`
+      if (entry === metadataFileName || entry === stagingName) continue
+      const location = path.join(folder, entry)
+      const isSkipped = isIgnoredName(name) || (await files.readLink?.(location)) !== undefined
+      if (!isSkipped && (await files.stat(location))?.isDirectory) {
+        await walk(`${entry}/`)
+        content.dirs.push(entry)
+      } else content.paths.push(entry)
+    }
+  }
+  await walk('')
+  return content
+}
+
+/** Returns the files of the earlier export, or undefined if its version did not list them. */
+async function readFileList(folder: string, files: Files): Promise<string[] | undefined> {
+  const listFile = path.join(folder, fileListName)
+  // Git may have changed the line endings.
+  if (await files.exists(listFile)) return `${await files.readFile(listFile)}`.split(/\r?\n/)
+  return (await files.exists(path.join(folder, metadataFileName))) ? undefined : []
+}
+
+/** Moves the key files. A folder that still exists holds other files, and is entered. */
+async function mergeFolder(
+  { from, to }: { from: string; to: string },
+  files: Files,
+): Promise<void> {
+  for (const name of await files.list(from)) {
+    if (name === metadataFileName || name === fileListName) continue
+    const entry = { from: path.join(from, name), to: path.join(to, name) }
+    const isShared = (await files.exists(entry.to)) && (await files.stat(entry.from))?.isDirectory
+    await (isShared ? mergeFolder(entry, files) : files.rename(entry.from, entry.to))
+  }
+  await files.syncDir(to)
+}

@@ -1,0 +1,100 @@
+// The origin of a checkpoint is the cluster and the keys for which `watch --state` has saved it.
+// This module reads it from a cluster, and defines its file. That file names the revisions that the
+// state file may have, so an edit of the state file voids it.
+import { findDiscontinuity, type KnownPosition } from '../../../connection/cluster-position.js'
+import type { Connection, WatchCreate } from '../../../connection/connect.js'
+import { isTransientFailure } from '../../../connection/failure-rules.js'
+import { hexId } from '../../../protocol/etcd/ids.js'
+
+export interface Origin {
+  /** The cluster when the watch began. `appliedIndexOffset` is at most the true one. */
+  readonly position: KnownPosition
+  /** The key and the end of the range, each in base64. */
+  readonly range: string
+}
+
+/** Persisted format: the file `.NAME.tsctl-origin` beside a state file. */
+interface StoredOrigin {
+  readonly stateRevisions: readonly string[]
+  readonly clusterId: string | undefined
+  readonly revision: string
+  readonly raftTerm: string
+  readonly appliedIndexOffset: number | undefined
+  readonly range: string
+}
+
+export const formatRange = ({ key, range_end: end = Buffer.alloc(0) }: WatchCreate): string =>
+  `${key.toString('base64')} ${end.toString('base64')}`
+
+/** Returns the start of the file. Its length is fixed, so that it can be overwritten in place. */
+export const formatRevisions = (previous: bigint, next: bigint): string =>
+  `{"stateRevisions":["${previous}","${next}"],`.padEnd(64)
+
+export function formatOrigin({ position, range }: Origin, stateRevision: bigint): string {
+  const rest: Omit<StoredOrigin, 'stateRevisions'> = {
+    clusterId: position.clusterId,
+    revision: String(position.revision),
+    raftTerm: String(position.raftTerm ?? 0n),
+    appliedIndexOffset: position.appliedIndexOffset,
+    range,
+  }
+  return `${formatRevisions(stateRevision, stateRevision)}${JSON.stringify(rest).slice(1)}\n`
+}
+
+/** Returns undefined if the text is damaged, or was not written for this revision. */
+export function parseOrigin(text: string, stateRevision: bigint): Origin | undefined {
+  try {
+    const stored: StoredOrigin = JSON.parse(text)
+    if (!stored.stateRevisions.includes(String(stateRevision))) return undefined
+    const { clusterId, appliedIndexOffset, range } = stored
+    const counters = { revision: BigInt(stored.revision), raftTerm: BigInt(stored.raftTerm) }
+    return { position: { clusterId, ...counters, appliedIndexOffset }, range }
+  } catch {
+    return undefined
+  }
+}
+
+interface OriginParams {
+  readonly connection: Connection
+  readonly createRequest: WatchCreate
+  readonly call: { readonly deadlineMs: number; readonly signal: AbortSignal }
+}
+
+/**
+ * Returns the present origin, and the evidence if the cluster has another history than `saved`.
+ * A restored cluster often keeps its ID, and then only the length of its log shows the restore.
+ */
+export async function readOrigin(
+  { connection, createRequest, call }: OriginParams,
+  saved?: Origin,
+): Promise<{ origin: Origin; evidence: string | undefined }> {
+  // Some users may not request the status, and kine has no log.
+  const status = await connection.maintenance.status(call).catch((error: unknown) => {
+    if (isTransientFailure(error)) throw error
+    return undefined
+  })
+  const log = Number(status?.raftAppliedIndex) > 0 ? status : undefined
+  const { header } = await connection.kv.range({ key: createRequest.key, count_only: true }, call)
+  const { cluster_id: id = '0', revision = '0', raft_term: raftTerm = '0' } = header ?? {}
+  const position = {
+    clusterId: id === '0' ? undefined : hexId(id),
+    revision: BigInt(revision),
+    raftTerm: BigInt(raftTerm),
+    // The revision was read after the index, so writes in between only lower the offset.
+    appliedIndexOffset: log && Number(log.raftAppliedIndex) - Number(revision),
+  }
+  const origin = { position, range: formatRange(createRequest) }
+  if (saved === undefined) return { origin, evidence: undefined }
+  // The committed index can only raise the offset. A member that lags may have a lower one.
+  const logRevision = Number(log?.header?.revision)
+  const isAhead = logRevision > saved.position.revision
+  const appliedIndexOffset = isAhead ? Number(log?.raftIndex) - logRevision : undefined
+  const discontinuity = findDiscontinuity(saved.position, { ...position, appliedIndexOffset })
+  const evidence = {
+    clusterId: `its ID is ${position.clusterId}, but was ${saved.position.clusterId}`,
+    revision: `it is at revision ${revision}, but had reached ${saved.position.revision}`,
+    raftTerm: 'its Raft term is lower than before',
+    appliedIndexOffset: 'its Raft log has started again',
+  }
+  return { origin, evidence: discontinuity && evidence[discontinuity] }
+}

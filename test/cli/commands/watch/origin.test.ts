@@ -1,0 +1,91 @@
+// Tests what `watch --state` checks before it resumes: the file, its keys and its cluster.
+import { existsSync } from 'node:fs'
+import { readFile, rm, writeFile } from 'node:fs/promises'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { type Files, systemFiles } from '../../../../src/platform/files.js'
+import { temporaryDir } from '../../../storage/bbolt/databases.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { liveTsctl } from '../../framework/live-tsctl.js'
+import { longTimeoutEnv, run } from '../../framework/run.js'
+
+let server: EmbeddedServer
+const tsctl = liveTsctl(() => server)
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+  for (const key of ['a/1', 'a/2', 'a/3', 'b/1']) await tsctl('put', key, 'v')
+})
+afterAll(() => server[Symbol.asyncDispose]())
+
+/** Handles one event, and returns the exit code, the key and standard error. */
+async function watchOnce(prefix: string, state: string, files = systemFiles): Promise<string> {
+  const args = ['watch', prefix, '--prefix', '--initial', '--count', '1', '--state', state]
+  const env = { ...longTimeoutEnv, ETCDCTL_ENDPOINTS: server.endpoint }
+  const { code, stdout, stderr } = await run(args, { env, files, connection: 'real' })
+  return `${code} ${`${stdout}`.split('\n')[1] ?? ''} ${stderr}`.trim()
+}
+
+/** Leaves the state of a watch of `a/` that has handled revision 2. */
+async function createState() {
+  const tempDir = await temporaryDir()
+  const [state, origin] = [tempDir.file('state'), tempDir.file('.state.tsctl-origin')]
+  await writeFile(state, '1\n')
+  expect(await watchOnce('a/', state)).toBe('0 a/1')
+  const changeCluster = async (): Promise<void> =>
+    writeFile(
+      origin,
+      (await readFile(origin, 'utf8')).replace(/"clusterId":"\w+"/, '"clusterId":"1"'),
+    )
+  return { ...tempDir, state, changeCluster }
+}
+
+test('the same watch resumes without a warning, and the file has only the revision', async () => {
+  await using files = await createState()
+  expect(await watchOnce('a/', files.state)).toBe('0 a/2')
+  expect(await readFile(files.state, 'utf8')).toBe('3\n')
+})
+
+test('a file that was saved for other keys gets a warning', async () => {
+  await using files = await createState()
+  expect(await watchOnce('b/', files.state)).toMatch(/^0 b\/1 .*saved by a watch of other keys/)
+})
+
+test('a file that was saved for another cluster leads to a new listing', async () => {
+  await using files = await createState()
+  await files.changeCluster()
+  expect(await watchOnce('a/', files.state)).toMatch(/^0 a\/1 .*restored or replaced: its ID is/)
+  expect(await watchOnce('a/', files.state)).toBe('0 a/2')
+})
+
+test.each<[string, (state: string) => Promise<void>, string]>([
+  ['missing', rm, '0 a/1'],
+  ['empty', (state) => writeFile(state, ''), '0 a/1'],
+  ['edited', (state) => writeFile(state, '3\n'), '0 a/3'],
+])('the origin is ignored if the state file is %s', async (_what, change, expected) => {
+  await using files = await createState()
+  await files.changeCluster()
+  await change(files.state)
+  expect(await watchOnce('a/', files.state)).toBe(expected)
+})
+
+test('the origin still holds if a run ends between its write and that of the state', async () => {
+  await using files = await createState()
+  const failing: Files = {
+    ...systemFiles,
+    open: (file, mode) =>
+      file === files.state ? Promise.reject(new Error('killed')) : systemFiles.open(file, mode),
+  }
+  expect(await watchOnce('a/', files.state, failing)).toMatch(/^1 a\/2 .*killed/)
+  await files.changeCluster()
+  expect(await watchOnce('a/', files.state)).toContain('restored or replaced')
+})
+
+test('a file that cannot be saved is refused before any event', async () => {
+  await using files = await createState()
+  const missing = files.file('missing/state')
+  expect(await watchOnce('a/', missing)).toMatch(/^1 {2}.*cannot be written: no such file/s)
+  expect(existsSync(files.file('missing'))).toBe(false)
+  // The system refuses to rename onto a single file that is mounted.
+  const busy = Object.assign(new Error('EBUSY'), { code: 'EBUSY' })
+  const mounted: Files = { ...systemFiles, rename: () => Promise.reject(busy) }
+  expect(await watchOnce('a/', files.state, mounted)).toMatch(/^1 {2}.*mount the folder.*busy/s)
+})
