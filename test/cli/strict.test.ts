@@ -1,6 +1,6 @@
 // Tests --strict and TSCTL_STRICT in a pipe. A likely mistake ends the command with exit code 1
 // before it changes anything, whereas cautions and correct commands are as without the switch.
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
@@ -52,6 +52,11 @@ beforeAll(async () => {
   writeFileSync(inFolder('site/index'), 'z')
   writeFileSync(inFolder('twice.properties'), 'a=1\na=2\n')
   writeFileSync(inFolder('value'), 'content')
+  symlinkSync(inFolder('value'), inFolder('link'))
+  await outputOf('export /app --to-dir DIR/released')
+  rmSync(inFolder('released/.tsctl-files'))
+  writeFileSync(inFolder('released/README'), 'text')
+  await outputOf('watch /app/db/host --initial --count 1 --state DIR/state')
 })
 afterAll(async () => {
   contexts[Symbol.dispose]()
@@ -64,7 +69,7 @@ const readState = async () => [
   await outputOf('lease list'),
   await outputOf('user list'),
   contexts.text(),
-  existsSync(inFolder('started')),
+  readdirSync(contexts.folder, { recursive: true }).sort(),
 ]
 
 test.each([
@@ -100,6 +105,10 @@ test.each([
     `export /none ${it}`,
     'no keys',
   ]),
+  ['snapshot save DIR/link', 'is a link'],
+  ['snapshot save DIR/snapshot.gz', 'is not compressed'],
+  ['export /app --to-dir DIR/released', 'has no list of its exported files'],
+  ['watch /old/a --state DIR/state -- JOB', 'a watch of other keys'],
   ['context show typo', 'readOnyl'],
   ['diff /none /nothing --exit-code', 'has no keys below "/none", and'],
   ['diff /site --from DIR/site --files --exit-code', 'are not compared'],

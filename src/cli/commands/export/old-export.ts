@@ -82,12 +82,17 @@ async function planReplacement(
     const problem = `${path.join(folder, obstacle)} is in the way of a key, and no export wrote it`
     throw new CommandError(`nothing exported: ${problem}; move it, or choose another folder`)
   }
-  const warn = (problem: string, list: readonly string[]): void => {
-    if (list.length > 0) ctx.warning(`${problem}: ${formatSample(list)}`)
+  const warn = (
+    problem: string,
+    list: readonly string[],
+    kind: 'warning' | 'mistake' = 'warning',
+  ): void => {
+    if (list.length > 0) ctx[kind](`${problem}: ${formatSample(list)}`)
   }
   warn(
     `${folder} has no list of its exported files, so all that are not keys now are removed`,
     recorded ? [] : removed.filter((file) => !isNew(file)),
+    'mistake',
   )
   warn(`no export wrote these files in ${folder}, but keys replace them`, others.filter(isNew))
   warn(

@@ -180,11 +180,12 @@ async function checkTarget(ctx: CommandContext, { file, ifAbsent }: SaveOptions)
   }
   if (target?.isLink) {
     const problem = `${file} is a link, and the snapshot replaces the link itself`
-    ctx.warning(`${problem}; to write the file behind it, specify ${target.path}`)
+    ctx.mistake(`${problem}; to write the file behind it, specify ${target.path}`)
   }
   if (/\.(gz|tgz|zip|zst|xz|bz2)$/i.test(file)) {
     const problem = `${file} is not compressed, despite its name`
-    ctx.warning(`${problem}; to compress a snapshot, use`, 'snapshot save - | gzip > FILE')
+    const command = 'snapshot save - | gzip > FILE'
+    ctx.mistake(`${problem}; to compress a snapshot, use`, { command })
   }
 }
 

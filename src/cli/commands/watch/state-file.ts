@@ -59,11 +59,11 @@ export class StateFile implements AsyncDisposable {
    * Returns where the last run ended: no checkpoint if the file is missing or empty, and no origin
    * if it was edited. Throws if the next checkpoint could not be saved.
    */
-  async resume(ctx: Pick<CommandContext, 'warning'>, request: WatchCreate): Promise<SavedState> {
+  async resume(ctx: Pick<CommandContext, 'mistake'>, request: WatchCreate): Promise<SavedState> {
     const saved = await this.#read()
     if (saved.origin !== undefined && saved.origin.range !== formatRange(request)) {
       const problem = `${this.#name} was saved by a watch of other keys, so changes may be skipped`
-      ctx.warning(`${problem}; give each watch its own file`)
+      ctx.mistake(`${problem}; give each watch its own file`)
     }
     await this.#checkReplaceable()
     return saved
