@@ -30,7 +30,11 @@ import { createCommandRun } from './framework/command-run.js'
 import { loadCurrentContext } from './framework/contexts/current.js'
 import { exitCodeOf } from './framework/errors.js'
 import type { ProgramName } from './framework/process/program.js'
-import { OutputClosed, OutputError } from './framework/terminal/output-writer.js'
+import {
+  createOutputWriter,
+  OutputClosed,
+  OutputError,
+} from './framework/terminal/output-writer.js'
 import { createOutput, flushOutput, pageOutput, writeRawStderr } from './host/output.js'
 import {
   type EntryPointIo,
@@ -135,6 +139,9 @@ async function runCommandLine(
   if (isLongRunning || startsChildren || endsWithChildCommand(resolved, parsed))
     await io.recordInheritance?.()
   if (isLongRunning) await io.useNonBlockingOutput?.()
+  // The exit code is then the result, which `| head` must not turn into 0.
+  if (values.exitCode && !output.isPaged)
+    output.writer = createOutputWriter(io.stdout, { outlastsReader: true })
   const getCurrentContext = isServer
     ? () => undefined
     : await loadCurrentContext({ parsed, env, program })

@@ -42,19 +42,25 @@ export interface OutputWriter {
   isReaderGone(): boolean
 }
 
-export function createOutputWriter(stream: OutputStream): OutputWriter {
+/** With `outlastsReader`, a closed pipe only discards the output, and the command continues. */
+export function createOutputWriter(
+  stream: OutputStream,
+  { outlastsReader = false } = {},
+): OutputWriter {
   const closed = new AbortController()
   let failure: NodeJS.ErrnoException | undefined
   let pendingWrites = 0
   let onIdle: (() => void) | undefined
 
+  const isDiscarding = (): boolean => outlastsReader && failure?.code === 'EPIPE'
+
   stream.on('error', (error: NodeJS.ErrnoException) => {
     failure ??= error
-    closed.abort()
+    if (!isDiscarding()) closed.abort()
   })
 
   function throwIfFailed(): void {
-    if (failure === undefined) return
+    if (failure === undefined || isDiscarding()) return
     if (failure.code === 'EPIPE') throw new OutputClosed('standard output is closed')
     const message = `write to standard output: ${systemErrorText(failure) ?? failure.message}`
     throw new OutputError(message, { code: 'ioFailure', cause: failure })
@@ -76,7 +82,7 @@ export function createOutputWriter(stream: OutputStream): OutputWriter {
 
   async function write(data: string | Uint8Array): Promise<void> {
     throwIfFailed()
-    if (data.length === 0 || startWrite(data)) return
+    if (data.length === 0 || isDiscarding() || startWrite(data)) return
     await new Promise<void>((resolve) => {
       const settle = (): void => {
         stream.off('drain', settle)
@@ -91,13 +97,14 @@ export function createOutputWriter(stream: OutputStream): OutputWriter {
 
   async function writeThrough(data: string | Uint8Array): Promise<void> {
     throwIfFailed()
+    if (isDiscarding()) return
     await new Promise<void>((resolve) => startWrite(data, resolve))
     throwIfFailed()
   }
 
   return {
     closedSignal: closed.signal,
-    isReaderGone: () => failure?.code === 'EPIPE',
+    isReaderGone: () => !outlastsReader && failure?.code === 'EPIPE',
     write,
     async writeLines(data) {
       for (const chunk of splitFirstAndLastLine(typeof data === 'string' ? argToBytes(data) : data))

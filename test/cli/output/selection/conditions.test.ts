@@ -1,5 +1,6 @@
 // Tests the conditions of --where that people type, and the gates that scripts build from them with
 // --exit-code, --count-only and `wait`.
+import { Writable } from 'node:stream'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { connect } from '../../../../src/connection/connect.js'
 import { replaceCalls } from '../../../../src/connection/replace-calls.js'
@@ -139,6 +140,19 @@ test('wait continues for a text with a comma that a later value has', async () =
   await Promise.race([isWatching, wait.code])
   await tsctl('put /members a,b')
   expect([await wait.code, wait.stderr()]).toEqual([0, ''])
+})
+
+test.each([
+  ['diff /jobs --from 1 --exit-code', 7],
+  ['member list --where name=none --count-only --exit-code', 7],
+  ['find /jobs --exit-code', 0],
+  ['diff /jobs --from 1', 0],
+])('`%s` exits with %i if its reader has closed the pipe', async (line, code) => {
+  const stdout = new Writable({
+    write: (_chunk, _encoding, done) => done(Object.assign(new Error(), { code: 'EPIPE' })),
+  })
+  const args = [...line.split(' '), '--endpoints', server.endpoint]
+  expect(await run(args, { connection: 'real', stdout })).toMatchObject({ code, stderr: '' })
 })
 
 test('an ID matches in any letter case, and with or without leading zeros', async () => {
