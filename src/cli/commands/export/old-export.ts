@@ -18,6 +18,8 @@ import { type CommandContext, CommandError } from '../../framework/command.js'
 interface FolderContent {
   /** The files, the links, and the folders that were not entered. */
   readonly paths: string[]
+  /** The links among them. An export writes none. */
+  readonly links: Set<string>
   /** Each folder comes after the folders inside it. */
   readonly dirs: string[]
 }
@@ -44,7 +46,7 @@ export async function replaceOldExport(
     await moveIn(unfinishedListName, fileListName)
     await files.remove(path.join(folder, metadataFileName))
     await files.syncDir(folder)
-    for (const file of removed) await files.remove(path.join(folder, file))
+    await inBatches(removed, (file) => files.remove(path.join(folder, file)))
     for (const dir of emptiedDirs) await files.removeIfEmpty?.(path.join(folder, dir))
     await mergeFolder({ from: tempPath, to: folder }, files)
     await moveIn(fileListName)
@@ -71,7 +73,8 @@ async function planReplacement(
   const recorded = await readFileList(folder, files)
   const isHidden = (file: string): boolean => isIgnoredName(path.posix.basename(file))
   const isListed = createMatcher(recorded ?? content.paths)
-  const isOld = (file: string): boolean => isListed(file) && !isHidden(file)
+  const isOld = (file: string): boolean =>
+    isListed(file) && !isHidden(file) && !(recorded && content.links.has(file))
   const isNew = createMatcher(newPaths)
   const isNewDir = createMatcher(newPaths.flatMap(listParents))
   const removed = content.paths.filter(isOld)
@@ -116,13 +119,14 @@ function formatSample(list: readonly string[]): string {
 
 /** Follows no link, and does not look into a folder such as `.git`. */
 async function listContent(folder: string, files: Files): Promise<FolderContent> {
-  const content: FolderContent = { paths: [], dirs: [] }
+  const content: FolderContent = { paths: [], links: new Set(), dirs: [] }
   async function walk(prefix: string): Promise<void> {
     for (const name of await files.list(path.join(folder, prefix))) {
       const entry = `${prefix}${name}`
       if (entry === metadataFileName || entry === stagingName) continue
       const location = path.join(folder, entry)
-      const isSkipped = isIgnoredName(name) || (await files.readLink?.(location)) !== undefined
+      if ((await files.readLink?.(location)) !== undefined) content.links.add(entry)
+      const isSkipped = isIgnoredName(name) || content.links.has(entry)
       if (!isSkipped && (await files.stat(location))?.isDirectory) {
         await walk(`${entry}/`)
         content.dirs.push(entry)
@@ -146,11 +150,26 @@ async function mergeFolder(
   { from, to }: { from: string; to: string },
   files: Files,
 ): Promise<void> {
-  for (const name of await files.list(from)) {
-    if (name === metadataFileName || name === fileListName) continue
+  await inBatches(await files.list(from), async (name) => {
+    if (name === metadataFileName || name === fileListName) return
     const entry = { from: path.join(from, name), to: path.join(to, name) }
     const isShared = (await files.exists(entry.to)) && (await files.stat(entry.from))?.isDirectory
     await (isShared ? mergeFolder(entry, files) : files.rename(entry.from, entry.to))
-  }
+  })
   await files.syncDir(to)
+}
+
+/** One operation at a time would mostly wait for the thread pool. */
+const batchSize = 16
+
+/** Throws the first error, but only once no operation is running. */
+async function inBatches(
+  names: readonly string[],
+  operation: (name: string) => Promise<void>,
+): Promise<void> {
+  for (let start = 0; start < names.length; start += batchSize) {
+    const running = names.slice(start, start + batchSize).map(operation)
+    await Promise.allSettled(running)
+    await Promise.all(running)
+  }
 }

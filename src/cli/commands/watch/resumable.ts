@@ -8,6 +8,7 @@
 // a process that is killed in between handles that response again, but never misses one.
 
 import type { Connection, WatchCreate } from '../../../connection/connect.js'
+import { ContextError } from '../../../connection/errors.js'
 import { LinkedAbortController } from '../../../connection/linked-abort.js'
 import type { Event } from '../../../protocol/etcd/gen/kv.js'
 import { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
@@ -62,6 +63,10 @@ export async function* startResumableWatch(
       previous = nextCheckpoint ?? previous
       if (remainingCount <= 0) return
     }
+  } catch (error) {
+    // The timeout has canceled the read with which --initial and --state begin.
+    const isTimedOut = timeoutController.signal.aborted && error instanceof ContextError
+    if (!isTimedOut || hasResponse) throw error
   } finally {
     timer?.cancel()
   }

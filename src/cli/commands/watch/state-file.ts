@@ -144,8 +144,10 @@ const rethrowUnwritable =
   (cause: unknown): never => {
     if (cause instanceof OperatingError) throw cause
     const reason = systemErrorText(cause) ?? cause
+    const isRefused = ['EACCES', 'EPERM', 'EROFS', 'EBUSY'].some((it) => hasErrorCode(cause, it))
+    const hint = '--state needs a writable folder; in a container, mount the folder, not the file'
     throw new CommandError(`the state file ${name} cannot be written: ${reason}`, {
       cause,
-      hint: '--state needs a writable folder; in a container, mount the folder, not the file',
+      hint: isRefused ? hint : undefined,
     })
   }

@@ -155,6 +155,13 @@ describe('an exported folder', () => {
     expect(listFiles()).toBe('b pem')
   })
 
+  test('warns if a link has taken the place of one of its files', async () => {
+    await writeFile(inFolder('.real'), 'mine')
+    await rm(inFolder('a'))
+    await symlink('.real', inFolder('a'))
+    expect(await exportAgain()).toMatch(/^0 .*keys replace them: a$/)
+  })
+
   test('replaces an added file that has become a key, with a warning', async () => {
     await writeFile(inFolder('new'), 'mine')
     await put({ 'app/new': '1' })

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type Files, systemFiles } from '../../../../src/platform/files.js'
 import { temporaryDir } from '../../../storage/bbolt/databases.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { freePorts } from '../../../support/free-ports.js'
 import { liveTsctl } from '../../framework/live-tsctl.js'
 import { longTimeoutEnv, run } from '../../framework/run.js'
 
@@ -88,4 +89,13 @@ test('a file that cannot be saved is refused before any event', async () => {
   const busy = Object.assign(new Error('EBUSY'), { code: 'EBUSY' })
   const mounted: Files = { ...systemFiles, rename: () => Promise.reject(busy) }
   expect(await watchOnce('a/', files.state, mounted)).toMatch(/^1 {2}.*mount the folder.*busy/s)
+})
+
+test('a timeout without a server exits with 2, which a restored cluster does not', async () => {
+  await using files = await createState()
+  const [port] = await freePorts(1)
+  const args = ['watch', 'a/', '--prefix', '--timeout', '1ms', '--state', files.state]
+  const result = await run([...args, `--endpoints=127.0.0.1:${port}`], { connection: 'real' })
+  expect([result.code, result.stderr]).toEqual([2, expect.stringContaining('timed out before')])
+  expect(await readFile(files.state, 'utf8')).toBe('2\n')
 })
