@@ -19,6 +19,7 @@ const argsOf = (line: string): string[] =>
     arg === 'JOB'
       ? [process.execPath, '-e', 'fs.writeFileSync(process.argv[1], "")', inFolder('started')]
       : (quoted ?? arg)
+          .replace('NODE', process.execPath)
           .replace('DIR', contexts.folder)
           .replace('BOTH', `${server.endpoint},${other.endpoint}`),
   )
@@ -52,6 +53,7 @@ beforeAll(async () => {
   writeFileSync(inFolder('site/index'), 'z')
   writeFileSync(inFolder('twice.properties'), 'a=1\na=2\n')
   writeFileSync(inFolder('value'), 'content')
+  writeFileSync(inFolder('empty.js'), '')
   symlinkSync(inFolder('value'), inFolder('link'))
   await outputOf('export /app --to-dir DIR/released')
   rmSync(inFolder('released/.tsctl-files'))
@@ -146,6 +148,8 @@ test('an extra argument is not printed, because it may be a part of a secret', a
 test.each([
   'del /app/ --strict=false',
   'del /x /y --range',
+  'env /app NODE DIR/empty.js one two',
+  'completion offers -- get --pre',
   'copy /leased /accepted --leases skip',
   'import DIR/twice.properties --to-prefix /accepted --force',
   'diff /site --from DIR/site --files --force',

@@ -13,6 +13,7 @@ const findShell = (text: string | undefined) => shellNames.find((name) => name =
 
 export const createCompletionCommand = (table: readonly CommandEntry[]) =>
   defineCommand({
+    hasHiddenArgs: true,
     declareArgs: (command) => command.argument('<bash|zsh|fish|powershell>', shellNames),
     options(_flags: unknown, args, { program, positionalsBeforeSeparator }) {
       const [firstArg = '', ...typedArgs] = args

@@ -292,6 +292,8 @@ export interface CommandSpec<Flags, Options> {
   readonly isLongRunning?: boolean | ((options: Options) => boolean)
   /** Whether it may call `startChild` although `endsWithChildCommand` is false. */
   readonly startsChildren?: boolean | ((options: Options) => boolean)
+  /** Whether it takes more arguments than it declares, so that --strict must not count them. */
+  readonly hasHiddenArgs?: boolean
   /** Declares the positional arguments and flags. Omit it if the command has neither. */
   declareArgs?(command: ArgsDeclaration): ArgsDeclaration<Flags>
   /**
@@ -350,6 +352,7 @@ export interface DefinedCommand {
   readonly kind: 'command'
   readonly isServer: boolean
   readonly isPaged: boolean
+  readonly hasHiddenArgs: boolean
   readonly declareArgs: ArgsDeclarer
   readonly countFlags: readonly CountFlag[]
   loadRows(flags: Readonly<Record<string, unknown>>): Promise<DeclaredRows | undefined>
@@ -387,6 +390,7 @@ export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>)
     countFlags,
     isServer: spec.isServer === true,
     isPaged: spec.isPaged === true,
+    hasHiddenArgs: spec.hasHiddenArgs === true,
     declareArgs: toArgsDeclarer((command) => {
       spec.declareArgs?.(command)
       if (spec.rows !== undefined) command.option(...whereFlag)

@@ -1,6 +1,7 @@
 // This module implements --strict for one run of a command. A mistake is a notice which says that
 // the result is probably not what the user meant. It is only printed, unless --strict is on.
 
+import { kindOf } from '../arguments/declaration.js'
 import type { ParsedArgs } from '../arguments/parse.js'
 import { endsWithChildCommand, type ResolvedCommand } from '../arguments/resolve-command.js'
 import type { CommandContext, Environment } from '../command.js'
@@ -53,13 +54,14 @@ const acceptingArgs = { force: '--force', leases: '--leases skip', range: '--ran
 
 /** Returns a mistake that any command line can have, and that only --strict reports. */
 export function findLineMistake(command: ResolvedCommand, parsed: ParsedArgs): string | undefined {
-  const { declaredArgs } = command
+  const { declaredArgs, node } = command
   const { positionals, values } = parsed
   if (values.context === '' && values.endpoints === undefined && !values.discoverySrv)
     return '--context is empty, so no context applies; is a shell variable unset?'
   const extraCount = positionals.length - declaredArgs.length
-  if (extraCount <= 0 || declaredArgs.at(-1)?.variadic || endsWithChildCommand(command, parsed))
-    return undefined
+  if (extraCount <= 0 || (node?.kind === 'command' && node.hasHiddenArgs)) return undefined
+  const takesRest = declaredArgs.some((it) => it.variadic || kindOf(it) === 'childCommand')
+  if (takesRest || endsWithChildCommand(command, parsed)) return undefined
   // The arguments are not printed, because they may be a part of a secret.
   const advice = 'a value with spaces needs quotes, and flags must come before any `--`'
   return `extra arguments ignored: the last ${extraCount}; ${advice}`
