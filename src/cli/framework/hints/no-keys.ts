@@ -40,10 +40,10 @@ export async function explainNoKeys(ctx: CommandContext, options: NoKeysOptions)
     return report(`two arguments select ${range}, which is empty; ${advice}`)
   }
   const hasWildcard = wildcardPattern.test(key)
+  const isMistake = hasWildcard || !options.expectsAbsence || key.endsWith('/')
+  if (!isMistake && !showsHints(ctx)) return
   if ((hasRangeFlag && !hasWildcard) || (isUnchecked && (await mayExist(ctx, options)))) return
   if (hasWildcard) return report(...suggestFind(ctx, options))
-  const isMistake = !options.expectsAbsence || key.endsWith('/')
-  if (!isMistake && !showsHints(ctx)) return
   const directory = { prefix: argToBytes(key), separator }
   const keysBelow = await withSource(ctx, from, (it) => describeKeysBelow(it, directory)).catch(
     () => undefined,

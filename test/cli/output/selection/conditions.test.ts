@@ -12,7 +12,9 @@ import { run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 const summarize = liveTsctl(() => server)
-const tsctl = (line: string) => summarize(...line.split(' '))
+// The default timeout of `status` is too short for a busy machine.
+const tsctl = (line: string) =>
+  summarize(...line.replace(/^status/, 'status --timeout 1m').split(' '))
 const start = (line: string) => liveRun(line.split(' '), { ETCDCTL_ENDPOINTS: server.endpoint })
 
 beforeAll(async () => {
@@ -203,8 +205,8 @@ test('long titles are wrapped at their dots, so that a table fits 80 columns', a
 })
 
 test('status --wait with --exit-code waits until a member matches', async () => {
-  const size = (await tsctl('status --timeout 1m --columns dbSizeInUse')).slice('0 | '.length)
-  const args = `status --wait 5m --exit-code --where dbSizeInUse!=${size}`.split(' ')
+  const size = (await tsctl('status --columns dbSizeInUse')).slice('0 | '.length)
+  const args = `status --wait 5m --timeout 1m --exit-code --where dbSizeInUse!=${size}`.split(' ')
   const status = liveRun(args, { ETCDCTL_ENDPOINTS: server.endpoint }, { isTerminal: true })
   await status.waitForOutput(/waiting for/)
   await tsctl(`put /large ${'x'.repeat(500_000)}`)
@@ -215,9 +217,9 @@ test('status --wait with --exit-code waits until a member matches', async () => 
 test('status names a missing member, and member add names the initial cluster', async () => {
   const condition = '--exit-code --where name=default'
   expect(await tsctl(`status --wait 1m ${condition} --columns name`)).toBe('0 | default')
-  expect(
-    await tsctl('status --wait 1ms --timeout 1m --exit-code --where name=b --columns name'),
-  ).toBe('7 | Error: no member matches --where after 0.001s')
+  expect(await tsctl('status --wait 1ms --exit-code --where name=b --columns name')).toBe(
+    '7 | Error: no member matches --where after 0.001s',
+  )
   const [port] = await freePorts(1)
   const url = `http://[::1]:${port}`
   const added = await tsctl(`member add b --learner --peer-urls ${url} --columns initialCluster`)
