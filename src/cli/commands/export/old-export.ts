@@ -12,6 +12,7 @@ import {
   metadataFileName,
   stagingName,
 } from '../../../data/keyspace/export/file-names.js'
+import { KeySample } from '../../../data/keyspace/key-sample.js'
 import type { Files } from '../../../platform/files.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 
@@ -90,7 +91,9 @@ async function planReplacement(
     list: readonly string[],
     kind: 'warning' | 'mistake' = 'warning',
   ): void => {
-    if (list.length > 0) ctx[kind](`${problem}: ${formatSample(list)}`)
+    const sample = new KeySample()
+    for (const file of list) sample.add(Buffer.from(file))
+    if (sample.count > 0) ctx[kind](`${problem}: ${sample.format(String)}`)
   }
   warn(
     `${folder} has no list of its exported files, so all that are not keys now are removed`,
@@ -109,13 +112,6 @@ async function planReplacement(
 
 const listParents = (file: string): string[] =>
   [...file.matchAll(/\//g)].map(({ index }) => file.slice(0, index))
-
-const namedFilesMax = 10
-
-function formatSample(list: readonly string[]): string {
-  const rest = list.length > namedFilesMax ? ` and ${list.length - namedFilesMax} more` : ''
-  return `${list.slice(0, namedFilesMax).join(', ')}${rest}`
-}
 
 /** Follows no link, and does not look into a folder such as `.git`. */
 async function listContent(folder: string, files: Files): Promise<FolderContent> {
