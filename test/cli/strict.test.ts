@@ -173,6 +173,21 @@ test.each([
   })
 })
 
+test('copy --move moves nothing if it would leave a key that the user may not read', async () => {
+  await using secured = await startEmbedded({ storage: 'memory' })
+  const at = `--endpoints ${secured.endpoint}`
+  for (const line of [
+    ...['put /a own', 'put /a/1 v', 'user add root:pw', 'user grant-role root root'],
+    ...['role add app', 'user add ann:pw', 'user grant-role ann app'],
+    ...['/a/', '/b'].map((prefix) => `role grant-permission app readwrite ${prefix} --prefix`),
+    'auth enable',
+  ])
+    await outputOf(`${at} ${line}`)
+  const { code, stderr } = await tsctl(`${at} --user ann:pw copy /a /b --move --yes`, strict)
+  expect([code, stderr]).toEqual([1, expect.stringMatching(/may not read.*makes this an error/s)])
+  expect(await outputOf(`${at} --user root:pw find /`)).toBe('/a\n/a/1\n')
+})
+
 test('a password with a space is not cut', async () => {
   const result = await tsctl('user add ann --interactive=false', { ...strict, stdin: 'a b\n' })
   expect([result.code, await outputOf('user list')]).toEqual([1, ''])

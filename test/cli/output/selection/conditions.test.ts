@@ -44,6 +44,8 @@ test.each([
     'status --where role!=boss --count-only',
     '0 | 1 | role is never "boss"; use one of: leader, follower, learner',
   ],
+  ['watch /gone --rev 1 --count 1 --where event=put --columns event', '0 | PUT'],
+  ['watch /gone --rev 1 --count 1 --where event!=progress --columns event', '0 | PUT'],
   ['watch /gone --rev 1 --count 1 --where event=delete --columns key', '0 | /gone'],
   ['user get ann --where roles=ops --exit-code --columns user', '0 | ann'],
   ['user get ann --where roles=dev,ops --count-only', '0 | 1'],
