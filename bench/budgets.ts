@@ -20,8 +20,11 @@ export const budgets = {
   },
   /** The time of 40 logins, 8 at once. */
   logins: { atMost: 1.2 },
-  /** The rate. Each keep-alive is an HTTP request to the leader, which is slower in Node. */
-  followerKeepAlives: { atLeast: 0.5 },
+  /** The rate and the processor time of three members with TLS, under etcd's benchmark tool. */
+  threeMembers: {
+    keepAlives: { rate: { atLeast: 1 }, cost: { atMost: 1 } },
+    largePuts: { rate: { atLeast: 1.1 }, cost: { atMost: 1 } },
+  },
   /** The duration relative to tsctl's own `snapshot restore`, and the absolute peak memory. */
   salvage: { wall: { atMost: 3 }, peakMebibytes: 300 },
   /** The keys per second relative to `make-mirror`, and absolute limits for lag and memory. */

@@ -1,4 +1,4 @@
-// This module starts a cluster of three members, and makes one of them the target of a load.
+// This module starts a cluster of three members, and can make one of them the target of a load.
 import path from 'node:path'
 import { freePorts } from '../../test/support/free-ports.js'
 import { RpcClient } from '../load/rpc-client.js'
@@ -21,14 +21,17 @@ const peerTlsFlags = [
   '--peer-client-cert-auth',
 ]
 
-/**
- * Returns a member that has `role`. Its processor time is that of all three. `usesTls` applies to
- * the load and between members.
- */
-export async function startThreeMembers(
+export interface MeasuredCluster extends AsyncDisposable {
+  readonly members: readonly MeasuredServer[]
+  /** Returns the processor time that all members have used. */
+  cpuSeconds(): number
+}
+
+/** `usesTls` applies to the clients' `tlsPort` and between members. */
+export async function startCluster(
   kind: ServerKind,
-  { role, usesTls }: { role: Role; usesTls: boolean },
-): Promise<LoadTarget> {
+  { usesTls }: { usesTls: boolean },
+): Promise<MeasuredCluster> {
   const { program, args } = usesTls ? withTls(kind) : kind
   const scheme = usesTls ? 'https' : 'http'
   const peerUrls = (await freePorts(3)).map((port) => `${scheme}://127.0.0.1:${port}`)
@@ -53,18 +56,35 @@ export async function startThreeMembers(
   }
   try {
     const members = await Promise.all(starts)
-    const { port, tlsPort } = await findMember(members, role)
     return {
-      port,
-      ...(usesTls && { loadTlsPort: tlsPort }),
-      async check() {
-        if ((await roleOf(port)) !== role) throw new Error(`the member is no longer a ${role}`)
-      },
+      members,
       cpuSeconds: () => members.reduce((sum, member) => sum + member.cpuSeconds(), 0),
       [Symbol.asyncDispose]: stop,
     }
   } catch (error) {
     await stop()
+    throw error
+  }
+}
+
+/** Returns a member that has `role`. Its processor time is that of all three. */
+export async function startThreeMembers(
+  kind: ServerKind,
+  { role, usesTls }: { role: Role; usesTls: boolean },
+): Promise<LoadTarget> {
+  const cluster = await startCluster(kind, { usesTls })
+  try {
+    const { port, tlsPort } = await findMember(cluster.members, role)
+    return {
+      ...cluster,
+      port,
+      ...(usesTls && { loadTlsPort: tlsPort }),
+      async check() {
+        if ((await roleOf(port)) !== role) throw new Error(`the member is no longer a ${role}`)
+      },
+    }
+  } catch (error) {
+    await cluster[Symbol.asyncDispose]()
     throw error
   }
 }

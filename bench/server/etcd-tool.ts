@@ -2,22 +2,27 @@
 // PATH; it is the Go package go.etcd.io/etcd/v3/tools/benchmark. On a small machine, the tool takes
 // much of the processor time and limits both rates, so the servers' processor time is compared too.
 //
-// Every round starts a new server and runs the load three times. There is no warm-up, so the first
-// run includes V8's compilation, and its rate is also printed separately. BENCH_LOADS=TEXT selects
-// the loads whose first label contains TEXT.
+// The loads run on one member, and on three members with TLS for clients and peers. There, the
+// tool spreads its requests over all members.
+//
+// Every round starts new servers and runs the load three times. There is no warm-up, so the first
+// run includes V8's compilation, and its rate is also printed separately. BENCH_LOADS=PATTERN
+// selects the loads whose first label matches, such as `three` or `three.*keep-alives`.
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
+import { budgets } from '../budgets.js'
 import type { BenchContext } from '../core-benchmarks.js'
-import type { Print } from '../harness/comparison.js'
-import { cpuSeconds, isInstalled, runTimeoutMs } from '../harness/processes.js'
+import type { Goal, Print } from '../harness/comparison.js'
+import { isInstalled, runTimeoutMs } from '../harness/processes.js'
 import {
   etcd,
-  type MeasuredServer,
+  type ServerKind,
   serverOf,
   startServer,
   tlsFlags,
   withTls,
 } from '../harness/servers.js'
+import { type MeasuredCluster, startCluster } from '../harness/three-members.js'
 import { findSides, takeTurns } from '../harness/turns.js'
 
 const run = promisify(execFile)
@@ -30,11 +35,14 @@ interface ToolLoad {
   readonly labels: readonly string[]
   readonly args: string
   readonly usesTls?: true
+  readonly hasThreeMembers?: true
+  /** The goals relative to etcd. Without them, the rate and the processor time are held. */
+  readonly goals?: { readonly rate: Goal; readonly cost: Goal }
 }
 
 interface ToolResult {
   readonly rates: readonly number[]
-  /** The server's processor time while the tool ran, which includes accepting its connections. */
+  /** The servers' processor time while the tool ran, which includes accepting its connections. */
   readonly cpuSeconds: number
 }
 
@@ -43,7 +51,27 @@ const smallPuts =
   '--total 50000 --val-size 256'
 const reads = '--conns 100 --clients 1000 range foo --total 50000'
 
-const loads: readonly ToolLoad[] = [
+const transactions: ToolLoad = {
+  labels: ['transactions of several puts'],
+  args:
+    '--conns 10 --clients 100 txn-put --txn-ops 8 --key-space-size 50000 ' +
+    '--total 15000 --val-size 256',
+}
+const keepAlives: ToolLoad = {
+  labels: ['lease keep-alives'],
+  args: '--conns 10 --clients 100 lease-keepalive --total 30000',
+}
+const watches: ToolLoad = {
+  labels: ['watches created', 'events delivered'],
+  args:
+    '--conns 10 --clients 10 watch --streams 100 --watch-per-stream 100 ' +
+    '--watched-key-total 1000 --key-space-size 1000 --put-total 2000 --put-rate 100000',
+}
+const largePuts = ({ total, bytes }: { total: number; bytes: number }): string =>
+  '--conns 10 --clients 50 put --key-size 8 --key-space-size 5000 ' +
+  `--sequential-keys --total ${total} --val-size ${bytes}`
+
+const oneMemberLoads: readonly ToolLoad[] = [
   { labels: ['small puts'], args: smallPuts },
   { labels: ['small puts over TLS'], args: smallPuts, usesTls: true },
   {
@@ -53,25 +81,36 @@ const loads: readonly ToolLoad[] = [
   { labels: ['reads'], args: reads },
   { labels: ['reads over TLS'], args: reads, usesTls: true },
   { labels: ['STM transactions'], args: '--conns 10 --clients 50 stm --total 5000 --keys 1000' },
+  transactions,
+  keepAlives,
+  watches,
+  { labels: ['puts of 64 kB'], args: largePuts({ total: 3000, bytes: 65_536 }) },
+]
+
+const threeMemberLoads: readonly ToolLoad[] = [
   {
-    labels: ['transactions of several puts'],
+    labels: ['puts of 1 kB'],
     args:
-      '--conns 10 --clients 100 txn-put --txn-ops 8 --key-space-size 50000 ' +
-      '--total 15000 --val-size 256',
+      '--conns 30 --clients 300 put --key-size 8 --sequential-keys --key-space-size 50000 ' +
+      '--total 20000 --val-size 1024',
   },
-  { labels: ['lease keep-alives'], args: '--conns 10 --clients 100 lease-keepalive --total 30000' },
+  { labels: ['reads'], args: '--conns 30 --clients 300 range foo --total 30000' },
+  transactions,
+  watches,
+  { ...keepAlives, goals: budgets.threeMembers.keepAlives },
   {
-    labels: ['watches created', 'events delivered'],
-    args:
-      '--conns 10 --clients 10 watch --streams 100 --watch-per-stream 100 ' +
-      '--watched-key-total 1000 --key-space-size 1000 --put-total 2000 --put-rate 100000',
+    labels: ['puts of 100 kB'],
+    args: largePuts({ total: 2000, bytes: 100_000 }),
+    goals: budgets.threeMembers.largePuts,
   },
-  {
-    labels: ['puts of 64 kB'],
-    args:
-      '--conns 10 --clients 50 put --key-size 8 --key-space-size 5000 ' +
-      '--sequential-keys --total 3000 --val-size 65536',
-  },
+]
+
+const loads: readonly ToolLoad[] = [
+  ...oneMemberLoads,
+  ...threeMemberLoads.map((load): ToolLoad => {
+    const labels = load.labels.map((label) => `three members: ${label}`)
+    return { ...load, labels, usesTls: true, hasThreeMembers: true }
+  }),
 ]
 
 export async function benchEtcdTool({ print }: BenchContext): Promise<void> {
@@ -79,35 +118,43 @@ export async function benchEtcdTool({ print }: BenchContext): Promise<void> {
     print(`etcd-tool: SKIPPED, etcd's ${tool} tool is not on the PATH`)
     return
   }
-  const selected = loads.filter(({ labels }) => labels[0]?.includes(process.env.BENCH_LOADS ?? ''))
+  const pattern = new RegExp(process.env.BENCH_LOADS ?? '')
+  const selected = loads.filter(({ labels: [first = ''] }) => pattern.test(first))
   for (const load of selected) await compareServers(load, print)
 }
 
 async function compareServers(load: ToolLoad, print: Print): Promise<void> {
   const sides = findSides(etcd.program)
   const printRow = await takeTurns({ rounds, sides, print }, async (program) => {
-    const kind = serverOf(program)
-    await using server = await startServer(load.usesTls ? withTls(kind) : kind)
+    await using cluster = await startMembers(serverOf(program), load)
     const runs: ToolResult[] = []
-    for (let i = 0; i < runsPerServer; i++) runs.push(await runTool(server, load))
+    for (let i = 0; i < runsPerServer; i++) runs.push(await runTool(cluster, load))
     return runs
   })
   for (const [index, label] of load.labels.entries()) {
     const ratesOf = (runs: ToolResult[]) => runs.flatMap(({ rates }) => rates[index] ?? [])
     const format = { digits: 0, unit: '/s' }
-    printRow(label, ratesOf, { ...format, goal: 'held' })
+    printRow(label, ratesOf, { ...format, goal: load.goals?.rate ?? 'held' })
     printRow('  first run', (runs) => ratesOf(runs.slice(0, 1)), format)
   }
   const costsOf = (runs: ToolResult[]) => runs.map((it) => it.cpuSeconds)
-  const costFormat = { digits: 2, unit: 's', goal: 'held' } as const
+  const costFormat = { digits: 2, unit: 's', goal: load.goals?.cost ?? 'held' } as const
   printRow('  processor time of the server', costsOf, costFormat)
 }
 
-async function runTool(server: MeasuredServer, load: ToolLoad): Promise<ToolResult> {
-  const connectionFlags = load.usesTls
-    ? [`--endpoints=https://127.0.0.1:${server.tlsPort}`, ...tlsFlags]
-    : [`--endpoints=127.0.0.1:${server.port}`]
-  const cpuSecondsBefore = cpuSeconds(server.pid)
+async function startMembers(kind: ServerKind, load: ToolLoad): Promise<MeasuredCluster> {
+  const { usesTls = false, hasThreeMembers } = load
+  if (hasThreeMembers) return await startCluster(kind, { usesTls })
+  const server = await startServer(usesTls ? withTls(kind) : kind)
+  return { ...server, members: [server] }
+}
+
+async function runTool(cluster: MeasuredCluster, load: ToolLoad): Promise<ToolResult> {
+  const endpoints = cluster.members.map(({ port, tlsPort }) =>
+    load.usesTls ? `https://127.0.0.1:${tlsPort}` : `127.0.0.1:${port}`,
+  )
+  const connectionFlags = [`--endpoints=${endpoints.join(',')}`, ...(load.usesTls ? tlsFlags : [])]
+  const cpuSecondsBefore = cluster.cpuSeconds()
   const { stdout } = await run(tool, [...connectionFlags, ...load.args.split(' ')], {
     timeout: runTimeoutMs,
     // gRPC logs every change of a connection's state on standard error.
@@ -116,7 +163,7 @@ async function runTool(server: MeasuredServer, load: ToolLoad): Promise<ToolResu
   const rates = [...stdout.matchAll(/Requests\/sec:\s*([\d.]+)/g)].map(([, rate]) => Number(rate))
   // The tool exits with 0 even if requests have failed.
   if (stdout.includes('Error distribution') || rates.length !== load.labels.length) {
-    throw new Error(`${tool} ${load.args} failed on ${server.name}:\n${stdout}`)
+    throw new Error(`${tool} ${load.args} failed on ${cluster.members[0]?.name}:\n${stdout}`)
   }
-  return { rates, cpuSeconds: cpuSeconds(server.pid) - cpuSecondsBefore }
+  return { rates, cpuSeconds: cluster.cpuSeconds() - cpuSecondsBefore }
 }

@@ -1,6 +1,5 @@
 // These benchmarks measure the rate, latency and processor time of puts, reads, transactions and
 // keep-alives, on one member and on three. All servers sync their writes.
-import { budgets } from '../budgets.js'
 import type { BenchContext } from '../core-benchmarks.js'
 import type { Print } from '../harness/comparison.js'
 import {
@@ -25,11 +24,6 @@ const threeMemberSchedule = { rounds: 4, warmUpSeconds: 5, runSeconds: 4 }
  */
 const turnSeconds = 0.2
 
-interface LoadRow extends Load {
-  /** The goal for the rate, if it is not held. */
-  readonly rate?: RowFormat['goal']
-}
-
 const basicLoads = (['put', 'range', 'txn'] as const).map((kind) => ({ kind, inFlight: 128 }))
 const keepAlives: Load = { kind: 'keepalive', inFlight: 128 }
 
@@ -40,7 +34,7 @@ export const benchKeepAlives = ({ print }: BenchContext): Promise<void> =>
   compareLoads([keepAlives], { print, ...oneMemberSchedule, start: startServer })
 
 export async function benchFollowerLoad({ print }: BenchContext): Promise<void> {
-  const loads = [...basicLoads, { ...keepAlives, rate: budgets.followerKeepAlives }]
+  const loads = [...basicLoads, keepAlives]
   print('through a follower of three members with TLS; the processor time is that of all three')
   await compareLoads(loads, {
     print,
@@ -68,7 +62,7 @@ interface LoadProcedure {
 }
 
 /** Every round starts new servers for all sides, and runs one load after the other on them. */
-async function compareLoads(loads: readonly LoadRow[], procedure: LoadProcedure): Promise<void> {
+async function compareLoads(loads: readonly Load[], procedure: LoadProcedure): Promise<void> {
   const { print, rounds, start } = procedure
   const sides = findSides(etcd.program)
   const printRow = await compareRounds({ rounds, sides, print }, async (programs) => {
@@ -85,8 +79,8 @@ async function compareLoads(loads: readonly LoadRow[], procedure: LoadProcedure)
   for (const [index, load] of loads.entries()) {
     const printMetric = (label: string, metric: keyof LoadMetrics, format: RowFormat) =>
       printRow(label, (runs) => runs[index]?.[metric] ?? [], format)
-    const { kind, inFlight, rate: goal = 'held' } = load
-    printMetric(`${kind}, ${inFlight} in flight`, 'rate', { digits: 0, unit: '/s', goal })
+    const { kind, inFlight } = load
+    printMetric(`${kind}, ${inFlight} in flight`, 'rate', { digits: 0, unit: '/s', goal: 'held' })
     printMetric('  latency, median', 'p50Ms', { digits: 2, unit: 'ms' })
     printMetric('  latency, p99', 'p99Ms', { digits: 2, unit: 'ms' })
     printMetric('  processor time of the server', 'costUs', { digits: 1, unit: 'us', goal: 'held' })
