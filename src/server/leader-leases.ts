@@ -10,12 +10,12 @@
 import type { Clock } from '../platform/clock.js'
 import { EtcdError, isEtcdError } from '../protocol/etcd/rpc-errors.js'
 import { type Caller, isAborted } from '../protocol/grpc/server/server.js'
-import type { LeaseCheckpoint, Lessor } from '../storage/lease/lessor.js'
+import type { LeaseCheckpoint, Lessor, RenewalAttempt } from '../storage/lease/lessor.js'
 import type { Store } from '../storage/mvcc/store.js'
 import type { Membership } from './membership/membership.js'
 import type { Node } from './node.js'
-import { fetchLeaseTimeToLive, type PeerRequestOptions, renewLease } from './peer/client.js'
-import { RequestQueue } from './peer/request-queue.js'
+import type { PeerRequestOptions } from './peer/client.js'
+import { type AssertWanted, LeaseForwarder } from './peer/lease-forwarder.js'
 import type { LeaseTtl } from './peer/transport.js'
 
 /** The delay between two attempts to reach the leader, as in etcd. */
@@ -43,10 +43,12 @@ interface LeaderLeasesDeps {
   peerRequestOptions: Partial<PeerRequestOptions>
 }
 
+type Forward<T> = (forwarder: LeaseForwarder, assertWanted: AssertWanted) => Promise<T | undefined>
+
 export class LeaderLeases {
   readonly #deps: LeaderLeasesDeps
   readonly #forwardOptions: PeerRequestOptions
-  #queue: RequestQueue | undefined
+  #forwarder: LeaseForwarder | undefined
   #isClosed = false
 
   constructor(deps: LeaderLeasesDeps) {
@@ -58,7 +60,7 @@ export class LeaderLeases {
   /** Closes the connections to the leader. The requests that are being forwarded fail. */
   close(): void {
     this.#isClosed = true
-    this.#queue?.close()
+    this.#forwarder?.close()
   }
 
   /**
@@ -67,7 +69,7 @@ export class LeaderLeases {
    * @throws EtcdError noLeader, timeout
    */
   renew(id: bigint, caller: Caller): Promise<number | undefined> {
-    const remote = (url: string, options: PeerRequestOptions) => renewLease(url, id, options)
+    const remote: Forward<number> = (forwarder, assertWanted) => forwarder.renew(id, assertWanted)
     return this.#callLeader(caller, () => this.renewAsLeader(id), remote)
   }
 
@@ -77,8 +79,8 @@ export class LeaderLeases {
    * @throws EtcdError noLeader, timeout
    */
   timeToLive(id: bigint, includeKeys: boolean, caller: Caller): Promise<LeaseTtl | undefined> {
-    const remote = (url: string, options: PeerRequestOptions) =>
-      fetchLeaseTimeToLive(url, id, includeKeys, options)
+    const remote: Forward<LeaseTtl> = (forwarder, assertWanted) =>
+      forwarder.timeToLive(id, includeKeys, assertWanted)
     return this.#callLeader(caller, () => this.timeToLiveAsLeader(id), remote)
   }
 
@@ -96,6 +98,15 @@ export class LeaderLeases {
       writeCheckpoint === undefined ? undefined : lessor.prepareCheckpointReset(id)
     if (clearingCheckpoint !== undefined) await writeCheckpoint?.(clearingCheckpoint)
     return await lessor.renew(id)
+  }
+
+  /**
+   * Renews those of the leases that need no entry in the log. This member must be the leader.
+   * @throws EtcdError notLeader, timeoutWaitAppliedIndex
+   */
+  async tryRenewAsLeader(ids: readonly bigint[]): Promise<RenewalAttempt[]> {
+    await this.#confirmLeadership()
+    return ids.map((id) => this.#deps.lessor.tryRenew(id))
   }
 
   /**
@@ -124,13 +135,13 @@ export class LeaderLeases {
   }
 
   /**
-   * Calls `local` if this member is the leader, and otherwise `remote` with a URL of the leader.
+   * Calls `local` if this member is the leader, and otherwise `remote`.
    * Retries until a call succeeds or the request times out.
    */
   async #callLeader<T>(
     caller: Caller,
     local: () => Promise<T | undefined>,
-    remote: (url: string, options: PeerRequestOptions) => Promise<T | undefined>,
+    remote: Forward<T>,
   ): Promise<T | undefined> {
     const { node, memberId, clock, requestTimeoutMs } = this.#deps
     const deadlineMs = clock.now() + requestTimeoutMs
@@ -139,15 +150,13 @@ export class LeaderLeases {
       if (this.#isClosed) throw new EtcdError('stopped')
       const { leader } = node
       const isLeader = leader === memberId
-      const queue = isLeader ? undefined : this.#queueTo(leader)
+      const forwarder = isLeader ? undefined : this.#forwarderTo(leader)
       try {
         if (isLeader) return await local()
-        if (queue !== undefined) {
-          return await queue.run(async (url, pool) => {
-            // The request may have waited for a connection.
+        if (forwarder !== undefined) {
+          return await remote(forwarder, () => {
             if (node.leader !== leader) throw new EtcdError('notLeader')
             if (isAborted(caller) || clock.now() >= deadlineMs) throw new EtcdError('timeout')
-            return await remote(url, { ...this.#forwardOptions, pool })
           })
         }
       } catch (error) {
@@ -166,17 +175,17 @@ export class LeaderLeases {
   }
 
   /**
-   * Returns the queue of requests to `leader`, or undefined if its URLs are unknown. Closing the
-   * queue of the previous leader makes its requests retry, instead of waiting for their timeout.
+   * Returns the forwarder to `leader`, or undefined if its URLs are unknown. Closing the forwarder
+   * to the previous leader makes its requests retry, instead of waiting for their timeout.
    */
-  #queueTo(leader: bigint): RequestQueue | undefined {
-    const { membership, peerRequestOptions } = this.#deps
+  #forwarderTo(leader: bigint): LeaseForwarder | undefined {
+    const { membership, clock } = this.#deps
     const urls = membership.member(leader)?.peerUrls ?? []
     if (urls.length === 0) return undefined
-    if (this.#queue?.urls.join() !== urls.join()) {
-      this.#queue?.close()
-      this.#queue = new RequestQueue(urls, peerRequestOptions.tls)
+    if (this.#forwarder?.urls.join() !== urls.join()) {
+      this.#forwarder?.close()
+      this.#forwarder = new LeaseForwarder(urls, clock, this.#forwardOptions)
     }
-    return this.#queue
+    return this.#forwarder
   }
 }

@@ -128,7 +128,7 @@ interface PeerHandlerDeps {
   files: Files
   clock: Pick<Clock, 'after'>
   promote: PeerHandlers['promote']
-  leases: Pick<LeaderLeases, 'renewAsLeader' | 'timeToLiveAsLeader'>
+  leases: Pick<LeaderLeases, 'renewAsLeader' | 'tryRenewAsLeader' | 'timeToLiveAsLeader'>
   onRemoved(): void
   stats: Pick<MemberStats, 'timed' | 'databasesReceived'>
 }
@@ -159,6 +159,7 @@ export function createPeerHandlers(deps: PeerHandlerDeps): PeerHandlers {
     isDowngradeEnabled: () => membership.downgrade?.enabled ?? false,
     promote: deps.promote,
     renewLease: (id) => leases.renewAsLeader(id),
+    tryRenewLeases: (ids) => leases.tryRenewAsLeader(ids),
     async leaseTimeToLive(id, includeKeys) {
       const lease = await leases.timeToLiveAsLeader(id)
       return lease && { ...lease, keys: includeKeys ? lease.keys : [] }

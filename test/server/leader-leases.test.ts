@@ -26,7 +26,8 @@ function memberWith(options: {
   clock?: typeof systemClock
   isPrimary?: boolean
 }) {
-  const lessor = new Lessor({ clock: createManualClock(), minTtlSeconds: 1, deleteKeys: () => {} })
+  const lessorClock = createManualClock()
+  const lessor = new Lessor({ clock: lessorClock, minTtlSeconds: 1, deleteKeys: () => {} })
   lessor.grant(lease, ttlSeconds)
   if (options.isPrimary ?? true) lessor.promote(0)
   const node = {
@@ -47,7 +48,7 @@ function memberWith(options: {
     electionTimeoutMs: 1_000,
     peerRequestOptions: {},
   })
-  return { leases, node, lessor }
+  return { leases, node, lessor, lessorClock }
 }
 
 const neverAborted = new AbortController()
@@ -65,6 +66,21 @@ describe('a leader', () => {
     expect(rounds).toBe(3)
   })
 
+  test('confirms its leadership once for a batch, and waits for none of its leases', async () => {
+    let rounds = 0
+    const { leases, lessor, lessorClock } = memberWith({ leader: self, confirm: () => rounds++ })
+    const [expired, checkpointed, missing] = [8n, 9n, 10n]
+    lessor.grant(expired, 5)
+    lessor.grant(checkpointed, 600)
+    lessor.checkpoint({ id: checkpointed, remainingTtlSeconds: 300 })
+    lessorClock.advance(10_000)
+    const attempts = await leases.tryRenewAsLeader([expired, lease, checkpointed, missing])
+    expect(attempts).toEqual(['mustWait', ttlSeconds, 'mustWait', undefined])
+    expect(rounds).toBe(1)
+    const remaining = [expired, lease, checkpointed].map((id) => lessor.timeToLive(id))
+    expect(remaining.map((it) => it?.remainingSeconds)).toEqual([-1, ttlSeconds, 590])
+  })
+
   test('that was replaced forwards the request to the new leader', async () => {
     await using end = await startTestMember({
       id: other,
@@ -75,6 +91,8 @@ describe('a leader', () => {
     }
     const { leases } = memberWith({ leader: self, confirm, end })
     await expect(leases.renewAsLeader(lease)).rejects.toEqual(new EtcdError('notLeader'))
+    const { leases: batch } = memberWith({ leader: self, confirm, end })
+    await expect(batch.tryRenewAsLeader([lease])).rejects.toEqual(new EtcdError('notLeader'))
     const { leases: more } = memberWith({ leader: self, confirm, end })
     expect(await more.renew(lease, neverAborted)).toBe(33)
     const { leases: again } = memberWith({ leader: self, confirm, end })
@@ -105,6 +123,7 @@ describe('a leader', () => {
     const { leases } = memberWith({ leader: self, isPrimary: false })
     await expect(leases.timeToLiveAsLeader(lease)).rejects.toEqual(new EtcdError('notLeader'))
     await expect(leases.renewAsLeader(lease)).rejects.toEqual(new EtcdError('notLeader'))
+    await expect(leases.tryRenewAsLeader([lease])).rejects.toEqual(new EtcdError('notLeader'))
   })
 })
 

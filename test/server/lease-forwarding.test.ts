@@ -1,5 +1,5 @@
-// Tests the connections over which a follower forwards lease requests. The leader is a plain HTTP
-// server that counts its connections and requests.
+// Tests the connections over which a follower forwards single lease requests. The leader is a plain
+// HTTP server that counts those connections and requests, and refuses batches as etcd does.
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import http from 'node:http'
@@ -13,6 +13,7 @@ import { LeaseKeepAliveResponse } from '../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
 import { LeaderLeases } from '../../src/server/leader-leases.js'
 import type { PeerTls, PeerTlsSource } from '../../src/server/peer/peer-url.js'
+import { renewalBatchPath } from '../../src/server/peer/renewal-batch.js'
 import { connectionsMax, newConnectionsMax } from '../../src/server/peer/request-queue.js'
 import { Lessor } from '../../src/storage/lease/lessor.js'
 import { eventually } from '../support/cluster.js'
@@ -44,8 +45,9 @@ async function startLeader(respond: Respond, { isTls = false } = {}) {
     : http.createServer()
   const leader = { url: '', respond, requestCount: 0, sockets: [] as Socket[] }
   server.keepAliveTimeout = 0
-  server.on('connection', (socket: Socket) => leader.sockets.push(socket))
   server.on('request', (request, response) => {
+    if (request.url === renewalBatchPath) return void response.writeHead(404).end()
+    if (!leader.sockets.includes(request.socket)) leader.sockets.push(request.socket)
     leader.requestCount++
     request.resume().on('end', () => leader.respond(response))
   })
@@ -103,7 +105,8 @@ test('renewals and TTL queries share a connection, for which the TLS files are r
   leader.respond = (response) => response.writeHead(404).end('lease not found\n')
   for (let i = 0; i < 3; i++) expect(await leases.timeToLive(7n, false, caller)).toBeUndefined()
   expect(leader.sockets).toHaveLength(1)
-  expect(readCount).toBe(1)
+  // The other connection is that of the refused batch.
+  expect(readCount).toBe(2)
 })
 
 test('a burst opens a bounded number of connections', async () => {
@@ -157,10 +160,13 @@ test('the requests to a leader that hangs move to its successor', async () => {
 test('a request that is canceled while it waits for a connection is not sent', async () => {
   const leader = await startLeader(sendTtl)
   const client = new AbortController()
-  const renewals = createFollower([[leader.url]]).renew(10, client)
+  const { renew } = createFollower([[leader.url]])
+  await renew()
+  const renewals = renew(10, client)
   client.abort()
   await renewals
-  expect(leader.requestCount).toBe(newConnectionsMax)
+  // The first renewal has left an idle connection.
+  expect(leader.requestCount).toBe(1 + 1 + newConnectionsMax)
 })
 
 test('closing fails the requests to a leader that hangs, and leaves no connection', async () => {

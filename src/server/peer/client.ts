@@ -10,11 +10,13 @@ import { LeaseInternalRequest, LeaseInternalResponse } from '../../protocol/etcd
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../protocol/etcd/ids.js'
 import { EtcdError, etcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
+import type { RenewalAttempt } from '../../storage/lease/lessor.js'
 import { type MemberRecord, memberFromJson } from '../../storage/schema.js'
 import type { ConnectionPool } from './connection-pool.js'
 import { clusterIdMismatch, headerName, isFromOtherCluster, parseId } from './identity.js'
 import { promotePath, promotionErrors } from './member-routes.js'
 import type { PeerTlsSource } from './peer-url.js'
+import { decodeAttempts, encodeIntegers, renewalBatchPath } from './renewal-batch.js'
 import { type PeerResponse, sendRequest } from './request.js'
 import type { LeaseTtl, PeerHashKv, VersionJson } from './transport.js'
 
@@ -129,6 +131,23 @@ export async function renewLease(
 }
 
 /**
+ * Tries to renew leases on the leader at `url`, and returns a result for each. Returns undefined if
+ * the request is refused, as etcd, or a proxy that knows only etcd's paths, refuses it.
+ * @throws EtcdError if the member is not the leader, or is not ready yet
+ */
+export async function renewLeaseBatch(
+  url: string,
+  ids: readonly bigint[],
+  options: Partial<PeerRequestOptions> = {},
+): Promise<RenewalAttempt[] | undefined> {
+  const content = { type: 'application/octet-stream', body: encodeIntegers(ids) }
+  const request = { method: 'POST', path: renewalBatchPath, ...content } as const
+  const response = await requestPeer(url, request, options)
+  assertLeaderIsReady(response)
+  return response.status === 200 ? decodeAttempts(response.body, ids.length) : undefined
+}
+
+/**
  * Fetches a lease's TTL from the leader at `url`. Returns undefined if the lease does not exist.
  * @throws EtcdError notLeader
  */
@@ -228,9 +247,14 @@ async function postLeaseRequest(
   const type = 'application/protobuf'
   const response = await requestPeer(url, { method: 'POST', path, type, body }, options)
   if (response.status === 404 && bodyText(response) === 'lease not found') return undefined
+  assertLeaderIsReady(response)
+  return requireOk(response)
+}
+
+function assertLeaderIsReady(response: PeerResponse): void {
+  if (response.status === 200) return
   if (response.status === 408) throw new EtcdError('timeoutWaitAppliedIndex')
   if (bodyText(response) === 'not a primary lessor') throw new EtcdError('notLeader')
-  return requireOk(response)
 }
 
 async function requestPeer(

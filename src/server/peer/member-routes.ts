@@ -19,11 +19,12 @@ import {
   sendResponse,
 } from './http-io.js'
 import { clusterIdMismatch, headerName, isFromOtherCluster } from './identity.js'
+import { decodeIntegers, encodeAttempts, renewalBatchPath } from './renewal-batch.js'
 import type { PeerHandlers, PeerHashKv } from './transport.js'
 
 /**
  * The size limit of a request body, as in etcd 3.7. It is small because every request here consists
- * of a few numbers.
+ * of numbers only.
  */
 const requestBytesMax = 64 * 1024
 
@@ -174,7 +175,7 @@ function hashJson(result: PeerHashKv): string {
 }
 
 const serveRenewal: RouteHandler = async ({ handlers, clock }, request, response) => {
-  const params = await readProtobufRequest(request, response, clock, LeaseKeepAliveRequest)
+  const params = await readRequest(request, response, clock, LeaseKeepAliveRequest)
   if (params === undefined) return
   await sendLeaseResponse(response, async () => {
     const ttl = await handlers.renewLease(BigInt(params.ID))
@@ -184,8 +185,15 @@ const serveRenewal: RouteHandler = async ({ handlers, clock }, request, response
   })
 }
 
+const serveRenewalBatch: RouteHandler = async ({ handlers, clock }, request, response) => {
+  const ids = await readRequest(request, response, clock, { decode: decodeIntegers })
+  if (ids === undefined) return
+  const getBody = async () => encodeAttempts(await handlers.tryRenewLeases(ids))
+  await sendLeaseResponse(response, getBody, 'application/octet-stream')
+}
+
 const serveTimeToLive: RouteHandler = async ({ handlers, clock }, request, response) => {
-  const params = await readProtobufRequest(request, response, clock, LeaseInternalRequest)
+  const params = await readRequest(request, response, clock, LeaseInternalRequest)
   if (params === undefined) return
   const { ID = '0', keys = false } = params.LeaseTimeToLiveRequest ?? {}
   await sendLeaseResponse(response, async () => {
@@ -206,11 +214,8 @@ const serveTimeToLive: RouteHandler = async ({ handlers, clock }, request, respo
   })
 }
 
-/**
- * Reads and decodes a protobuf request body. On failure, sends a 400 response and returns
- * undefined.
- */
-async function readProtobufRequest<T>(
+/** Reads and decodes a request body. On failure, sends a 400 response and returns undefined. */
+async function readRequest<T>(
   request: IncomingMessage,
   response: ServerResponse,
   clock: Clock,
@@ -229,6 +234,7 @@ async function readProtobufRequest<T>(
 async function sendLeaseResponse(
   response: ServerResponse,
   getBody: () => Promise<Uint8Array | undefined>,
+  type = 'application/protobuf',
 ) {
   let body: Uint8Array | undefined
   try {
@@ -243,7 +249,7 @@ async function sendLeaseResponse(
     return sendError(response, 400, isNotLeader ? 'not a primary lessor' : errorMessage(error))
   }
   if (body === undefined) sendError(response, 404, 'lease not found')
-  else sendResponse(response, 200, { type: 'application/protobuf', body })
+  else sendResponse(response, 200, { type, body })
 }
 
 const memberListJson = (members: readonly MemberRecord[]): string =>
@@ -255,6 +261,7 @@ const routes: ReadonlyMap<string, MemberRoute> = new Map([
   ['/version', createGetRoute(serveVersion, false)],
   ['/downgrade/enabled', createGetRoute(serveDowngradeEnabled, true)],
   ['/leases', createLeaseRoute(serveRenewal)],
+  [renewalBatchPath, createLeaseRoute(serveRenewalBatch)],
   ['/leases/internal', createLeaseRoute(serveTimeToLive)],
 ])
 

@@ -19,7 +19,6 @@ const { setImmediate } = globalThis
 type Send<T> = (url: string, pool: ConnectionPool) => Promise<T>
 
 export class RequestQueue {
-  readonly urls: readonly string[]
   readonly #picker: UrlPicker
   readonly #pool: ConnectionPool
   /** Each function starts a request, and returns a promise that never rejects. */
@@ -31,7 +30,6 @@ export class RequestQueue {
 
   /** `urls` are the peer's URLs, and must not be empty. */
   constructor(urls: readonly string[], tls: PeerTlsSource | undefined) {
-    this.urls = urls
     this.#picker = new UrlPicker(urls)
     this.#pool = new ConnectionPool(tls)
   }

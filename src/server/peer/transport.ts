@@ -4,6 +4,7 @@
 // a real etcd.
 import type { Message } from '../../protocol/etcd/gen/raft.js'
 import type { ListenTarget } from '../../protocol/grpc/server/server.js'
+import type { RenewalAttempt } from '../../storage/lease/lessor.js'
 import type { MemberRecord } from '../../storage/schema.js'
 
 export interface PeerTransport {
@@ -114,6 +115,11 @@ export interface PeerHandlers {
    * @throws EtcdError if this member is not the leader
    */
   renewLease(id: bigint): Promise<number | undefined>
+  /**
+   * Renews the leases that can be renewed without waiting, and returns a result for each ID.
+   * @throws EtcdError if this member is not the leader
+   */
+  tryRenewLeases(ids: readonly bigint[]): Promise<RenewalAttempt[]>
   leaseTimeToLive(id: bigint, keys: boolean): Promise<LeaseTtl | undefined>
   /**
    * Hashes the key-value store at `revision`.

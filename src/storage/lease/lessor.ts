@@ -64,6 +64,9 @@ export interface LessorOptions {
   expiredRetryMs?: number
 }
 
+/** The new TTL in seconds, undefined if the lease does not exist, or 'mustWait'. */
+export type RenewalAttempt = number | undefined | 'mustWait'
+
 interface LeaseState {
   readonly id: bigint
   readonly ttlSeconds: number
@@ -220,13 +223,28 @@ export class Lessor {
       if (!this.#isPrimary) throw new EtcdError('notLeader')
       const lease = this.#byId.get(id)
       if (lease === undefined) return undefined
-      if (lease.expiresMs > this.#now()) {
-        lease.remainingTtlSeconds = 0
-        this.#startCountdown(lease, 0)
-        return lease.ttlSeconds
-      }
+      if (lease.expiresMs > this.#now()) return this.#restoreTtl(lease)
       await new Promise<void>((resolve) => lease.renewalWaiters.push(resolve))
     }
+  }
+
+  /**
+   * Renews a lease as `renew` does, unless that needs an entry in the log first: the revocation of
+   * an expired lease, or the result of `prepareCheckpointReset`.
+   * @throws EtcdError notLeader
+   */
+  tryRenew(id: bigint): RenewalAttempt {
+    if (!this.#isPrimary) throw new EtcdError('notLeader')
+    const lease = this.#byId.get(id)
+    if (lease === undefined) return undefined
+    const mustWait = lease.expiresMs <= this.#now() || hasCheckpoint(lease)
+    return mustWait ? 'mustWait' : this.#restoreTtl(lease)
+  }
+
+  #restoreTtl(lease: Lease): number {
+    lease.remainingTtlSeconds = 0
+    this.#startCountdown(lease, 0)
+    return lease.ttlSeconds
   }
 
   /**
@@ -242,7 +260,7 @@ export class Lessor {
   prepareCheckpointReset(id: bigint): LeaseCheckpoint | undefined {
     const lease = this.#byId.get(id)
     if (lease === undefined || lease.expiresMs <= this.#now()) return undefined
-    if (lease.remainingTtlSeconds === 0 && !lease.isCheckpointing) return undefined
+    if (!hasCheckpoint(lease)) return undefined
     this.#scheduleCheckpoint(lease)
     return { id, remainingTtlSeconds: 0 }
   }
@@ -422,3 +440,7 @@ export class Lessor {
  * Infinity - Infinity is NaN.
  */
 const compareNumbers = (a: number, b: number): number => (a < b ? -1 : a > b ? 1 : 0)
+
+/** Returns whether a remaining TTL of the lease is in the log, or has been proposed. */
+const hasCheckpoint = (lease: Lease): boolean =>
+  lease.remainingTtlSeconds !== 0 || lease.isCheckpointing

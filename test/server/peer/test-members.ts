@@ -148,6 +148,7 @@ const idleHandlers: PeerHandlers = {
   isDowngradeEnabled: () => false,
   promote: async () => [],
   renewLease: async () => undefined,
+  tryRenewLeases: async (ids) => ids.map(() => 'mustWait'),
   leaseTimeToLive: async () => undefined,
   hashKv: async (revision) => ({ revision, hash: 1, compactRevision: 0, hashRevision: 0 }),
 }
