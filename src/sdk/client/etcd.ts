@@ -21,6 +21,7 @@ import { type Changes, type WatchSettings, watchChanges } from './changes.js'
 import { toProxy } from './connect.js'
 import { type Duration, parseDurationMs } from './duration.js'
 import { type Data, Entry, toBuffer, toStoredKey } from './entry.js'
+import { warnAboutIgnoredOptions } from './ignored-options.js'
 import { parseAndValidateJson, parseJson, type StandardSchema } from './json-values.js'
 import { exposeKeyRestorers } from './key-restorers.js'
 import { type Lease, openLease } from './lease.js'
@@ -122,6 +123,7 @@ export class Etcd {
     // biome-ignore lint/complexity/noArguments: a setting that is missing is no default.
     const isMissing = target === undefined ? arguments.length > 0 : 'endpoints' in options
     if (isMissing && options.endpoints === undefined) warnAboutDefaultEndpoint()
+    warnAboutIgnoredOptions(options)
     this.#link = createLink(options)
     exposeKeyRestorers(this, () => this.#link.keyRestorers)
     this.#prefix = toBuffer(prefix)
