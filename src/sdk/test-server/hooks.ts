@@ -4,19 +4,31 @@
 import { keyRestorersOf } from '../client/key-restorers.js'
 import { preloadClient } from './client.js'
 import { startServer } from './library.js'
-import { type EachTestHooks, registerResetHooks } from './reset-hooks.js'
+import {
+  type EachTestHooks,
+  type ResetDeps,
+  registerResetHooks,
+  resetWhenIdle,
+  type TestObserver,
+} from './reset-hooks.js'
 import type { RunningServer, StartOptions } from './running-server.js'
 
 /** The options for `useServer`. */
 export interface HookOptions extends StartOptions {
-  /** Whether each test starts with an empty store, or with the keys of `load`. Default: true. */
-  resetBeforeEach?: boolean
+  /**
+   * Whether each test starts with an empty store, or with the keys of `load`. With `'idle'`, the
+   * server is reset only if no other test is running, so that subtests and concurrent tests do not
+   * delete the keys of a running test. Default: true.
+   */
+  resetBeforeEach?: boolean | 'idle'
 }
 
 /** The lifecycle hooks of a test runner. */
 export interface TestRunnerHooks extends EachTestHooks {
   beforeAll(callback: () => Promise<void>): unknown
   afterAll(callback: () => Promise<void>): unknown
+  /** Registers hooks that report the beginning and the end of each test. */
+  observeTests(observer: TestObserver): void
 }
 
 /**
@@ -34,13 +46,14 @@ export function registerServerHooks(hooks: TestRunnerHooks, options: HookOptions
     const [server] = await Promise.all([startServer(startOptions), preloadClient()])
     runningServer = server
   })
-  if (resetBeforeEach) {
-    registerResetHooks(hooks, {
-      findRestorers: () => keyRestorersOf(server()),
-      clearFaults: () => server().faults.clear(),
-      reset: () => server().reset(),
-    })
+  const resetDeps: ResetDeps = {
+    // A runner can report the end of a cancelled test after the server has stopped.
+    findRestorers: () => (runningServer === undefined ? new Set() : keyRestorersOf(runningServer)),
+    clearFaults: () => server().faults.clear(),
+    reset: () => server().reset(),
   }
+  if (resetBeforeEach === 'idle') hooks.observeTests(resetWhenIdle(resetDeps))
+  else if (resetBeforeEach) registerResetHooks(hooks, resetDeps)
   hooks.afterAll(async () => {
     await runningServer?.stop()
     runningServer = undefined

@@ -9,6 +9,7 @@
 //
 //     jest.useFakeTimers({ doNotFake: ['nextTick', 'setImmediate'] })
 import { type HookOptions, registerServerHooks, type TestRunnerHooks } from './hooks.js'
+import type { TestObserver } from './reset-hooks.js'
 import type { RunningServer } from './running-server.js'
 import { registerSharedServerHooks, type SharedServer } from './shared.js'
 
@@ -23,6 +24,7 @@ export function useServer(options: HookOptions = {}): RunningServer {
     beforeEach: globalHook('beforeEach'),
     afterEach: findGlobalHook('afterEach'),
     afterAll: globalHook('afterAll'),
+    observeTests,
   }
   return registerServerHooks(hooks, options)
 }
@@ -38,14 +40,29 @@ export const useSharedServer = (): SharedServer =>
     afterAll: globalHook('afterAll'),
   })
 
-type Hook = TestRunnerHooks['beforeAll']
+/** Jest does not tell a hook which test it runs for, so each end is matched with any beginning. */
+function observeTests({ onBegin, onEnd }: TestObserver): void {
+  const runningTests: object[] = []
+  globalHook('beforeEach')(() => {
+    const test = {}
+    runningTests.push(test)
+    return onBegin(test)
+  })
+  globalHook('afterEach')(async () => {
+    const test = runningTests.pop()
+    if (test !== undefined) onEnd(test)
+  })
+}
 
-function findGlobalHook(name: keyof TestRunnerHooks): Hook | undefined {
+type Hook = TestRunnerHooks['beforeAll']
+type HookName = Exclude<keyof TestRunnerHooks, 'observeTests'>
+
+function findGlobalHook(name: HookName): Hook | undefined {
   const jestHook: unknown = Reflect.get(globalThis, name)
   return typeof jestHook === 'function' ? (callback) => jestHook(callback) : undefined
 }
 
-function globalHook(name: keyof TestRunnerHooks): Hook {
+function globalHook(name: HookName): Hook {
   const hook = findGlobalHook(name)
   if (hook !== undefined) return hook
   throw new Error(`${name}() is not defined: tsctl/jest must be used in a Jest test`)

@@ -28,7 +28,9 @@ export interface SharedServer {
  * Registers the hooks that delete this file's keys, and returns a handle for use inside tests and
  * hooks.
  */
-export function registerSharedServerHooks(hooks: Omit<TestRunnerHooks, 'beforeAll'>): SharedServer {
+export function registerSharedServerHooks(
+  hooks: Omit<TestRunnerHooks, 'beforeAll' | 'observeTests'>,
+): SharedServer {
   const prefix = `tests-${systemRandom.bytes(8).toString('hex')}/`
   let clientPromise: Promise<Etcd> | undefined
   const etcd = (): Promise<Etcd> => {

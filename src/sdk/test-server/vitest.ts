@@ -6,6 +6,7 @@
 import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished } from 'vitest'
 import { type HookOptions, registerServerHooks } from './hooks.js'
 import { startServer as start } from './library.js'
+import type { TestObserver } from './reset-hooks.js'
 import type { RunningServer, StartOptions } from './running-server.js'
 import { registerSharedServerHooks, type SharedServer } from './shared.js'
 
@@ -15,7 +16,7 @@ export type { SharedServer } from './shared.js'
 
 /** Provides a server for the tests of the current file, or of the enclosing describe() block. */
 export const useServer = (options: HookOptions = {}): RunningServer =>
-  registerServerHooks({ beforeAll, beforeEach, afterEach, afterAll }, options)
+  registerServerHooks({ beforeAll, beforeEach, afterEach, afterAll, observeTests }, options)
 
 /**
  * Connects to the server that all test files share. This file's keys are deleted before each of its
@@ -40,4 +41,16 @@ export async function startServer(options: StartOptions = {}): Promise<RunningSe
   }
   server = await start(options)
   return server
+}
+
+/** Uses `onTestFinished`, because vitest omits an `afterEach` hook if another one has thrown. */
+function observeTests({ onBegin, onEnd }: TestObserver): void {
+  const begunTasks: { mode: string }[] = []
+  beforeEach(({ task, onTestFinished }) => {
+    // vitest 2 calls no hook at all after a test has skipped itself.
+    for (const begun of begunTasks) if (begun.mode === 'skip') onEnd(begun)
+    begunTasks.push(task)
+    onTestFinished(() => onEnd(task))
+    return onBegin(task)
+  })
 }

@@ -93,6 +93,40 @@ describe('with resetBeforeEach: false', () => {
   })
 })
 
+describe("with resetBeforeEach: 'idle'", () => {
+  const server = useServer({ resetBeforeEach: 'idle' })
+  let registration: Registration
+
+  describe.concurrent('concurrent tests', () => {
+    let onWritten: () => void
+    let onLastBegun: () => void
+    const written = new Promise<void>((resolve) => {
+      onWritten = resolve
+    })
+    const lastBegun = new Promise<void>((resolve) => {
+      onLastBegun = resolve
+    })
+
+    test('keep their keys and registrations when another test begins', async () => {
+      const etcd = await server.etcd()
+      await etcd.put('a', '1')
+      registration = await etcd.register('b', '1')
+      onWritten()
+      await lastBegun
+      expect([await etcd.count(), registration.isThere]).toEqual([2, true])
+    })
+
+    describe('a later test', () => {
+      beforeAll(() => written)
+      test('begins meanwhile', () => onLastBegun())
+    })
+  })
+
+  test('the next test finds no keys, and the registration has ended', async () => {
+    expect([await (await server.etcd()).count(), registration.isThere]).toEqual([0, false])
+  })
+})
+
 describe('with other runners', () => {
   /** Returns the path of a built entry point. In the build, the client has its own clock too. */
   const entry = (name: string) =>
@@ -150,6 +184,55 @@ describe('with other runners', () => {
       const server = useServer()
       ${tests}`)
     expect(stdout).toContain('# pass 2')
+    expect(code).toBe(0)
+  })
+
+  test.each(['node-test', 'jest'])("%s with 'idle' keeps keys during a subtest", async (name) => {
+    const { code, stdout } = await run(`
+      import assert from 'node:assert'
+      import { after, afterEach, before, beforeEach, test } from 'node:test'
+      import { useServer } from ${entry(name)}
+      Object.assign(globalThis, { beforeAll: before, beforeEach, afterEach, afterAll: after })
+      const server = useServer({ resetBeforeEach: 'idle' })
+      test('parent', async (t) => {
+        const etcd = await server.etcd()
+        await etcd.put('a', '1')
+        await t.test('first', async () => assert.equal(await etcd.count(), 1))
+        await t.test('second', async () => assert.equal(await etcd.count(), 1))
+      })
+      ${tests}`)
+    expect(stdout).toContain('# pass 5')
+    expect(code).toBe(0)
+  })
+
+  test("node:test with 'idle' resets after a test for which afterEach is omitted", async () => {
+    const { stdout } = await run(`
+      import assert from 'node:assert'
+      import { afterEach, test } from 'node:test'
+      import { useServer } from ${entry('node-test')}
+      afterEach(({ name }) => assert.notEqual(name, 'has a failing hook'))
+      const server = useServer({ resetBeforeEach: 'idle' })
+      const put = async () => void (await (await server.etcd()).put('a', '1'))
+      const isEmpty = async () => assert.equal(await (await server.etcd()).count(), 0)
+      test('skips itself', (t) => put().then(() => t.skip()))
+      test('after the skipped test', isEmpty)
+      test('has a failing hook', put)
+      test('after the failed hook', isEmpty)`)
+    expect(stdout).toMatch(/^ok \d+ - after the skipped test/m)
+    expect(stdout).toMatch(/^ok \d+ - after the failed hook/m)
+  })
+
+  test('node:test resets before each subtest by default', async () => {
+    const { code } = await run(`
+      import assert from 'node:assert'
+      import { test } from 'node:test'
+      import { useServer } from ${entry('node-test')}
+      const server = useServer()
+      test('parent', async (t) => {
+        const etcd = await server.etcd()
+        await t.test('first', async () => void (await etcd.put('a', '1')))
+        await t.test('second', async () => assert.equal(await etcd.count(), 0))
+      })`)
     expect(code).toBe(0)
   })
 
