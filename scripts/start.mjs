@@ -87,15 +87,10 @@ async function startServer() {
 }
 
 async function watchThreePuts() {
-  print(`${dim('second terminal $')} tsctl watch mykey`)
-  const watch = start(['watch', 'mykey'])
-  // The watch is established once it prints an event. These probe writes are not shown.
-  for (let attempts = 0; !watch.text().includes('PUT'); attempts++) {
-    if (attempts > 100) throw new Error('the watch shows nothing')
-    await runSilently(['put', 'mykey', 'ready?'])
-  }
-  await watch.settled()
-  watch.clearOutput()
+  // With --rev, the watch shows all three puts even if it connects after the first.
+  const commandLine = `watch mykey --rev ${await nextRevision()}`
+  print(`${dim('second terminal $')} tsctl ${commandLine}`)
+  const watch = start(commandLine.split(' '))
   for (const value of ['one', 'two', 'three']) await runAndShow(`put mykey ${value}`)
   await watch.line((text) => text === 'three')
   await watch.stop()
@@ -112,16 +107,22 @@ async function keepAliveOnce(id) {
 }
 
 async function showLeaseExpiry() {
+  const revision = await nextRevision()
   const grantOutput = await runAndShow('lease grant 2')
   const id = /^lease ([0-9a-f]{16})/.exec(grantOutput)?.[1]
   await runAndShow(`put session alive --lease=${id}`)
-  const [, revision] =
-    /"revision":(\d+)/.exec(await runSilently(['get', 'session', '-w', 'json'])) ?? []
   print(`${dim('$')} tsctl watch session --rev ${revision}`)
-  const watch = start(['watch', 'session', '--rev', revision])
-  await watch.line((text) => text === 'DELETE')
+  const watch = start(['watch', 'session', '--rev', String(revision)])
+  // An event has three lines: its type, the key and the value, which is empty for a deletion.
+  await watch.line((_, index, lines) => lines[index - 2] === 'DELETE')
   await watch.stop()
   print(watch.text().trimEnd())
+}
+
+/** Returns the revision that the next write will have. */
+async function nextRevision() {
+  const { header } = JSON.parse(await runSilently(['get', 'mykey', '--write-out=json']))
+  return header.revision + 1
 }
 
 /** Prints a command, runs it to completion, and prints and returns its output. */
@@ -166,9 +167,6 @@ function start(args, { stderr = 'pipe', detached = false } = {}) {
     child,
     ended,
     text: () => output,
-    clearOutput() {
-      output = ''
-    },
     /** Resolves with the first complete line that matches the predicate. */
     line(predicate) {
       return new Promise((resolve, reject) => {
@@ -176,15 +174,6 @@ function start(args, { stderr = 'pipe', detached = false } = {}) {
           const match = output.split('\n').slice(0, -1).find(predicate)
           if (match !== undefined) resolve(match)
           else if (!children.has(child)) reject(new Error(`tsctl ${args.join(' ')} ended early`))
-        }
-        onOutput()
-      })
-    },
-    /** Resolves when the output ends with a complete event (three lines). */
-    settled() {
-      return new Promise((resolve) => {
-        onOutput = () => {
-          if ((output.split('\n').length - 1) % 3 === 0) resolve()
         }
         onOutput()
       })
