@@ -1,5 +1,6 @@
 // This module creates the clients that a test server provides: tsctl's own `Etcd`, or one from the
 // `etcd3` package, which the user must install. Each is loaded lazily.
+import { lookup } from 'node:dns/promises'
 import type { Etcd3, IOptions } from 'etcd3'
 import type { Etcd, EtcdOptions } from '../client/client.js'
 import { warnAboutIgnoredOptions } from '../client/ignored-options.js'
@@ -23,8 +24,10 @@ export class ClientSet {
     options: Partial<IOptions>,
   ): Promise<Etcd3> {
     const etcd3 = await importEtcd3()
+    // etcd3 logs in on a separate channel, to which it does not apply the `grpcOptions` below.
+    const logsInOverTls = ca !== undefined && (options.auth ?? rootPassword) !== undefined
     const client = new etcd3.Etcd3({
-      hosts,
+      hosts: logsInOverTls ? await preferLocalhost(hosts) : hosts,
       ...(rootPassword !== undefined && { auth: { username: 'root', password: rootPassword } }),
       ...(ca !== undefined && { credentials: { rootCertificate: Buffer.from(ca) } }),
       ...options,
@@ -65,6 +68,17 @@ export class ClientSet {
     this.#clients.clear()
     await Promise.all(closing)
   }
+}
+
+/** Replaces the IP address in a URL with `localhost`, if that name reaches the same listener. */
+async function preferLocalhost(endpoint: string): Promise<string> {
+  const { hostname, port } = new URL(endpoint)
+  const address = hostname.replace(/^\[|\]$/g, '')
+  const localAddresses = await lookup('localhost', { all: true }).catch(() => [])
+  const reachable = ['0.0.0.0', '::', ...localAddresses.map((local) => local.address)]
+  return localAddresses.length > 0 && reachable.includes(address)
+    ? `https://localhost:${port || 443}`
+    : endpoint
 }
 
 /**

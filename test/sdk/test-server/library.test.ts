@@ -5,9 +5,10 @@ import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
+import tls from 'node:tls'
 import { promisify } from 'node:util'
 import type { Etcd3 } from 'etcd3'
-import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { PutRequest, RangeRequest, RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { type RunningServer, startServer } from '../../../src/sdk/test-server/library.js'
 import { unstoppedServerWarnings } from '../../../src/sdk/test-server/shutdown.js'
@@ -102,6 +103,22 @@ describe('a started server', () => {
     await ownClient.put('a').value('1')
     expect(await ownClient.get('a').string()).toBe('1')
   })
+
+  // Node 26 rejects an IP address as the server name, but older versions only warn, and only once.
+  test.each([{}, { auth: { username: 'root', password: 'secret' } }])(
+    'gives an etcd3 client that logs in over TLS with a valid server name (%#)',
+    async (options) => {
+      await using secure = await startServer({ tls: true, auth: { rootPassword: 'secret' } })
+      const connect = vi.spyOn(tls, 'connect')
+      onTestFinished(() => connect.mockRestore())
+      const root = await secure.client(options)
+      await root.put('a').value('1')
+      expect(await root.get('a').string()).toBe('1')
+      expect(connect).toHaveBeenCalled()
+      for (const [settings] of connect.mock.calls)
+        expect(settings).toMatchObject({ servername: 'localhost' })
+    },
+  )
 })
 
 describe('reset()', () => {
