@@ -39,7 +39,8 @@ export async function confirmMembershipChange(
     'removeId' in change && change.isReplacement
       ? describeWorkingMember(change.removeId, health)
       : undefined
-  if (doubt !== undefined) ctx.warning(`${doubt}, and a replacement removes it for good`)
+  if (doubt !== undefined)
+    ctx.warning(`${doubt}, but replacing it removes it from the cluster permanently`)
   if (!risk?.losesQuorum && doubt === undefined) return true
   const endpointList = (await ctx.endpoints()).join(', ')
   return ctx.confirm(`Change the cluster at ${endpointList} anyway?`)

@@ -101,6 +101,9 @@ Users have roles, and roles have permissions on keys. The user root has full acc
 # user add
 Adds a user. Give the password as name:password, or enter it at the prompt. A user created with
 --no-password can log in only with a client certificate whose common name is the user name.
+
+With --interactive=false, it reads the password from standard input. As in etcdctl, that password
+ends at its first space.
 - add a user with a password
 $ tsctl user add ann:secret
 - add a user for a client certificate
@@ -129,7 +132,7 @@ $ tsctl user list
 
 # user passwd
 Changes a user's password. It prompts for the password or, with --interactive=false, reads it from
-standard input.
+standard input. As in etcdctl, that password ends at its first space.
 
 With --data-dir, it changes the password in the data directory of a stopped member, which lets you
 reset a lost root password. It prints the steps that set the password on the other members. If the

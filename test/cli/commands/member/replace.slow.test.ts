@@ -229,7 +229,8 @@ test.each([
     terminal: { columns: 200 },
     stdin: `${reply}\n`,
   })
-  expect(/member p is healthy.*\[y\/N\]/s.test(result.stderr)).toBe(asks)
+  const question = /member p is healthy, but .* from the cluster permanently.*\[y\/N\]/s
+  expect(question.test(result.stderr)).toBe(asks)
   expect([result.code, calls.length]).toEqual([code, code === 0 ? 2 : 0])
 })
 
