@@ -1,10 +1,11 @@
-// Tests that the guides stay short, and that each begins with its procedures. What a reader only
-// looks up belongs in docs/reference/.
+// Tests that the README and the guides stay short, and that each guide begins with its procedures.
+// What a reader only looks up belongs in docs/reference/.
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { pages } from './pages.js'
 
+const readmeWordsMax = 900
 const guideWordsMax = 26_000
 const wordsBeforeCommandMax = 100
 
@@ -27,6 +28,10 @@ function sectionsOf(page: string, heading: RegExp) {
       return { title, isTask: rest.length > 0, leadWords: countWords(lead) }
     })
 }
+
+test(`the README has at most ${readmeWordsMax} words`, () => {
+  expect(countWords(textOf('README.md'))).toBeLessThanOrEqual(readmeWordsMax)
+})
 
 test(`the guides have at most ${guideWordsMax} words together`, () => {
   expect(countWords(guides.map(textOf).join('\n'))).toBeLessThanOrEqual(guideWordsMax)

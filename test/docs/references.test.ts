@@ -64,13 +64,23 @@ describe.each(pages)('%s', (page) => {
   })
 })
 
-test.each(['README.md', 'docs/internals/architecture.md', 'CONTRIBUTING.md'])(
-  'the files that %s names exist',
-  (page) => {
-    const named = [...textOf(page).matchAll(filePattern)].map(([, name = '']) => name)
-    expect(named.filter((name) => !pathExists(name))).toEqual([])
-  },
-)
+test('the index links to every page of the manual', () => {
+  const index = textOf('docs/README.md')
+  const others = pages.filter((page) => !page.endsWith('README.md'))
+  expect(
+    others.filter((page) => !index.includes(`(${path.posix.relative('docs', page)})`)),
+  ).toEqual([])
+})
+
+test.each([
+  'README.md',
+  'docs/internals/architecture.md',
+  'docs/internals/testing.md',
+  'CONTRIBUTING.md',
+])('the files that %s names exist', (page) => {
+  const named = [...textOf(page).matchAll(filePattern)].map(([, name = '']) => name)
+  expect(named.filter((name) => !pathExists(name))).toEqual([])
+})
 
 test('the examples in the help use only commands and flags that exist', async () => {
   const examples = Object.values(helpPages).flatMap((page) => page.examples ?? [])

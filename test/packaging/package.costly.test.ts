@@ -231,12 +231,12 @@ test('the installed package has no install scripts for npm to run or warn about'
   expect(await scriptsIn(checkout)).toEqual(['prepare'])
 })
 
-test('every library in the README ships with its license and copyright notice', async () => {
+test('every library that the manual lists ships with its license and copyright notice', async () => {
   const read = (file: string) => readFile(path.join(project, 'node_modules/tsctl', file), 'utf8')
   const [, ...licenses] = (await read('dist/LICENSES.txt')).split(/^(?=\S+ \d\S*: \S)/m)
   const licensedLibraries = licenses.map((text) => text.replace(/ .*/s, ''))
-  const rows = (await read('README.md')).matchAll(/\| \[(\S+)\]\(https:\S+\) /g)
-  const libraries = [...rows].map(([, name]) => name)
+  const page = await read('docs/internals/architecture.md')
+  const libraries = [...page.matchAll(/^- \[(\S+)\]\(https:\S+\) /gm)].map(([, name]) => name)
   expect(libraries).toContain('yaml')
   expect(licensedLibraries).toEqual(expect.arrayContaining(libraries))
   expect(licenses.filter((text) => !/copyright/i.test(text))).toEqual([])

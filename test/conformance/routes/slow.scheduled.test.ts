@@ -1,5 +1,9 @@
 // Runs the everyday commands on etcd members that are distant, behind a narrow link or on slow
 // disks. Wherever etcdctl succeeds, tsctl must succeed too, and load the cluster no more.
+//
+// Each command runs with and without a password, and a relay counts its calls. On slow disks, tsctl
+// may repeat one login and one read for each race that its member has lost. A cell in which etcdctl
+// fails is skipped. `-t '600 ms'` selects one setting, whose commands always run together.
 import { beforeAll, describe, expect, test } from 'vitest'
 import { describeWithEtcd } from '../../support/real-etcd.js'
 import { needsStrace } from '../../support/slow-disk.js'

@@ -1,5 +1,9 @@
 // The table of scenarios: every command that contacts a cluster, in the ways that a route can
 // affect. A command gives the result of the direct route, or refuses where its scenario says so.
+//
+// Each scenario runs on three new members. Behind a route, they advertise closed ports, except in
+// one variant of each balancer. After each command, its output and the keys, leases, users, alarms
+// and member list of every member are compared.
 import type { Scenario } from './scenario.js'
 import { accessScenarios } from './scenarios/access.js'
 import { agentScenarios } from './scenarios/agents.js'
