@@ -6,6 +6,9 @@
 //
 // Sometimes the agent stays down until changes have been compacted, which the backup must report as
 // a gap.
+//
+// With `--bucket`, the backup is stored in SeaweedFS, which is also killed, behind a proxy that
+// drops responses and refuses requests.
 import '../../test/support/aws-isolation.mjs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

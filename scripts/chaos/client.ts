@@ -7,6 +7,17 @@
 //
 // At the end, it prints how often each fault, effect and error has occurred. A failure prints the
 // seed, the round, the last events and the members' warnings.
+//
+// After each round, these must hold:
+//
+// - Every watch has delivered exactly the written changes, in order, unless it has reported a
+//   restore or an unavoidable compaction.
+// - The state file is never ahead of the output of `watch`, and is behind it only after a kill.
+// - Every cache equals the store, every key is registered, and every observer sees the leader.
+// - Every program gets the lock, no two holders overlap, and fencing tokens increase between
+//   restores.
+// - Every acknowledged write exists, and no write exists whose error has `isOutcomeUnknown` unset.
+// - A fault explains every error.
 import '../../test/support/aws-isolation.mjs'
 import { inspect, parseArgs } from 'node:util'
 import {

@@ -6,6 +6,10 @@
 //
 // In every fifth round, a member loses its disk; half of the time, all members are killed at that
 // moment. The member restarts with its original flags, must be refused, and is replaced.
+//
+// The clients' history must be linearizable, every acknowledged write must exist, and all members
+// must have the same hash. No two programs may hold the lock at once, judging by the times at which
+// they checked `lock.lost`.
 import '../../test/support/aws-isolation.mjs'
 import { parseArgs } from 'node:util'
 import { runChaos } from '../../test/support/chaos.js'

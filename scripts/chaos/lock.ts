@@ -1,6 +1,7 @@
 // This script runs `lock` commands around jobs with child processes, under signals, stalled readers
 // and outages, and fails if two jobs overlap. It needs Linux and a build.
-// docs/internals/simulation.md describes it.
+// The children are orphaned, fork, or ignore signals, and `flock` detects an overlap. The suite has
+// a short form, which `npm run check:install` repeats with the executable.
 //
 //     npx tsx scripts/chaos/lock.ts --rounds 20 --seed 1
 //

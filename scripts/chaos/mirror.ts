@@ -1,5 +1,7 @@
 // This script mirrors between two real etcd clusters under faults, in both directions. It needs a
-// build. docs/internals/simulation.md describes it.
+// build. One cluster runs the etcd on the PATH, and the other the one in FOLDER. Leaders and agents
+// are killed, and both clusters are compacted. Every revision of the destination in the state
+// `following` must equal the source.
 //
 //     npx tsx scripts/chaos/mirror.ts --other-etcd FOLDER --rounds 12 --seed 1
 //

@@ -6,6 +6,10 @@
 //
 //     --rounds   how often each fault is created, each time on a new cluster; the default is 3
 //     PATTERN    a regular expression that selects faults by their name
+//
+// Clients are pinned to one member, which is then frozen or cut off, or whose leader is frozen. The
+// script prints the median times of reads and grants, and the lost leases of 5 s. It takes about 2
+// minutes. OTHER_TSCTL=FOLDER names another built checkout to compare with.
 import '../../test/support/aws-isolation.mjs'
 import assert from 'node:assert/strict'
 import path from 'node:path'

@@ -5,6 +5,19 @@
 //     npx tsx scripts/check/kubernetes-drill.ts [--keep]
 //
 // Everything listens on loopback and lives in a temporary folder, which --keep does not remove.
+//
+// The drill is written for Kubernetes 1.34, which conda-forge has as kubernetes-server and
+// kubernetes-client. The control plane has one node, with stand-ins for the kubelet and crictl, and
+// encrypts Secrets at rest. After each restore, these must hold:
+//
+// - A deleted namespace has identical Secrets, ConfigMaps and specs, its claims are bound to their
+//   old volumes, and no finished Job has run again.
+// - A deleted object is identical, and so are a CustomResourceDefinition, its objects and what they
+//   owned.
+// - A reverted Deployment has its old spec, and the next `kubectl apply` keeps the fields of other
+//   writers.
+// - A server-side apply gets a conflict before `--field-managers`, and succeeds afterwards.
+// - After a restore or a salvage of the whole cluster, all objects have their old uids.
 import '../../test/support/aws-isolation.mjs'
 import assert from 'node:assert/strict'
 import { parseArgs } from 'node:util'

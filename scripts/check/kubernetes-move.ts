@@ -4,6 +4,10 @@
 //     npx tsx scripts/check/kubernetes-move.ts [--keep]
 //
 // Everything listens on loopback and lives in temporary folders. --keep leaves the logs.
+//
+// The promotion must be refused until the revision of the destination is raised. After each move,
+// the objects have their old uids, a watch from before it must list again or sees the next change,
+// and the controllers that kept running act on a new Deployment.
 import '../../test/support/aws-isolation.mjs'
 import assert from 'node:assert/strict'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'

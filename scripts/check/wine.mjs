@@ -1,6 +1,8 @@
 // `npm run check:wine -- NODE_FOLDER` runs `npm start`, smoke-test.mjs and `npm run test:unit` with
 // Windows' Node under Wine, in a fresh copy of this checkout. NODE_FOLDER contains node.exe and
 // npm.cmd. It needs a registry, for the packages that are built for Windows.
+//
+// Wine's taskkill lacks /T, so terminating the descendants of a command cannot be tested.
 import '../../test/support/aws-isolation.mjs'
 import { execFileSync, spawnSync } from 'node:child_process'
 import fs from 'node:fs'

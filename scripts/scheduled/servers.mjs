@@ -1,4 +1,7 @@
 // This module builds the releases of etcd and kine that CI and the scheduled run test against.
+//
+// Servers that are already in the folder, as 3.6.18/etcd, etcdctl and etcdutl or kine-0.17.6/kine,
+// are used as they are, and KINE can name a kine elsewhere.
 import { spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'

@@ -8,6 +8,8 @@
 //     --etcd PROGRAM          the etcd that writes and opens the directories, or `tsctl`
 //     --upgrade-to PROGRAM    etcd 3.6, for the kinds about the v2 API
 //     --downgrade-to PROGRAM  the minor version before --etcd, for the downgrade
+//
+// The kinds about owners and disks need root. With `--etcd tsctl`, only the healthy kinds run.
 import '../../test/support/aws-isolation.mjs'
 import { parseArgs } from 'node:util'
 import {

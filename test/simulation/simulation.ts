@@ -5,6 +5,19 @@
 // The seed also varies the settings. Members keep few entries for slow followers, so that snapshots
 // are frequent, and log files may be small, so that crashes also happen between two files. Some
 // seeds run without pre-vote, or send only one entry in each append.
+//
+// A member runs all production code behind its ports. The clock, the files, randomness and the
+// transport are simulated, and of the HTTP requests between members only that for the member list
+// is served. A crash keeps arbitrary sectors of unsynced data. Beside the invariants of checks.ts,
+// these must hold:
+//
+// - No member fails without a fault that explains it, and one with a corrupted or lost disk does
+//   not rejoin.
+// - A response has the revision at which its request took effect, and revisions never decrease.
+// - No key disappears before its lease expires, and a lease that is not renewed expires.
+// - A watcher receives every revision once, in order and complete, unless it was compacted.
+// - After the faults stop, every client makes progress, every acknowledged write exists, and the
+//   history of each key is linearizable. A search of more than 500,000 steps counts as undecided.
 import assert from 'node:assert/strict'
 import { Log } from '../../src/server/raft/log.js'
 import type { RecoveredMember } from '../../src/server/recovery/recover.js'

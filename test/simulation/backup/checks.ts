@@ -1,5 +1,18 @@
 // `BackupChecker` holds the invariants of the backup simulation. After every step it gets a copy of
 // all files, and checks reads, `verify` and the retention against the model.
+//
+// - Each read returns the model's state or is refused. A read of files that are mixed with another
+//   cluster's may warn instead.
+// - A restore succeeds exactly for the revisions that are listed as restorable.
+// - A restore has the users of the newest snapshot or asks for consent, and each lease has a
+//   granted TTL or the default.
+// - The newest state never moves backward, unless the newest data was truncated.
+// - `verify` fails after damage, and finds no damage where there is none.
+// - No command removes a restorable state of the retention period.
+// - At the end, a new agent makes the present keys, users and leases restorable within a minute.
+//
+// The model allows the undetectable losses that docs/reference/file-formats.md lists. Power
+// failures are not simulated here; test/data/backup/ tests them.
 import assert from 'node:assert'
 import type { Chain } from '../../../src/data/backup/chain/chain.js'
 import { isRestorable } from '../../../src/data/backup/chain/ranges.js'

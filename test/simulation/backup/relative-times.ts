@@ -5,6 +5,10 @@
 //
 // A step while no agent runs can be detected only if the times go backward or the next agent sees
 // its correction, so no other is made.
+//
+// Each read must return the state at the true elapsed time or name a range of revisions that
+// contains it, and may be refused only across an outage or a pause of unknown length. The backup
+// must count as current only while its agent is connected, and no snapshot may expire early.
 import assert from 'node:assert'
 import { runBackupAgent } from '../../../src/data/backup/agent/backup-agent.js'
 import { JumpDetector } from '../../../src/data/backup/agent/jump-detector.js'

@@ -4,6 +4,11 @@
 // - the holder reports the lease as held while the server does not have it;
 // - the holder does not report in time that the server no longer has it;
 // - the holder reports a loss after an episode that leaves it enough time to renew the lease.
+//
+// The holder is `lease keep-alive`, `lock`, `elect`, `put --while`, or a lease, lock, election or
+// registration of the client. The server, the network and the job are models. A report is in time
+// within 1.3 s of running, or for `lease keep-alive` once the server responds. A loss is allowed if
+// the program reads `lost` before the confirmation.
 import { Choices } from '../salvage/choices.js'
 import type { Simulate } from '../seed-runner.js'
 import { VirtualTime } from '../virtual-time.js'

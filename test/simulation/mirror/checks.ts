@@ -1,4 +1,13 @@
 // `MirrorChecks` judges every revision that a command of the mirror creates in the destination.
+//
+// - In the states `following` and `promoted`, the copy equals the source at the position's
+//   revision.
+// - A restored or empty source has not changed the copy, except in the undetectable cases.
+// - No agent writes outside the prefix, or after a stop or a promotion.
+// - A put of another client is overwritten at most by the transaction that directly follows it.
+//
+// The simulation also requires that the lag is not understated, that an agent stops only if a fault
+// explains it, and that at the end the copy catches up and can be promoted.
 import assert from 'node:assert'
 import type { MirrorSettings } from '../../../src/data/mirror/mirror.js'
 import type { Position } from '../../../src/data/mirror/position.js'

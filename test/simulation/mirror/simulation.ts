@@ -1,4 +1,5 @@
-// This module runs one seed of the mirror simulation, which docs/internals/simulation.md describes.
+// This module runs one seed of the mirror simulation. The agent, the promotion and the reset are
+// real. The two clusters, the connections and the execution of a reset's plan are models.
 //
 // In its first part, the seed chooses the prefixes, the rule for leases, the limits of the
 // destination, and one fault for each step. operator/ has the second part.

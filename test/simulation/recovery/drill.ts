@@ -1,5 +1,10 @@
 // This module damages members of a real etcd cluster, has `Operator` follow what `doctor` prints,
 // and checks the cluster. It then does it all again, on the recovered cluster.
+//
+// One, two or three members are damaged, or the only one. The directories are plain, linked,
+// mounted or have a separate WAL, and the backup is fresh, stale or missing. Afterwards, the
+// members must form one cluster with equal hashes, reuse no revision, and have every write that any
+// source had.
 import type { Member, Program } from '../stopped-member/member.js'
 import { type Damage, damages } from './damage.js'
 import { Operator } from './operator.js'

@@ -1,5 +1,24 @@
 // This module runs one seed: it damages a recorded data directory, salvages it, and checks the
 // result against the model.
+//
+// A real etcd has run a seeded workload and was killed. The model is what it returned after each
+// request. Superseded revisions of a key are not compared. A seed has one of these outcomes:
+//
+// - exact: Keys, leases, users, passwords, roles and authentication equal the model after the last
+//   acknowledged request. If the end of the log is damaged, any request from the last intact entry
+//   on counts.
+// - inexact: The reported losses explain every difference, and no undamaged log continues the empty
+//   store or an intact previous commit. Two differing copies of a record, or a request that etcd
+//   releases apply differently, also allow this outcome. So does a compacted history whose first
+//   record the last commit cannot confirm, if no more revisions are lost than precede that record.
+// - excepted: The only other differences are in records that the damage changed without a visible
+//   defect, and that the log no longer covers.
+// - unreadable: The salvage fails, the database has no intact leaf of keys, and the log cannot be
+//   replayed from its start.
+//
+// For every seed, the directory must be unchanged, and etcd must start on a copy if `doctor`
+// accepts it, and serve the keys of an exact result. For every fifth seed, etcd must start from the
+// restored result and serve its keys.
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'

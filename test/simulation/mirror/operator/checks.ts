@@ -1,5 +1,11 @@
 // This module judges the operator's commands by the histories of the clusters: what they write, and
 // what their exit code 0 claims.
+//
+// - Exit code 0 from `promote` without `--force`, or from `status --max-lag`, means that the copy
+//   was current.
+// - Without `--yes`, only an agent overwrites or deletes keys, and only values that came from its
+//   source, apart from a transaction in flight.
+// - `status` and dry runs write nothing, and no command writes to its source.
 import assert from 'node:assert'
 import type { Position } from '../../../../src/data/mirror/position.js'
 import type { ModelCluster, Revision, State } from '../model-cluster.js'
