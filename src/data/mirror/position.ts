@@ -1,5 +1,5 @@
 // The position of a mirror is one JSON key in the destination, which says what the copy contains.
-// This module defines its format, which docs/reference/file-formats.md describes.
+// This module defines its format, of which docs/reference/file-formats.md has an example.
 //
 // Invariant: in the state `following`, the destination prefix equals the source prefix at
 // `revision`, apart from skipped keys and keys that another client wrote.
@@ -34,12 +34,18 @@ export const describeReplacement = (known: SourceIdentity, now: SourceHeader): s
 /** Persisted format: the value of the position key. */
 export interface Position extends SourceIdentity {
   readonly version: 1
+  /**
+   * The context or the endpoints of the source at the first start or the last reset. Suggested
+   * commands use it, and it helps to detect swapped clusters.
+   */
   readonly source: string
+  /** This and the next three settings must be the same for every agent. */
   readonly sourcePrefix: string
   readonly destinationPrefix: string
   readonly separator: string
   readonly leases: 'skip' | 'drop'
   readonly state: (typeof mirrorStates)[number]
+  /** Why the mirror has stopped. */
   readonly reason?: string | undefined
   /** A `StopCause`. If it is missing or has another value, the cause is unknown. */
   readonly cause?: string | undefined

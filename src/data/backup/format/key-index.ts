@@ -14,6 +14,22 @@
 // holds the offset of the directory. If the index is missing, incomplete or made for a different
 // file, readers fall back to the file itself and get the same result.
 //
+// This is the persisted layout, in which `place` is a byte offset:
+//
+//     index = frame*
+//     entry = size:i32 value:u32 place:u48 crc:u32 length:u32 KeyValue
+//
+//     K   Entries. Their KeyValue has `length` bytes, and no value. `size`, `place` and `crc`
+//         describe the whole KeyValue in the indexed file, and `size` is negative for a deletion.
+//         `value` is the size of the value; its bit 31 is set if the file has older records of the
+//         key.
+//     D   JSON with `format` (1), `size` (the valid bytes of the file), `file` (its name,
+//         optional), `tableRecords` and `tables` (lists of `[place, first key]`, one for each K).
+//     E   place:i64, the offset of the D frame.
+//
+// A table has the keys of at most about `tableRecords` records. If several tables or files have a
+// key, the later entry takes precedence.
+//
 // Indexes make a backup a tenth to a fifth larger.
 
 import { countWhile } from '../../../platform/count-while.js'
