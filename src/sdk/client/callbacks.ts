@@ -2,7 +2,12 @@
 // would be an unhandled rejection that ends the process.
 
 export const emitWarning = (error: unknown): void => {
-  process.emitWarning(error instanceof Error ? error : String(error))
+  try {
+    process.emitWarning(error instanceof Error ? error : String(error))
+  } catch {
+    // Node refuses an error from another realm, such as the sandbox of a jest test.
+    process.emitWarning(String(error))
+  }
 }
 
 /** Wraps a callback so that an error that it throws or rejects with becomes a process warning. */

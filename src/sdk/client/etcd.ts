@@ -110,6 +110,8 @@ export class Etcd {
       this.#prefix = Buffer.concat([target.#prefix, toBuffer(prefix)])
       return
     }
+    if (typeof prefix === 'object' && !ArrayBuffer.isView(prefix))
+      throw new TypeError('give the options as one object, such as { endpoints, user, password }')
     if (target instanceof URL) throw new TypeError('give the endpoint as a string, not as a URL')
     if (typeof target === 'object' && 'services' in target) {
       const problem =
@@ -305,6 +307,7 @@ export class Etcd {
 
   /** Grants a lease and keeps it alive until it is revoked or this program exits. */
   lease(ttl: Duration, settings: CallSettings = {}): Promise<Lease> {
+    warnAboutIgnoredOptions(settings)
     return openLease(this.#link, ttl, settings)
   }
 

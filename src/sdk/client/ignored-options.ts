@@ -13,8 +13,7 @@ interface IgnoredOption {
 
 /** The warning about an option also covers the options inside it. */
 const ignoredOptions: readonly IgnoredOption[] = [
-  { name: 'hosts', counterpart: 'endpoints' },
-  { name: 'endpoint', counterpart: 'endpoints' },
+  ...['hosts', 'host', 'endpoint', 'url'].map((name) => ({ name, counterpart: 'endpoints' })),
   { name: 'auth', counterpart: 'user', advice: 'use `user` and `password`' },
   { name: 'username', counterpart: 'user' },
   { name: 'credentials', counterpart: 'tls', advice: 'use `tls: { ca, cert, key }`' },
@@ -27,6 +26,7 @@ const ignoredOptions: readonly IgnoredOption[] = [
   { name: 'dialTimeout', counterpart: 'timeout' },
   { name: 'defaultCallOptions', counterpart: 'timeout' },
   { name: 'grpcOptions', advice: 'remove it, and see `tls.serverName` and `maxRequestBytes`' },
+  { name: 'autoKeepAlive', advice: 'lease() always renews, so use put() with `ttl`' },
   { name: 'faultHandling', advice: 'remove it, because the client retries and fails over itself' },
 ]
 

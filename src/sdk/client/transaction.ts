@@ -1,6 +1,7 @@
 // `Transaction` builds an etcd transaction: conditions, and the operations to apply atomically
 // depending on whether they all hold.
 
+import { isPromise } from 'node:util/types'
 import { prefixRange } from '../../connection/key-range.js'
 import type { Compare, DeepPartial, RequestOp, TxnResponse } from '../../protocol/etcd/gen/rpc.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
@@ -50,6 +51,25 @@ export interface OperationResult {
 const compareTargets = { version: 0, createRevision: 1, modRevision: 2, value: 3 } as const
 /** The values of etcd's Compare.CompareResult enum. */
 const compareResults = { '=': 0, '>': 1, '<': 2, '!=': 3 } as const
+/** etcd3's spellings, which JavaScript programs pass although the types do not allow them. */
+const etcd3Spellings: ReadonlyMap<string, string> = new Map([
+  ['Value', 'value'],
+  ['Version', 'version'],
+  ['Create', 'createRevision'],
+  ['Mod', 'modRevision'],
+  ['==', '='],
+  ['===', '='],
+  ['!==', '!='],
+])
+
+/** Returns the key of `choices` that `text` names. etcd would use a default for any other. */
+function toChoice<Name extends string>(text: string, choices: Record<Name, number>): Name {
+  const name = etcd3Spellings.get(text) ?? text
+  // The cast is safe, because `name` is a key of `choices`.
+  if (Object.hasOwn(choices, name)) return name as Name
+  const names = Object.keys(choices).map((choice) => `'${choice}'`)
+  throw new TypeError(`if() needs one of ${names.join(', ')} in place of '${text}'`)
+}
 
 /**
  * A transaction builder. Add conditions with `if()` and operations with `then()` and `else()`, and
@@ -61,6 +81,8 @@ export class Transaction {
   readonly #compare: DeepPartial<Compare>[] = []
   readonly #success: DeepPartial<RequestOp>[] = []
   readonly #failure: DeepPartial<RequestOp>[] = []
+  /** The results of async functions of `then()` and `else()`, which may still add operations. */
+  readonly #builders: Promise<unknown>[] = []
 
   constructor(link: ClientLink, prefix: Buffer) {
     this.#link = link
@@ -72,20 +94,18 @@ export class Transaction {
    * as numbers.
    */
   if(key: Data, field: ComparedField, operator: ComparedBy, value: Data | number): this {
+    const name = toChoice(field, compareTargets)
+    const result = compareResults[toChoice(operator, compareResults)]
     const operand =
       typeof value === 'number'
-        ? field === 'value'
+        ? name === 'value'
           ? { value: toBuffer(String(value)) }
-          : numberOperand(field, String(toRevisionNumber(value)))
-        : field === 'value'
+          : numberOperand(name, String(toRevisionNumber(value)))
+        : name === 'value'
           ? { value: toBuffer(value) }
           : undefined
     if (operand === undefined) throw new TypeError(`${field} must be compared with a number`)
-    const target = {
-      key: this.#fullKey(key),
-      target: compareTargets[field],
-      result: compareResults[operator],
-    }
+    const target = { key: this.#fullKey(key), target: compareTargets[name], result }
     this.#compare.push({ ...target, ...operand })
     return this
   }
@@ -93,23 +113,36 @@ export class Transaction {
   /** Adds the operations to run if all conditions hold. */
   // biome-ignore lint/suspicious/noThenProperty: the body detects an accidental `await`.
   then(add: (operations: Operations) => unknown, rejected?: unknown): this {
-    // `await` calls then() with two functions. A second argument therefore means that the caller
-    // awaited the transaction without calling commit().
+    // `await` calls then() with two functions, so the caller may have forgotten commit().
     if (rejected !== undefined) {
-      throw new TypeError('the transaction was awaited but never sent; call commit() on it')
+      const advice = 'call commit() before you await it, and give then() only one function'
+      throw new TypeError(`the transaction was not sent; ${advice}`)
     }
-    add(this.#builderFor(this.#success))
-    return this
+    return this.#build(this.#success, [add])
   }
 
   /** Adds the operations to run if any condition fails. */
-  else(add: (operations: Operations) => unknown): this {
-    add(this.#builderFor(this.#failure))
+  else(add: (operations: Operations) => unknown): this
+  // JavaScript programs may pass several functions, as they pass several operations to etcd3.
+  else(...adds: ((operations: Operations) => unknown)[]): this {
+    return this.#build(this.#failure, adds)
+  }
+
+  #build(list: DeepPartial<RequestOp>[], adds: readonly ((ops: Operations) => unknown)[]): this {
+    for (const add of adds) {
+      if (typeof add !== 'function')
+        throw new TypeError("then() and else() need a function, such as (t) => t.put('a', '1')")
+      const result = add(this.#builderFor(list))
+      if (!isPromise(result)) continue
+      result.catch(() => {}) // `commit()` throws the error.
+      this.#builders.push(result)
+    }
     return this
   }
 
   /** Sends the transaction to etcd. Nothing is sent before this call. */
   async commit(settings: CallSettings = {}): Promise<TransactionResult> {
+    if (this.#builders.length > 0) await Promise.all(this.#builders)
     const request = { compare: this.#compare, success: this.#success, failure: this.#failure }
     return this.#link.call('transaction', settings, async ({ kv }, options) => {
       // A transaction that only reads has no outcome that could be unknown.

@@ -38,14 +38,26 @@ export interface TestRunnerHooks extends EachTestHooks {
 export function registerServerHooks(hooks: TestRunnerHooks, options: HookOptions): RunningServer {
   const { resetBeforeEach = true, ...startOptions } = options
   let runningServer: RunningServer | undefined
+  let starting: Promise<void> | undefined
   const server = (): RunningServer => {
     if (runningServer !== undefined) return runningServer
+    if (starting !== undefined)
+      throw new Error('the server is still starting: await server.etcd() first')
     throw new Error('the server runs only during tests: use it inside a test or a hook')
   }
-  hooks.beforeAll(async () => {
+  const start = async (): Promise<void> => {
     const [server] = await Promise.all([startServer(startOptions), preloadClient()])
     runningServer = server
+  }
+  hooks.beforeAll(() => {
+    starting = start().finally(() => {
+      starting = undefined
+    })
+    return starting
   })
+  // node:test starts a file's top-level `before` hooks together, without waiting for ours.
+  const whenStarted = <T>(use: (server: RunningServer) => Promise<T>): Promise<T> =>
+    starting === undefined ? use(server()) : starting.then(() => use(server()))
   const resetDeps: ResetDeps = {
     // A runner can report the end of a cancelled test after the server has stopped.
     findRestorers: () => (runningServer === undefined ? new Set() : keyRestorersOf(runningServer)),
@@ -84,9 +96,9 @@ export function registerServerHooks(hooks: TestRunnerHooks, options: HookOptions
       return server().faults
     },
     env: () => server().env(),
-    etcd: (clientOptions) => server().etcd(clientOptions),
-    client: (clientOptions) => server().client(clientOptions),
-    reset: () => server().reset(),
+    etcd: (clientOptions) => whenStarted((it) => it.etcd(clientOptions)),
+    client: (clientOptions) => whenStarted((it) => it.client(clientOptions)),
+    reset: () => whenStarted((it) => it.reset()),
     stop: () => server().stop(),
     [Symbol.asyncDispose]: () => server().stop(),
   }

@@ -13,6 +13,8 @@ test.each<[string, object, string]>([
   ['hosts', { hosts: url }, '`endpoints`'],
   ['hosts', { hosts: undefined }, '`endpoints`'],
   ['endpoint', { endpoint: url }, '`endpoints`'],
+  ['host', { host: url }, '`endpoints`'],
+  ['url', { url }, '`endpoints`'],
   ['auth', { auth }, '`user` and `password`'],
   ['username', auth, '`user`'],
   ['credentials', { credentials }, '`tls: { ca, cert, key }`'],
@@ -62,6 +64,14 @@ describe('the warnings of a client', () => {
     const optionsOfClients: object[] = [{ hosts: url }, { hosts: url, credentials }]
     for (const options of optionsOfClients) await new Etcd(options).close()
     expect(warnings.map((warning) => warning.split('`')[1])).toEqual(['hosts', 'credentials'])
+  })
+
+  test('name autoKeepAlive of a lease', async () => {
+    const warnings = recordWarnings()
+    const etcd = new Etcd(url)
+    await etcd.close()
+    await expect(etcd.lease('5s', { autoKeepAlive: false })).rejects.toThrow('closed')
+    expect(warnings).toEqual([expect.stringContaining('`autoKeepAlive`')])
   })
 
   test('name auth even if a test server supplies its own user', async () => {

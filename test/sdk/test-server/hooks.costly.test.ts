@@ -222,6 +222,17 @@ describe('with other runners', () => {
     expect(stdout).toMatch(/^ok \d+ - after the failed hook/m)
   })
 
+  test('a top-level before() of node:test can use the server', async () => {
+    const { code } = await run(`
+      import assert from 'node:assert'
+      import { before, test } from 'node:test'
+      import { useServer } from ${entry('node-test')}
+      const server = useServer({ resetBeforeEach: false })
+      before(async () => void (await (await server.etcd()).put('a', '1')))
+      test('reads', async () => assert.equal(await (await server.etcd()).get('a'), '1'))`)
+    expect(code).toBe(0)
+  })
+
   test('node:test resets before each subtest by default', async () => {
     const { code } = await run(`
       import assert from 'node:assert'
