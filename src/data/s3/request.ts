@@ -2,7 +2,7 @@
 // the SDK retries neither the 52x statuses of gateways nor a download that breaks off.
 
 import { Readable } from 'node:stream'
-import { S3Client } from '@aws-sdk/client-s3'
+import { HeadBucketCommand, S3Client } from '@aws-sdk/client-s3'
 import { pause } from '../../connection/retry.js'
 import { backoffMs, withJitter } from '../../platform/backoff.js'
 import { withEnvironmentVariables } from '../../platform/environment.js'
@@ -11,6 +11,7 @@ import { revealCredentials } from './credentials.js'
 import {
   BucketError,
   isExpiredSession,
+  isRetryable,
   noResponseStatus,
   notS3Code,
   type S3Response,
@@ -18,6 +19,7 @@ import {
 } from './errors.js'
 import type { BucketSettings } from './settings.js'
 import { type RequestHandler, stallCode } from './stall-timeout.js'
+import { StopDeadline } from './stop-deadline.js'
 
 /** With backoffs of 0.1 s, 0.3 s and so on, the server has about 12 s to recover. */
 const attemptsMax = 6
@@ -29,11 +31,15 @@ export class S3Requester {
   readonly #bucket: string
   readonly #settings: BucketSettings
   readonly #client: S3Client
+  readonly #stopDeadline: StopDeadline
 
   constructor(bucket: string, settings: BucketSettings) {
     this.#bucket = bucket
     this.#settings = settings
     this.#client = createClient(settings)
+    const { clock, stopSignal } = settings
+    const probe = () => this.#probe()
+    this.#stopDeadline = new StopDeadline({ name: `s3://${bucket}`, clock, stopSignal, probe })
   }
 
   /**
@@ -41,10 +47,19 @@ export class S3Requester {
    * needs, such as `s3:PutObject`.
    * @throws BucketError
    */
-  async send<T>(permission: string, request: (client: S3Client) => Promise<T>): Promise<T> {
+  send<T>(permission: string, request: (client: S3Client) => Promise<T>): Promise<T> {
+    return this.#stopDeadline.run((signal) => this.#sendWithRetries(permission, request, signal))
+  }
+
+  async #sendWithRetries<T>(
+    permission: string,
+    request: (client: S3Client) => Promise<T>,
+    signal: AbortSignal,
+  ): Promise<T> {
     const { endpoint, region, credentials, random, stopSignal } = this.#settings
     for (let attempt = 1; ; attempt++) {
       const used = await credentials.get()
+      signal.throwIfAborted()
       const { accessKeyId, sessionToken } = used
       const { systemClockOffset } = this.#client.config
       try {
@@ -61,6 +76,7 @@ export class S3Requester {
           permission,
         }
         const error = toBucketError(failure)
+        this.#stopDeadline.noteFailure(error)
         const shouldRenew = isExpiredSession(failure) && credentials.isRenewable
         if (shouldRenew) credentials.invalidate()
         const hasOtherSecret =
@@ -80,6 +96,17 @@ export class S3Requester {
         if (!shouldRetry || isLast) throw error
       }
       await pause(this.#settings, withJitter(backoffMs(retryBackoff, attempt), random))
+    }
+  }
+
+  /** A refusal also shows that the server works, so the probe needs no permission. */
+  async #probe(): Promise<boolean> {
+    try {
+      await this.#client.send(new HeadBucketCommand({ Bucket: this.#bucket }))
+      return true
+    } catch (error) {
+      const status = (error as SdkError).$response?.statusCode
+      return status !== undefined && !isRetryable({ status, code: '' })
     }
   }
 }

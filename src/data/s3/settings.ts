@@ -46,7 +46,10 @@ export interface BucketSettings {
   readonly requestHandler: RequestHandler
   readonly clock: Clock
   readonly random: Random
-  /** Aborted when the command is asked to stop. Stalled requests are then not retried. */
+  /**
+   * Aborted when the command is asked to stop. Stalled requests are then not retried, and
+   * `StopDeadline` limits the wait for a bucket that is down.
+   */
   readonly stopSignal?: AbortSignal | undefined
 }
 

@@ -4,6 +4,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { type Bucket, openBucket } from '../../../src/data/s3/bucket.js'
 import type { BucketOptions } from '../../../src/data/s3/settings.js'
 import { stallCode } from '../../../src/data/s3/stall-timeout.js'
+import { type Clock, systemClock } from '../../../src/platform/clock.js'
 import {
   listing,
   type ScriptedResponse,
@@ -134,7 +135,10 @@ describe('a transient error', () => {
   })
 
   test('is retried while the command stops, unless it is a stall', async () => {
-    const settings = { ...(await settingsWith()), stopSignal: AbortSignal.abort() }
+    // Only the backoffs pass on this clock, so that a slow machine cannot reach `StopDeadline`.
+    const after: Clock['after'] = (ms, callback) => systemClock.after(ms < 1000 ? 0 : 1e9, callback)
+    const stopping = { clock: { ...systemClock, after }, stopSignal: AbortSignal.abort() }
+    const settings = { ...(await settingsWith()), ...stopping }
     respondWith(s3Error(503, 'SlowDown'))
     await openBucket('backups', settings).write('a', content)
     const handle = vi.fn(() => Promise.reject(Object.assign(new Error(), { code: stallCode })))
