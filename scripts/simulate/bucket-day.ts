@@ -57,7 +57,7 @@ const bucket: Bucket = {
   },
   createUpload(name) {
     const parts: Uint8Array[] = []
-    const append = async (chunks: readonly Uint8Array[]) => void parts.push(...chunks)
+    const append = async (chunks: readonly Uint8Array[]) => void parts.push(Buffer.concat(chunks))
     const finish = () => bucket.write(name, Buffer.concat(parts))
     return Object.assign(inMemory.createUpload(name), { append, finish })
   },

@@ -3,6 +3,7 @@
 //
 // The SDK's packages are pinned in package.json, and must be updated together.
 import { createHash } from 'node:crypto'
+import type { Readable } from 'node:stream'
 import {
   AbortMultipartUploadCommand,
   type CompletedPart,
@@ -125,8 +126,8 @@ class S3Bucket implements Bucket {
     try {
       return await this.#requester.send('s3:GetObject', async (client) => {
         const { Body, $metadata } = await client.send(new GetObjectCommand(input))
-        const bytes = (await Body?.transformToByteArray()) ?? new Uint8Array()
-        const body = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+        // `S3Requester` makes the body one chunk, which `transformToByteArray` would copy.
+        const [body = Buffer.alloc(0)]: Buffer[] = await (Body as Readable).toArray()
         // Some servers ignore the Range header and return the whole object.
         return $metadata.httpStatusCode === 200 ? body.subarray(from, to) : body
       })

@@ -14,6 +14,7 @@ export interface UploadTarget {
 }
 
 export interface MultipartUpload {
+  /** The caller overwrites `part` once this has resolved. */
   sendPart(part: Buffer): Promise<void>
   complete(): Promise<void>
   abort(): Promise<void>
@@ -24,34 +25,36 @@ export class Upload {
   readonly #target: UploadTarget
   /** The multipart upload, or undefined until the first part is sent. */
   #multipart: MultipartUpload | undefined
-  #buffered: Uint8Array[] = []
+  /** Every part is collected in this buffer. The system provides its pages as they are filled. */
+  readonly #part = Buffer.allocUnsafeSlow(partSizeBytes)
   #bufferedBytes = 0
 
   constructor(target: UploadTarget) {
     this.#target = target
   }
 
+  /** The caller must wait for the result before it changes `chunks` or appends more. */
   async append(chunks: readonly Uint8Array[]): Promise<void> {
-    // Copy the data, because the caller may reuse its buffers.
-    for (const chunk of chunks) this.#buffered.push(Buffer.from(chunk))
-    for (const { length } of chunks) this.#bufferedBytes += length
-    if (this.#bufferedBytes < partSizeBytes) return
-    const buffered = Buffer.concat(this.#buffered)
-    this.#multipart ??= await this.#target.startMultipart()
-    let offset = 0
-    for (; buffered.length - offset >= partSizeBytes; offset += partSizeBytes) {
-      await this.#multipart.sendPart(buffered.subarray(offset, offset + partSizeBytes))
+    for (const chunk of chunks) {
+      for (let copied = 0; copied < chunk.length; ) {
+        const bytes = chunk.subarray(copied, copied + partSizeBytes - this.#bufferedBytes)
+        this.#part.set(bytes, this.#bufferedBytes)
+        this.#bufferedBytes += bytes.length
+        copied += bytes.length
+        if (this.#bufferedBytes < partSizeBytes) continue
+        this.#multipart ??= await this.#target.startMultipart()
+        await this.#multipart.sendPart(this.#part)
+        this.#bufferedBytes = 0
+      }
     }
-    this.#buffered = [buffered.subarray(offset)]
-    this.#bufferedBytes = buffered.length - offset
   }
 
   /** Completes the upload. The object exists once this resolves. It may be retried if it fails. */
   async finish(): Promise<void> {
-    const rest = Buffer.concat(this.#buffered)
+    const rest = this.#part.subarray(0, this.#bufferedBytes)
     if (this.#multipart === undefined) return this.#target.write(rest)
     if (rest.length > 0) await this.#multipart.sendPart(rest)
-    this.#buffered = []
+    this.#bufferedBytes = 0
     await this.#multipart.complete()
   }
 

@@ -50,6 +50,11 @@ export interface FollowOptions {
 }
 
 const reopenDelayMs = 2000
+/**
+ * The agent reads segments back to check them. Larger downloads live long enough to stay in memory
+ * until a full garbage collection, and so add up to a second copy of the segment.
+ */
+const maxReadAheadBytes = 2 * 1024 * 1024
 
 export const followCommand = defineCommand({
   declareArgs: (command) =>
@@ -123,7 +128,7 @@ async function follow(
     let monitor: Pick<BackupMonitor, 'status'> | undefined
     const format = () => formatMetrics(monitor?.status)
     metricsServer = options.metrics && (await serveMetrics(format, options.metrics))
-    const readStore = await openStore(folder, ctx)
+    const readStore = await openStore(folder, ctx, { maxReadAheadBytes })
     const connection = await ctx.connect({ logsInLazily: true })
     using _outages = logOutages({ clock, log }, connection)
     const { dialTimeoutMs } = ctx.globals

@@ -15,7 +15,7 @@ import { fetchCompactRevision, fetchRevision } from '../cluster/cluster-queries.
 import { writeIndex } from '../format/key-index.js'
 import { newestMoment } from '../read/moment.js'
 import { indexFileName } from '../store/file-names.js'
-import { abortableStore, removeIfAllowed, type Store } from '../store/store.js'
+import { abortableStore, preferMemoryOf, removeIfAllowed, type Store } from '../store/store.js'
 import { mayBeFatal } from './agent-errors.js'
 import { findAccessChange, findAuthChange } from './auth-changes.js'
 import type { ChangeFeed } from './change-feed.js'
@@ -246,7 +246,8 @@ export class BackupSession {
 
   /** Writes a key index for each finished file, so that readers can find keys quickly. */
   async #indexFinishedFiles(): Promise<void> {
-    const { store, readStore = store, log } = this.#deps
+    const { store, log } = this.#deps
+    const readStore = preferMemoryOf(store, this.#deps.readStore ?? store)
     const { unindexedFiles } = this.#journal
     /**
      * True while an index write is being retried because the store is full or unreachable, so that

@@ -23,7 +23,8 @@ import {
   type StoredFile,
   sequenceNumberOf,
 } from './file-names.js'
-import { ObjectReader } from './object-reader.js'
+import { ObjectReader, type ReadOptions } from './object-reader.js'
+import { BlockPool } from './segment-buffer.js'
 import { SegmentUploader, type UploadOptions } from './segment-uploader.js'
 import { type AppendOnlyFile, SecondWriterError, type Store } from './store.js'
 
@@ -39,6 +40,7 @@ export class BucketStore implements Store {
   #listedFiles: readonly BucketFile[] = []
   /** The segments that this store has created, oldest first. */
   readonly #writtenSegments: SegmentUploader[] = []
+  readonly #pool = new BlockPool()
   #isConditionalWriteVerified = false
 
   /** `uploadOptions` is only needed for writing segments. */
@@ -54,11 +56,16 @@ export class BucketStore implements Store {
     return (await this.#listFiles('')).filter(({ name }) => name !== placeholderSegmentName)
   }
 
-  async open(name: string): Promise<FileHandle> {
+  async open(name: string, options?: ReadOptions): Promise<FileHandle> {
     const reload = (): Promise<BucketFile> => this.#findFile(name)
     // A file without an end marker may have grown since it was listed.
     const cached = this.#listedFiles.find((file) => file.name === name && file.hasEndMarker)
-    return new ObjectReader(this.#bucket, cached ?? (await reload()), reload)
+    return new ObjectReader(this.#bucket, cached ?? (await reload()), reload, options)
+  }
+
+  readFromMemory(name: string, buffer: Uint8Array, position: number): boolean {
+    const segment = this.#writtenSegments.findLast((candidate) => candidate.name === name)
+    return segment?.readFromMemory(buffer, position) ?? false
   }
 
   async create(name: string): Promise<AppendOnlyFile> {
@@ -80,7 +87,8 @@ export class BucketStore implements Store {
   }
 
   #addSegment(name: string, options: UploadOptions): SegmentUploader {
-    const file = new SegmentUploader(this.#bucket, this.#keyPrefix, name, options)
+    const deps = { ...options, pool: this.#pool }
+    const file = new SegmentUploader(this.#bucket, this.#keyPrefix, name, deps)
     this.#writtenSegments.push(file)
     return file
   }
@@ -129,9 +137,10 @@ export class BucketStore implements Store {
   async #rewriteAsOneObject({ name, size }: BucketFile): Promise<void> {
     const upload = this.#bucket.createUpload(`${this.#keyPrefix}${name}`)
     const handle = await this.open(name)
+    const chunk = Buffer.alloc(Math.min(copyChunkBytes, size))
     for (let offset = 0; offset < size; offset += copyChunkBytes) {
-      const chunk = Buffer.alloc(Math.min(copyChunkBytes, size - offset))
-      await upload.append([chunk.subarray(0, await handle.read(chunk, offset))])
+      const rest = chunk.subarray(0, size - offset)
+      await upload.append([chunk.subarray(0, await handle.read(rest, offset))])
     }
     await upload.finish()
   }
@@ -141,7 +150,11 @@ export class BucketStore implements Store {
    * backup agent need not wait to see whether this one is still running.
    */
   async close(): Promise<void> {
-    await Promise.all(this.#writtenSegments.map(({ settled }) => settled))
+    const errors = await Promise.all(this.#writtenSegments.map(({ settled }) => settled))
+    const last = this.#writtenSegments.at(-1)
+    const error = last !== undefined && last.uploadedSize < last.size ? errors.at(-1) : undefined
+    // If the last changes have just used up their retries, the marker would only delay the exit.
+    if (error instanceof BucketError && error.isTransient) throw error
     const nowMs = this.#uploadOptions?.clock.wall() ?? 0
     await this.#writeEndMarker(
       formatFileName(nextSequenceNumber(await this.list()), nowMs, 'changes'),

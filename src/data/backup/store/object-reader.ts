@@ -10,10 +10,15 @@ import type { BucketFile } from './bucket-layout.js'
  * sequential request.
  */
 const minReadAheadBytes = 16 * 1024
-const maxReadAheadBytes = 8 * 1024 * 1024
+const defaultMaxReadAheadBytes = 8 * 1024 * 1024
 const readAheadGrowth = 4
 /** The number of chunks that are cached for readers that seek back and forth. */
 const maxCachedChunks = 8
+
+export interface ReadOptions {
+  /** A lower limit needs less memory and more requests. */
+  readonly maxReadAheadBytes?: number | undefined
+}
 
 interface Chunk {
   readonly from: number
@@ -27,12 +32,19 @@ interface Chunk {
 export class ObjectReader implements FileHandle {
   readonly #bucket: Pick<Bucket, 'read'>
   readonly #reload: () => Promise<BucketFile>
+  readonly #maxReadAheadBytes: number
   #file: BucketFile
   /** The cached chunks, most recently fetched first. */
   #chunks: Chunk[] = []
   #readAheadBytes = minReadAheadBytes
 
-  constructor(bucket: Pick<Bucket, 'read'>, file: BucketFile, reload: () => Promise<BucketFile>) {
+  constructor(
+    bucket: Pick<Bucket, 'read'>,
+    file: BucketFile,
+    reload: () => Promise<BucketFile>,
+    { maxReadAheadBytes = defaultMaxReadAheadBytes }: ReadOptions = {},
+  ) {
+    this.#maxReadAheadBytes = maxReadAheadBytes
     this.#bucket = bucket
     this.#file = file
     this.#reload = reload
@@ -58,7 +70,7 @@ export class ObjectReader implements FileHandle {
     const [last] = this.#chunks
     const isSequential = last !== undefined && last.from + last.bytes.length === offset
     this.#readAheadBytes = isSequential
-      ? Math.min(this.#readAheadBytes * readAheadGrowth, maxReadAheadBytes)
+      ? Math.min(this.#readAheadBytes * readAheadGrowth, this.#maxReadAheadBytes)
       : minReadAheadBytes
     const to = offset + Math.max(length, this.#readAheadBytes)
     const bytes = await this.#readRange(offset, to).catch(async (error) => {
@@ -85,7 +97,9 @@ export class ObjectReader implements FileHandle {
       reads.push(this.#bucket.read(objectName, offset - start, end - start))
       offset = end
     }
-    return Buffer.concat(await Promise.all(reads))
+    const [first, ...others] = await Promise.all(reads)
+    if (first === undefined) return Buffer.alloc(0)
+    return others.length === 0 ? first : Buffer.concat([first, ...others])
   }
 
   async size(): Promise<number> {

@@ -6,6 +6,7 @@ import { ignoreDenial } from '../../s3/errors.js'
 import { parseS3Location, type S3Location } from '../../s3/location.js'
 import { endMarkerName } from './bucket-layout.js'
 import { fileKindOf } from './file-names.js'
+import type { ReadOptions } from './object-reader.js'
 import { createFolderStore, FolderError, type Store } from './store.js'
 
 /** Access to the file system and to buckets. A command's context satisfies this interface. */
@@ -42,6 +43,7 @@ export async function rejectHiddenBackup(location: string, files: Files): Promis
 export async function openStore(
   location: string,
   { files, openBucket }: StoreDeps,
+  readOptions?: ReadOptions,
 ): Promise<Store> {
   const bucketLocation = parseS3Location(location)
   if (bucketLocation === undefined) return createFolderStore(location, files)
@@ -58,6 +60,6 @@ export async function openStore(
     open: (name: string) =>
       ['db', 'keys'].includes(fileKindOf(name) ?? '')
         ? files.open(`${store.name}/${name}${endpointQuery}`, 'read')
-        : openUncached(name),
+        : openUncached(name, readOptions),
   })
 }

@@ -4,7 +4,8 @@
 // thus needs a few dozen objects, and each byte is sent about three times.
 //
 // The whole segment stays in memory until it is closed. Merging therefore needs no downloads, and
-// no changes are lost if the bucket is unreachable for an hour.
+// no changes are lost if the bucket is unreachable for an hour. Parts are only offsets into that
+// one copy, and a request copies just the bytes that it is sending.
 
 import { pause } from '../../../connection/retry.js'
 import type { Clock, Timer } from '../../../platform/clock.js'
@@ -13,6 +14,7 @@ import { isDiskFullError } from '../../../platform/system-error.js'
 import type { Bucket } from '../../s3/bucket.js'
 import { BucketError, isRefusal } from '../../s3/errors.js'
 import { partName } from './bucket-layout.js'
+import { type BlockPool, SegmentBuffer } from './segment-buffer.js'
 import { type AppendOnlyFile, SecondWriterError } from './store.js'
 
 export interface UploadOptions {
@@ -24,9 +26,13 @@ export interface UploadOptions {
   readonly log: Log
 }
 
+interface SegmentUploaderDeps extends UploadOptions {
+  readonly pool: BlockPool
+}
+
 interface UploadedPart {
   readonly start: number
-  readonly bytes: Buffer
+  readonly end: number
   /** The number of merges that produced this part. */
   readonly mergeCount: number
 }
@@ -38,13 +44,19 @@ const retryDelayMs = 2000
 
 export class SegmentUploader implements AppendOnlyFile {
   readonly name: string
-  #size = 0
+  readonly #content: SegmentBuffer
   #uploadedSize = 0
   readonly #bucket: Bucket
   readonly #keyPrefix: string
-  readonly #options: UploadOptions
+  readonly #options: SegmentUploaderDeps
   #uploadedParts: UploadedPart[] = []
-  #pending: Buffer[] = []
+  /**
+   * The end offsets of the parts that wait for their upload. A part ends where an `append` ended,
+   * so it consists of whole frames and cannot be mistaken for an end marker.
+   */
+  readonly #pendingEnds: number[] = []
+  /** The offset at which the last of those parts starts. */
+  #lastPendingStart = 0
   #timer: Timer | undefined
   /**
    * The last task in the chain that runs requests one at a time. After a permanent failure, all
@@ -55,20 +67,26 @@ export class SegmentUploader implements AppendOnlyFile {
   /** Becomes false if the bucket refuses to overwrite or delete parts. */
   #canMerge = true
 
-  constructor(bucket: Bucket, keyPrefix: string, name: string, options: UploadOptions) {
+  constructor(bucket: Bucket, keyPrefix: string, name: string, deps: SegmentUploaderDeps) {
     this.name = name
     this.#bucket = bucket
     this.#keyPrefix = keyPrefix
-    this.#options = options
+    this.#options = deps
+    this.#content = new SegmentBuffer(deps.pool)
   }
 
   get size(): number {
-    return this.#size
+    return this.#content.size
   }
 
   /** The number of bytes that have reached the bucket. */
   get uploadedSize(): number {
     return this.#uploadedSize
+  }
+
+  /** Fills `buffer` with the bytes at `position`, and returns whether they were still in memory. */
+  readFromMemory(buffer: Uint8Array, position: number): boolean {
+    return this.#content.read(buffer, position)
   }
 
   /** Delays all uploads until `previous` is stored and `prepare` has succeeded. */
@@ -82,9 +100,12 @@ export class SegmentUploader implements AppendOnlyFile {
 
   async append(parts: readonly Uint8Array[]): Promise<void> {
     if (this.#failure !== undefined) throw this.#failure
-    const bytes = Buffer.concat(parts)
-    this.#pending.push(bytes)
-    this.#size += bytes.length
+    const extendsLastPart =
+      this.#pendingEnds.length > 0 && this.size - this.#lastPendingStart < maxUploadBytes
+    if (extendsLastPart) this.#pendingEnds.pop()
+    else this.#lastPendingStart = this.size
+    for (const part of parts) this.#content.append(part)
+    this.#pendingEnds.push(this.size)
     const { clock, intervalMs } = this.#options
     this.#timer ??= clock.after(intervalMs, () => void this.sync().catch(() => {}))
   }
@@ -102,15 +123,16 @@ export class SegmentUploader implements AppendOnlyFile {
       // Merging would bring back a segment that was pruned while this agent was suspended.
       const isStored =
         this.#uploadedParts.length > 1 && (await this.#bucket.stat(this.#objectKey(0)))
-      if (isStored) await this.#merge(this.#uploadedParts)
+      if (isStored) await this.#merge(this.#uploadedParts, { isFinal: true })
       this.#uploadedParts = []
     }
-    this.#enqueue(finish).catch(() => {})
+    const release = (): void => this.#content.release()
+    this.#enqueue(finish).then(release, release)
   }
 
-  /** Resolves when all requests that are queued so far have finished or failed. */
+  /** Waits for all requests that are queued so far, and resolves with their error, if any. */
   get settled(): Promise<unknown> {
-    return this.#queue.catch(() => {})
+    return this.#queue.catch((error: unknown) => error)
   }
 
   #enqueue(task: () => Promise<void>): Promise<void> {
@@ -122,19 +144,16 @@ export class SegmentUploader implements AppendOnlyFile {
   }
 
   async #uploadPending(): Promise<void> {
-    while (this.#pending.length > 0) {
-      let count = 0
-      for (let size = 0; count < this.#pending.length && size < maxUploadBytes; count++) {
-        size += this.#pending[count]?.length ?? 0
-      }
-      const bytes = Buffer.concat(this.#pending.splice(0, count))
+    for (let end = this.#pendingEnds.shift(); end !== undefined; end = this.#pendingEnds.shift()) {
       const start = this.#uploadedSize
-      await this.#withRetry(() =>
-        this.#bucket.write(this.#objectKey(start), bytes, { ifAbsent: true }),
+      const key = this.#objectKey(start)
+      await this.#options.pool.withCopy(this.#content.chunks(start, end), (bytes) =>
+        this.#withRetry(() => this.#bucket.write(key, bytes, { ifAbsent: true })),
       )
-      if (this.#canMerge) this.#uploadedParts.push({ start, bytes, mergeCount: 0 })
-      this.#uploadedSize += bytes.length
-      await this.#mergeIfDue()
+      if (this.#canMerge) this.#uploadedParts.push({ start, end, mergeCount: 0 })
+      this.#uploadedSize = end
+      // A merge must not delay the last changes of an agent that is stopping.
+      if (!this.#options.signal.aborted) await this.#mergeIfDue()
     }
   }
 
@@ -143,25 +162,23 @@ export class SegmentUploader implements AppendOnlyFile {
       const newestParts = this.#uploadedParts.slice(-partsPerMerge)
       const isDue = newestParts.every(({ mergeCount }) => mergeCount === newestParts[0]?.mergeCount)
       if (newestParts.length < partsPerMerge || !isDue) return
-      await this.#merge(newestParts)
+      await this.#merge(newestParts, { isFinal: false })
     }
   }
 
   /** Overwrites the first part with the bytes of all parts, and only then deletes the others. */
-  async #merge(parts: readonly UploadedPart[]): Promise<void> {
+  async #merge(parts: readonly UploadedPart[], { isFinal }: { isFinal: boolean }): Promise<void> {
     const [first, ...others] = parts
-    if (first === undefined || others.length === 0) return
+    const end = others.at(-1)?.end
+    if (first === undefined || end === undefined) return
     try {
-      await this.#withRetry(async () => {
-        const upload = this.#bucket.createUpload(this.#objectKey(first.start))
-        for (const { bytes } of parts) await upload.append([bytes])
-        await upload.finish()
-      })
+      if (isFinal) await this.#uploadAndRelease(end)
+      else await this.#withRetry(() => this.#uploadRange(first.start, end))
       await this.#withRetry(() =>
         this.#bucket.remove(others.map(({ start }) => this.#objectKey(start))),
       )
     } catch (error) {
-      if (!isRefusal(error)) throw error
+      if (!(error instanceof BucketError && (isFinal || isRefusal(error)))) throw error
       // The parts are complete without the merge, and further merges would only add copies.
       this.#options.log.warn('failed to merge small change log objects into one; no data is lost', {
         file: this.name,
@@ -171,12 +188,32 @@ export class SegmentUploader implements AppendOnlyFile {
       this.#uploadedParts = []
       return
     }
-    const bytes = Buffer.concat(parts.map((part) => part.bytes))
     this.#uploadedParts.splice(-parts.length, parts.length, {
-      ...first,
-      bytes,
+      start: first.start,
+      end,
       mergeCount: first.mergeCount + 1,
     })
+  }
+
+  async #uploadRange(start: number, end: number): Promise<void> {
+    const upload = this.#bucket.createUpload(this.#objectKey(start))
+    await upload.append(this.#content.chunks(start, end))
+    await upload.finish()
+  }
+
+  /**
+   * Uploads the whole segment, and meanwhile passes its memory on to the next one. This cannot be
+   * repeated, so after an outage the parts remain until the next agent merges them.
+   */
+  async #uploadAndRelease(end: number): Promise<void> {
+    const upload = this.#bucket.createUpload(this.#objectKey(0))
+    let offset = 0
+    for (const chunk of this.#content.chunks(0, end)) {
+      await upload.append([chunk])
+      offset += chunk.length
+      this.#content.release(offset)
+    }
+    await upload.finish()
   }
 
   #objectKey(start: number): string {

@@ -44,6 +44,11 @@ export interface Store {
   list(): Promise<readonly StoredFile[]>
   /** Opens a file for reading. */
   open(name: string): Promise<FileHandle>
+  /**
+   * Fills `buffer` with bytes that this store has written, and returns whether they were still in
+   * memory. They say nothing about the stored file. Only a bucket has this method.
+   */
+  readFromMemory?(name: string, buffer: Uint8Array, position: number): boolean
   /** Creates a file. Fails with the code EEXIST if it exists. */
   create(name: string): Promise<AppendOnlyFile>
   /**
@@ -99,7 +104,18 @@ export async function removeIfAllowed(store: Store, name: string): Promise<void>
 }
 
 /** Returns a store whose reads fail once `signal` is aborted, so that a long check ends soon. */
-export function abortableStore(store: Store, signal: AbortSignal): Store {
+export const abortableStore = (store: Store, signal: AbortSignal): Store =>
+  interceptReads(store, () => {
+    signal.throwIfAborted()
+    return false
+  })
+
+/** Returns a store that reads from `store` only what `writer` no longer has in memory. */
+export const preferMemoryOf = (writer: Store, store: Store): Store =>
+  interceptReads(store, (...args) => writer.readFromMemory?.(...args) ?? false)
+
+/** Calls `tryRead` before each read, and skips the read if it has filled the buffer. */
+function interceptReads(store: Store, tryRead: NonNullable<Store['readFromMemory']>): Store {
   return {
     name: store.name,
     list: () => store.list(),
@@ -109,8 +125,10 @@ export function abortableStore(store: Store, signal: AbortSignal): Store {
       const handle = await store.open(name)
       return {
         async read(buffer, position) {
-          signal.throwIfAborted()
-          return handle.read(buffer, position)
+          if (!tryRead(name, buffer, position)) return handle.read(buffer, position)
+          // Like a real read, this lets the agent receive and upload changes meanwhile.
+          await new Promise(setImmediate)
+          return buffer.length
         },
         size: () => handle.size(),
         write: (buffers, position) => handle.write(buffers, position),

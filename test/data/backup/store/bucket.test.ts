@@ -4,12 +4,17 @@
 
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { ChainWriter } from '../../../../src/data/backup/agent/chain-writer.js'
 import { lastSegment, readChain } from '../../../../src/data/backup/chain/chain.js'
+import { openIndex, writeIndex } from '../../../../src/data/backup/format/key-index.js'
 import { BucketStore } from '../../../../src/data/backup/store/bucket-store.js'
 import { lockBucket } from '../../../../src/data/backup/store/lock.js'
-import { SecondWriterError, type Store } from '../../../../src/data/backup/store/store.js'
+import {
+  preferMemoryOf,
+  SecondWriterError,
+  type Store,
+} from '../../../../src/data/backup/store/store.js'
 import { systemClock } from '../../../../src/platform/clock.js'
 import { silentLog } from '../../../../src/platform/log.js'
 import { captureLog } from '../../../support/capture-log.js'
@@ -208,6 +213,22 @@ test('rejects an S3 server that does not support conditional writes', async () =
   )
   // The bucket is left empty, so it can be used once the server has been upgraded.
   expect([...bucket.objects.keys()]).toEqual([])
+})
+
+test('a finished segment is indexed from memory, with the same result', async () => {
+  const bucket = createBucket()
+  const store = storeIn(bucket)
+  const writer = await writerOf(store)
+  await writer.startSegment({ history, clusterId: cluster, after: 1 })
+  await writer.append(changesFrom(2, 'a=1', `b=${'v'.repeat(2 ** 21)}`), { isComplete: true })
+  const extent = await writer.startSegment({ history, clusterId: cluster, after: 3 })
+  const finished = { name: extent?.file ?? '', size: extent?.size ?? 0 }
+  const client = bucket.newClient()
+  const download = vi.spyOn(client, 'read')
+  const readStore = new BucketStore(client, 'prod')
+  await writeIndex(store, finished, { readStore: preferMemoryOf(store, readStore), signal })
+  expect(download).not.toHaveBeenCalled()
+  expect(await (await openIndex(readStore, finished))?.matches(readStore, finished)).toBe(true)
 })
 
 test('a backup agent releases the memory of the files that it has finished', async () => {
