@@ -57,8 +57,18 @@ export async function runBackupAgent(agentDeps: BackupAgentDeps): Promise<void> 
     abortController.abort()
     await Promise.allSettled(tasks)
     await journal.recordClockJump({ isFinal: true }).catch((error) => logUnrecorded(deps, error))
-    await journal.close()
+    await journal.close().finally(() => logUploadLag(deps, journal))
   }
+}
+
+/** An upload whose response was lost may have stored more than the bucket has confirmed. */
+function logUploadLag({ log }: BackupAgentDeps, { uploadLag }: Journal): void {
+  if (uploadLag === undefined) return
+  const remedy = 'the next agent saves them unless the cluster compacts them first'
+  log.error(`stopping although the bucket has not confirmed the last changes; ${remedy}`, {
+    'uploaded-revision': uploadLag.uploaded,
+    'received-revision': uploadLag.received,
+  })
 }
 
 /** Records the jumps of the clock, which the sessions do only while they reach the cluster. */

@@ -23,6 +23,7 @@ import {
   sequenceNumberOf,
 } from '../store/file-names.js'
 import { type AppendOnlyFile, SecondWriterError, type Store } from '../store/store.js'
+import { UploadedRevision } from './upload-progress.js'
 
 /** The size at which a frame is closed. The frame's last record may take it past this size. */
 const maxFrameBytes = 1024 * 1024
@@ -55,6 +56,7 @@ export class ChainWriter {
   readonly #backlog: { readonly size: number; readonly stored: Promise<void> }[] = []
   /** After a failed `startSegment`, a bucket may have chosen the name of the next segment. */
   #hasFailedStart = false
+  readonly #uploadedRevision = new UploadedRevision()
 
   /** `wall` returns milliseconds since the Unix epoch. */
   constructor(store: Store, chain: Chain, wall: () => number) {
@@ -88,6 +90,11 @@ export class ChainWriter {
   /** The number of bytes of the current segment that are visible to readers. */
   get uploadedSize(): number {
     return this.#file?.uploadedSize ?? this.size
+  }
+
+  /** The last revision that the store has confirmed, or undefined before the first segment. */
+  get uploadedRevision(): number | undefined {
+    return this.#uploadedRevision.value
   }
 
   /** The last revision that was written completely. */
@@ -153,6 +160,7 @@ export class ChainWriter {
     this.#file = file
     this.#completeExtent = { file: file.name, size: file.size, lastRevision: after }
     this.#lastWritten = { revision: after, count: 0 }
+    this.#uploadedRevision.add(file, after)
     return this.#completeExtent
   }
 
@@ -206,7 +214,9 @@ export class ChainWriter {
     }
     await this.#openSegment.append([Buffer.concat(frames)])
     this.#lastWritten = { revision, count }
-    if (isComplete) this.#markComplete(revision)
+    if (!isComplete) return
+    this.#markComplete(revision)
+    this.#uploadedRevision.add(this.#openSegment, revision)
   }
 
   /** Appends a revision sample. It must not be called while a revision is incomplete. */

@@ -111,6 +111,8 @@ export class Journal {
   /** Whether the backup had problems when it was opened, and has not been resumed since. */
   #hasUncheckedDamage: boolean
   #hasStartedSegment = false
+  /** The last revision that `write` has received since `resume`, even if that call failed. */
+  #receivedRevision = 0
 
   static async open(deps: JournalDeps): Promise<Journal> {
     const { store } = deps
@@ -140,9 +142,18 @@ export class Journal {
     return this.#progress.visibleAt(this.#writer.uploadedSize)
   }
 
+  /** The last revisions that were uploaded and received, if the bucket lacks some changes. */
+  get uploadLag(): { uploaded: number; received: number } | undefined {
+    const uploaded = this.#writer.uploadedRevision
+    if (uploaded === undefined || this.#deps.store.uploadIntervalMs === undefined) return undefined
+    const received = Math.max(this.#receivedRevision, this.#position?.lastRevision ?? 0)
+    return received > uploaded ? { uploaded, received } : undefined
+  }
+
   /** Resumes where the backup ends, or starts a new history or run. */
   resume(cluster: ClusterPosition, continuity: Continuity): Promise<void> {
     return this.#enqueue(async () => {
+      this.#receivedRevision = 0
       const position = this.#position
       if (position === undefined || !continuity.isSameHistory) {
         const isAfterDamage = !continuity.isSameHistory && continuity.isAfterDamage === true
@@ -188,6 +199,7 @@ export class Journal {
    */
   write({ changes, isComplete }: ChangeBatch): Promise<void> {
     return this.#enqueue(async () => {
+      if (isComplete) this.#receivedRevision = changes.at(-1)?.revision ?? this.#receivedRevision
       const position = await this.#rotateIfDue()
       // After an incomplete batch, this one may either continue its revision or start the next one.
       checkConsecutive(position.incompleteRevision ?? position.lastRevision, changes)

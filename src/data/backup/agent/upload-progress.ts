@@ -1,6 +1,8 @@
-// `UploadProgress` tracks how much of a backup its readers can see. In a bucket, that lags behind
-// what the agent has written until the next upload.
+// This module tracks how much of a backup its readers can see. In a bucket, that lags behind what
+// the agent has written until the next upload.
+import { countWhile } from '../../../platform/count-while.js'
 import type { RevisionSample } from '../format/segment-header.js'
+import type { AppendOnlyFile } from '../store/store.js'
 
 /**
  * The part of the backup's position that readers of the store can already see. `reachedSample` is
@@ -56,5 +58,28 @@ export class UploadProgress {
   /** Drops the entries that are not visible, because their bytes were lost. */
   dropPending(): void {
     this.#pending.length = 0
+  }
+}
+
+/** Tracks the last uploaded revision, which `UploadProgress` knows only as of the last sample. */
+export class UploadedRevision {
+  #revision: number | undefined
+  readonly #pending: { file: AppendOnlyFile; size: number; revision: number }[] = []
+
+  get value(): number | undefined {
+    this.#advance()
+    return this.#revision
+  }
+
+  /** Records that `revision` is complete at the current end of `file`. */
+  add(file: AppendOnlyFile, revision: number): void {
+    this.#advance()
+    if (this.#pending.length === maxPending) this.#pending.pop()
+    this.#pending.push({ file, size: file.size, revision })
+  }
+
+  #advance(): void {
+    const count = countWhile(this.#pending, ({ file, size }) => size <= (file.uploadedSize ?? size))
+    this.#revision = this.#pending.splice(0, count).at(-1)?.revision ?? this.#revision
   }
 }
