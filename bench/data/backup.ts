@@ -1,8 +1,10 @@
 // This benchmark measures the cost and the lag of the backup agent (`backup follow`) under full
 // write load, compared with the same load without it. It also measures how fast a point in time can
-// be read from a backup with a million keys and a million changes.
+// be read from a backup with a million keys and a million changes, and the agent's peak memory for
+// a folder and for a bucket.
+import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdir, stat } from 'node:fs/promises'
+import { mkdir, mkdtemp, stat } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { writeRecords } from '../../scripts/generate/big-snapshot.js'
@@ -19,24 +21,69 @@ import { systemFiles as files } from '../../src/platform/files.js'
 import { KeyValue } from '../../src/protocol/etcd/gen/kv.js'
 import { type Change, KeyValueView } from '../../src/protocol/etcd/key-value-view.js'
 import { encodeRevision } from '../../src/storage/schema.js'
+import { findProgram } from '../../test/support/find-program.js'
+import { checkout } from '../../test/support/program.js'
+import { startS3Server } from '../../test/support/s3-server.js'
 import type { BenchContext } from '../core-benchmarks.js'
 import { compareSamples } from '../harness/comparison.js'
+import { findExecutable } from '../harness/last-release.js'
 import {
   clientEnv,
   cpuSeconds,
   measureRun,
+  type Program,
+  peakResidentBytes,
   residentBytes,
   startProgram,
   tsctl,
 } from '../harness/processes.js'
 import { bundledServer, etcd, startServer } from '../harness/servers.js'
 import { LoadGenerator, type LoadMetrics } from '../load/load.js'
+import { RpcClients } from '../load/rpc-client.js'
 
 export async function benchBackup(bench: BenchContext): Promise<void> {
   for (const kind of bench.hasEtcd ? [etcd, bundledServer] : [bundledServer]) {
     await measureBackupAgent(bench, kind)
   }
   await measureLargeBackupReads(bench)
+  const executable = findExecutable({ name: '', folder: checkout })
+  for (const program of executable ? [tsctl, executable] : [tsctl]) {
+    await measurePeakMemory(bench, program)
+  }
+}
+
+/** Two agents follow 150 MB of changes at 6 MB/s, which finishes two segments. */
+async function measurePeakMemory({ dir, print }: BenchContext, program: Program): Promise<void> {
+  const name = `${program.name}: peak memory of the backup agent`
+  if (findProgram('weed') === undefined) return print(`${name}: skipped without SeaweedFS`)
+  await using s3 = await startS3Server('weed')
+  await s3.createBucket('backups')
+  await using server = await startServer(bundledServer)
+  await using clients = new RpcClients([server.port], 1)
+  const env = {
+    ...clientEnv(server.port),
+    ...s3.env,
+    AWS_ENDPOINT_URL: s3.endpoint,
+    AWS_EC2_METADATA_DISABLED: 'true',
+  }
+  const locations = [await mkdtemp(path.join(dir, 'memory-')), 's3://backups/memory']
+  const agents = locations.map((location) =>
+    startProgram(program, ['backup', 'follow', location], { env, stdout: 'ignore' }),
+  )
+  const exits = agents.map((agent) => once(agent, 'exit'))
+  await setTimeout(3000)
+  const startMs = performance.now()
+  let count = 0
+  await clients.repeat({ total: 1500, inFlight: 1 }, async (client) => {
+    await client.put({ key: Buffer.from(`k/${count++ % 300}`), value: randomBytes(100_000) })
+    await setTimeout(Math.max(0, startMs + count * 16 - performance.now()))
+  })
+  // The last upload and the last index follow within this time.
+  await setTimeout(8000)
+  const [folder, bucket] = agents.map(({ pid = 0 }) => Math.round(peakResidentBytes(pid) / 2 ** 20))
+  for (const agent of agents) agent.kill()
+  await Promise.all(exits)
+  print(`${name}: ${folder} MiB for a folder, ${bucket} MiB for a bucket`)
 }
 
 const rounds = 3
