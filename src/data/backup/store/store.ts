@@ -7,6 +7,7 @@
 
 import path from 'node:path'
 import type { FileHandle, Files } from '../../../platform/files.js'
+import { createGarbageLimiter } from '../../../platform/garbage.js'
 import { hasErrorCode, OperatingError } from '../../../platform/operating-error.js'
 import { CorruptionError } from '../../../storage/errors.js'
 import { isRefusal } from '../../s3/errors.js'
@@ -111,8 +112,14 @@ export const abortableStore = (store: Store, signal: AbortSignal): Store =>
   })
 
 /** Returns a store that reads from `store` only what `writer` no longer has in memory. */
-export const preferMemoryOf = (writer: Store, store: Store): Store =>
-  interceptReads(store, (...args) => writer.readFromMemory?.(...args) ?? false)
+export function preferMemoryOf(writer: Store, store: Store): Store {
+  if (writer.readFromMemory === undefined) return store
+  const noteGarbage = createGarbageLimiter()
+  return interceptReads(store, (name, buffer, position) => {
+    noteGarbage(buffer.length)
+    return writer.readFromMemory?.(name, buffer, position) ?? false
+  })
+}
 
 /** Calls `tryRead` before each read, and skips the read if it has filled the buffer. */
 function interceptReads(store: Store, tryRead: NonNullable<Store['readFromMemory']>): Store {
