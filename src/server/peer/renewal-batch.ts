@@ -6,7 +6,7 @@
 //     response   for each ID: the TTL in seconds, 0 if the lease does not exist, or -1
 //
 // The leader never waits for one lease of a batch. It returns -1 for such a lease, and the follower
-// renews it with etcd's POST /leases. Errors that concern the whole batch are those of that request.
+// renews it with etcd's POST /leases. Errors of the whole batch have the form of that request's.
 import { InvalidDataError } from '../../platform/operating-error.js'
 import type { RenewalAttempt } from '../../storage/lease/lessor.js'
 

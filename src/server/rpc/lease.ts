@@ -9,11 +9,12 @@ import {
 import * as rpc from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { varintBytesMax } from '../../protocol/etcd/varint.js'
-import type { ServerCall, ServerStream } from '../../protocol/grpc/server/server.js'
+import type { ServerCall } from '../../protocol/grpc/server/server.js'
 import { checkLease, revokerIdentity } from '../../storage/apply/permission.js'
 import { requestField } from '../proposer.js'
 import { leaseGrantCost } from '../request-cost.js'
 import { expectOutcome, type MethodTable, service, streaming, unary } from './handlers.js'
+import { respondInOrder } from './ordered-responses.js'
 import { precheck } from './precheck.js'
 import type { ServiceDeps } from './service-deps.js'
 
@@ -37,7 +38,11 @@ export function leaseService(deps: LeaseDeps): MethodTable {
   return service('etcdserverpb.Lease', {
     LeaseGrant: unary((data, call) => grant(deps, data, call)),
     LeaseRevoke: unary((data, call) => revoke(deps, data, call)),
-    LeaseKeepAlive: streaming((stream) => keepAlive(deps, stream)),
+    // Clients renew all their leases on one stream. Concurrent renewals share the leader's
+    // confirmation, whereas each would otherwise wait for a round trip of its own.
+    LeaseKeepAlive: streaming((stream) =>
+      respondInOrder(stream, (data) => keepAlive(deps, data, stream)),
+    ),
     LeaseTimeToLive: unary((data, call) => timeToLive(deps, data, call)),
     LeaseLeases: unary((_, call) => listLeases(deps, call)),
   })
@@ -74,19 +79,16 @@ async function revoke(deps: LeaseDeps, data: Buffer, call: ServerCall) {
 }
 
 /**
- * Sends one response for each request, in order. A TTL of 0 means that the lease is gone, which is
- * not an error. The header is built before the renewal, so that its revision is no newer than the
- * state that the response reflects.
+ * A TTL of 0 means that the lease is gone, which is not an error. The header is built before the
+ * renewal, so that its revision is no newer than the state that the response reflects.
  */
-async function keepAlive(deps: LeaseDeps, stream: ServerStream): Promise<void> {
+async function keepAlive(deps: LeaseDeps, data: Buffer, call: ServerCall): Promise<Uint8Array> {
   const { headers, store, auth } = deps
-  for await (const data of stream) {
-    const id = BigInt(rpc.LeaseKeepAliveRequest.decode(data).ID)
-    const header = headers.encoded(store.revision)
-    if (auth.isEnabled) await checkLeaseKeyAccess(deps, [id], 'write', stream)
-    const ttlSeconds = await deps.leases.renew(id, stream)
-    await stream.write(encodeKeepAliveResponse(header, id, ttlSeconds ?? 0))
-  }
+  const id = BigInt(rpc.LeaseKeepAliveRequest.decode(data).ID)
+  const header = headers.encoded(store.revision)
+  if (auth.isEnabled) await checkLeaseKeyAccess(deps, [id], 'write', call)
+  const ttlSeconds = await deps.leases.renew(id, call)
+  return encodeKeepAliveResponse(header, id, ttlSeconds ?? 0)
 }
 
 /** Encodes a LeaseKeepAliveResponse. The tags are 0x0a (`header`), 0x10 (`ID`) and 0x18 (`TTL`). */
