@@ -7,7 +7,7 @@ import { afterAll, describe, expect, test } from 'vitest'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { serve } from '../../protocol/grpc/harness.js'
 import { startSocksProxy } from '../../support/forward-proxies.js'
-import { createIssuer, needsOpenssl, type Template } from '../../support/issue-certificates.js'
+import { createIssuer, type Template } from '../../support/issue-certificates.js'
 import { repetitions } from '../../support/repetitions.js'
 import { onEachRuntime, type Runtime, runScript, runtimes } from './runtimes.js'
 
@@ -32,8 +32,7 @@ interface Case {
 }
 
 const unknown = 'unknown authority'
-const withoutSignature = { key: 'rsa', extensions: ['keyUsage=keyEncipherment'] } as const
-const constraint = (rule: string) => ({ extensions: [`nameConstraints=critical,${rule}`] })
+const withoutSignature = { key: 'rsa', keyUsage: 'keyEncipherment' } as const
 const byName = { names: 'DNS:etcd.corp.test', flags: '--tls-server-name=etcd.corp.test' }
 
 const cases: Record<string, Case> = {
@@ -85,15 +84,15 @@ const cases: Record<string, Case> = {
   'a certificate that is trusted itself': { trusted: 'server' },
   'a trusted self-signed certificate': { server: 'self-signed', trusted: 'server' },
   'a certificate for clients': {
-    server: { extensions: ['extendedKeyUsage=clientAuth'] },
+    server: { purpose: 'clientAuth' },
     error: 'is for clients',
   },
   'an unknown critical extension': {
-    server: { extensions: ['1.2.3.4=critical,ASN1:NULL'] },
+    server: { hasUnknownCriticalExtension: true },
     error: 'critical extension',
   },
   'a CA that may not sign certificates': {
-    root: { extensions: ['keyUsage=digitalSignature'] },
+    root: { keyUsage: 'digitalSignature' },
     error: 'certificate signing',
     executableError: unknown,
   },
@@ -112,12 +111,12 @@ const cases: Record<string, Case> = {
     executableError: 'key too weak',
   },
   'a chain that is too long': {
-    root: { extensions: ['basicConstraints=critical,CA:TRUE,pathlen:0'] },
+    root: { isAuthority: true, pathLength: 0 },
     intermediate: {},
     error: 'path length',
   },
   'a trusted issuer that is not a CA': {
-    intermediate: { extensions: ['basicConstraints=CA:FALSE'] },
+    intermediate: { isAuthority: false },
     trusted: 'intermediate',
     error: 'not a CA',
     executableError: 'not a CA',
@@ -136,23 +135,23 @@ const cases: Record<string, Case> = {
     flags: '--insecure-skip-tls-verify',
     executableError: 'digitalSignature',
   },
-  'a name that its CA permits': { ...byName, root: constraint('permitted;DNS:corp.test') },
+  'a name that its CA permits': { ...byName, root: { permits: 'DNS:corp.test' } },
   'a name that its CA forbids': {
     ...byName,
-    root: constraint('permitted;DNS:other.test'),
+    root: { permits: 'DNS:other.test' },
     error: 'subtree violation',
   },
   'an address that its CA permits': {
-    root: constraint('permitted;IP:127.0.0.0/255.0.0.0'),
+    root: { permits: 'IP:127.0.0.0/8' },
     executableError: 'name constraint',
   },
   'an address that its CA forbids': {
-    root: constraint('permitted;IP:10.0.0.0/255.0.0.0'),
+    root: { permits: 'IP:10.0.0.0/8' },
     error: 'subtree violation',
     executableError: 'name constraint',
   },
   'a trusted certificate from a CA for an IP range': {
-    root: constraint('permitted;IP:127.0.0.0/255.0.0.0'),
+    root: { permits: 'IP:127.0.0.0/8' },
     trusted: 'server',
   },
   'a demand for a client certificate': { client: {} },
@@ -165,7 +164,7 @@ const cases: Record<string, Case> = {
     client: withoutSignature,
   },
   'a demand for an ECDSA client certificate, which lacks digitalSignature': {
-    client: { extensions: ['keyUsage=keyEncipherment'] },
+    client: { keyUsage: 'keyEncipherment' },
     executableError: 'client certificate cannot be used: it lacks the key usage',
   },
   'a demand for a P-521 client certificate': { client: { key: 'p521' } },
@@ -178,9 +177,8 @@ async function startServer({ names = 'IP:127.0.0.1', server = {}, client, ...it 
   const root = issueAuthority(it.root)
   const intermediate = it.intermediate && issueAuthority(it.intermediate, root)
   const template = server === 'self-signed' ? {} : server
-  const extensions = [`subjectAltName=${names}`, ...(template.extensions ?? [])]
   const issuer = server === 'self-signed' ? undefined : (intermediate ?? root)
-  const cert = issue({ ...template, extensions }, issuer)
+  const cert = issue({ ...template, altName: names }, issuer)
   const read = (file?: string): string => (file === undefined ? '' : readFileSync(file, 'latin1'))
   const tls = {
     cert: read(cert) + read(intermediate),
@@ -205,7 +203,7 @@ async function startServer({ names = 'IP:127.0.0.1', server = {}, client, ...it 
 
 const routes = repetitions({ always: ['directly'], all: ['directly', 'through a proxy'] })
 
-describe.each(routes)('the built program connects %s to a server with', needsOpenssl, (route) => {
+describe.each(routes)('the built program connects %s to a server with', (route) => {
   test.each(Object.entries(cases))('%s', async (_name, it) => {
     const { requests, flags } = await startServer(it)
     await using proxy = route === 'directly' ? undefined : await startSocksProxy()

@@ -7,7 +7,7 @@ import { afterAll, describe, expect, test } from 'vitest'
 import { run } from '../../cli/framework/run.js'
 import { eventually } from '../../support/cluster.js'
 import { freePorts } from '../../support/free-ports.js'
-import { createIssuer, needsOpenssl, type Template } from '../../support/issue-certificates.js'
+import { createIssuer, type Template } from '../../support/issue-certificates.js'
 import { needsExecutable, type Runtime, runtimes, startScript } from './runtimes.js'
 
 const folder = mkdtempSync(path.join(tmpdir(), 'certificates-'))
@@ -24,13 +24,13 @@ interface Case {
   executableError?: string
 }
 
-const address = 'subjectAltName=IP:127.0.0.1'
-const withoutSignature = { key: 'rsa', extensions: [address, 'keyUsage=keyEncipherment'] } as const
+const address = 'IP:127.0.0.1'
+const withoutSignature = { key: 'rsa', altName: address, keyUsage: 'keyEncipherment' } as const
 
 const cases: Record<string, Case> = {
   'a client certificate': {},
   'a client certificate for servers': {
-    client: { extensions: ['extendedKeyUsage=serverAuth'] },
+    client: { purpose: 'serverAuth' },
     error: 'incompatible key usage',
   },
   'a client CA with a short key': { clientCa: { key: 'rsa512' }, error: 'weak' },
@@ -42,8 +42,8 @@ const cases: Record<string, Case> = {
   'an RSA certificate of its own without digitalSignature': { server: withoutSignature },
   'a client certificate from an unknown CA': { isUnknown: true, error: 'unknown authority' },
   'a client CA that permits the address of the client': {
-    clientCa: { extensions: ['nameConstraints=critical,permitted;IP:127.0.0.0/255.0.0.0'] },
-    client: { extensions: [address] },
+    clientCa: { permits: 'IP:127.0.0.0/8' },
+    client: { altName: address },
     executableError: 'constraint',
   },
 }
@@ -59,10 +59,10 @@ async function startServer(
   return { url, ...startScript(runtime, `tsctl server ${urls} ${files}`) }
 }
 
-describe('the server of each runtime with', { ...needsOpenssl, ...needsExecutable }, () => {
+describe('the server of each runtime with', needsExecutable, () => {
   test.each(Object.entries(cases))('%s', async (_name, it) => {
     const root = issueAuthority()
-    const server = issue(it.server ?? { extensions: [address] }, root)
+    const server = issue(it.server ?? { altName: address }, root)
     const clientCa = issueAuthority(it.clientCa)
     const client = issue(it.client ?? {}, it.isUnknown ? root : clientCa)
     for (const runtime of runtimes) {
@@ -80,7 +80,7 @@ describe('the server of each runtime with', { ...needsOpenssl, ...needsExecutabl
   })
 
   test('an ECDSA certificate of its own without digitalSignature', async () => {
-    const cert = issue({ extensions: [address, 'keyUsage=keyAgreement'] })
+    const cert = issue({ altName: address, keyUsage: 'keyAgreement' })
     const { output } = await startServer('node', { cert, clientCa: cert })
     await eventually('the start', async () => output.stderr.includes('ready to serve') || undefined)
     const { finished } = await startServer('executable', { cert, clientCa: cert })

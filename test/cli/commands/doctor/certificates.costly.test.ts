@@ -10,7 +10,7 @@ import { systemClock } from '../../../../src/platform/clock.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { startSocksProxy } from '../../../support/forward-proxies.js'
 import { freePorts } from '../../../support/free-ports.js'
-import { createIssuer, needsOpenssl, type Template } from '../../../support/issue-certificates.js'
+import { createIssuer, type Template } from '../../../support/issue-certificates.js'
 import { needsLinux } from '../../../support/skipping.js'
 import { run } from '../../framework/run.js'
 
@@ -19,7 +19,7 @@ afterAll(() => rmSync(folder, { recursive: true }))
 const { issue, issueAuthority } = createIssuer(folder)
 
 const days = 90
-const address = 'subjectAltName=IP:127.0.0.1'
+const address = 'IP:127.0.0.1'
 let server: EmbeddedServer
 let url: string
 let peerUrl: string
@@ -52,14 +52,14 @@ async function paste(output: string): Promise<void> {
   }
 }
 
-describe('with client certificates', needsOpenssl, () => {
+describe('with client certificates', () => {
   beforeAll(async () => {
     root = issueAuthority({ days })
     admin = issueClient({ name: 'root' })
     intermediate = issueAuthority({ days, name: 'team' }, root)
-    const own = issue({ days, extensions: [address] }, intermediate)
+    const own = issue({ days, altName: address }, intermediate)
     writeFileSync(own, readFileSync(intermediate), { flag: 'a' })
-    const peer = issue({ days: 7, extensions: [address] }, root)
+    const peer = issue({ days: 7, altName: address }, root)
     const [port, peerPort] = await freePorts(2)
     url = `https://127.0.0.1:${port}`
     peerUrl = `https://127.0.0.1:${peerPort}`
@@ -133,7 +133,7 @@ describe('with client certificates', needsOpenssl, () => {
   })
 
   test('a certificate for servers is named as the cause', async () => {
-    const cert = issueClient({ extensions: ['extendedKeyUsage=serverAuth'] })
+    const cert = issueClient({ purpose: 'serverAuth' })
     for (const line of ['get k', 'doctor'])
       expect((await tsctl(cert, line)).output).toContain('extended key usage lacks clientAuth')
   })
@@ -166,7 +166,7 @@ describe('with client certificates', needsOpenssl, () => {
   })
 
   test('a certificate without digitalSignature names a user, and opens the peer port', async () => {
-    const cert = issueClient({ name: 'root', extensions: ['keyUsage=keyEncipherment'] })
+    const cert = issueClient({ name: 'root', keyUsage: 'keyEncipherment' })
     await expectAccess(cert)
     const tls = {
       cacert: root,

@@ -11,7 +11,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import type { ServerTls } from '../../../../src/protocol/grpc/address.js'
 import { findChainProblem } from '../../../../src/protocol/grpc/tls/client-chain.js'
 import { TlsAcceptor } from '../../../../src/protocol/grpc/tls/tls-acceptor.js'
-import { createIssuer, needsOpenssl, type Template } from '../../../support/issue-certificates.js'
+import { createIssuer, type Template } from '../../../support/issue-certificates.js'
 import { repetitions } from '../../../support/repetitions.js'
 import { tlsFixture } from '../../../support/tls-fixture.js'
 
@@ -23,8 +23,8 @@ const read = (...files: string[]): string => files.map((it) => readFileSync(it, 
 
 let root: string
 
-const issueLeaf = (issuer: string | undefined, { extensions = [], ...rest }: Template = {}) =>
-  issue({ ...rest, extensions: ['keyUsage=keyEncipherment', ...extensions] }, issuer)
+const issueLeaf = (issuer: string | undefined, template: Template = {}) =>
+  issue({ ...template, keyUsage: 'keyEncipherment' }, issuer)
 
 /** Returns a leaf and the intermediate CA that has issued it. */
 function below(template: Template, issuer = root): string[] {
@@ -72,7 +72,7 @@ const unknown = 'unknown authority'
 /** The further text depends on the release of OpenSSL. */
 const invalid = 'failed to verify client certificate'
 const unverifiable = 'lacks the key usage digitalSignature'
-const forServers = { extensions: ['extendedKeyUsage=serverAuth'] }
+const forServers: Template = { purpose: 'serverAuth' }
 
 type Case = [name: string, createChain: () => string[], expected: string]
 
@@ -85,12 +85,12 @@ const cases: Case[] = [
   ['from a CA for servers', () => below(forServers), 'incompatible key usage'],
   [
     'with an unknown critical extension',
-    () => [issueLeaf(root, { extensions: ['1.2.3.4=critical,ASN1:NULL'] })],
+    () => [issueLeaf(root, { hasUnknownCriticalExtension: true })],
     unverifiable,
   ],
   [
     'from a CA with a name constraint',
-    () => below({ extensions: ['nameConstraints=permitted;DNS:corp.test'] }),
+    () => below({ permits: 'DNS:corp.test', hasNonCriticalConstraint: true }),
     unverifiable,
   ],
 ]
@@ -101,27 +101,27 @@ const furtherCases: Case[] = [
   ['that is self-signed', () => [issueLeaf(undefined)], unknown],
   ['that has expired', () => [issueLeaf(root, { days: -1 })], 'has expired'],
   ['from an expired CA', () => below({ days: -1 }), 'has expired'],
-  ['from a CA that may not sign', () => below({ extensions: ['keyUsage=cRLSign'] }), invalid],
+  ['from a CA that may not sign', () => below({ keyUsage: 'cRLSign' }), invalid],
   ['beyond a path length', () => beyondPathLength(), invalid],
 ]
 
 /** Without a key identifier, only the signature shows that the trusted CA is not the issuer. */
 function forgedChain(): string[] {
   const forged = issueAuthority({ name: 'root' })
-  return [issueLeaf(forged, { extensions: ['authorityKeyIdentifier=none'] })]
+  return [issueLeaf(forged, { omitsAuthorityKeyId: true })]
 }
 
 function fromClient(): string[] {
-  const client = issue({ extensions: ['basicConstraints=CA:FALSE'] }, root)
+  const client = issue({ isAuthority: false }, root)
   return [issueLeaf(client), client]
 }
 
 function beyondPathLength(): string[] {
-  const limited = issue({ extensions: ['basicConstraints=critical,CA:TRUE,pathlen:0'] }, root)
+  const limited = issue({ isAuthority: true, pathLength: 0 }, root)
   return [...below({}, limited), limited]
 }
 
-describe('a client certificate without digitalSignature', needsOpenssl, () => {
+describe('a client certificate without digitalSignature', () => {
   beforeAll(() => {
     root = issueAuthority({ name: 'root' })
   })
