@@ -1,6 +1,5 @@
 // This module creates the clients that a test server provides: tsctl's own `Etcd`, or one from the
 // `etcd3` package, which the user must install. Each is loaded lazily.
-import { lookup } from 'node:dns/promises'
 import type { Etcd3, IOptions } from 'etcd3'
 import type { Etcd, EtcdOptions } from '../client/client.js'
 import { warnAboutIgnoredOptions } from '../client/ignored-options.js'
@@ -24,19 +23,22 @@ export class ClientSet {
     options: Partial<IOptions>,
   ): Promise<Etcd3> {
     const etcd3 = await importEtcd3()
-    // etcd3 logs in on a separate channel, to which it does not apply the `grpcOptions` below.
-    const logsInOverTls = ca !== undefined && (options.auth ?? rootPassword) !== undefined
-    const client = new etcd3.Etcd3({
-      hosts: logsInOverTls ? await preferLocalhost(hosts) : hosts,
+    const { auth, ...channelOptions }: IOptions = {
+      hosts,
       ...(rootPassword !== undefined && { auth: { username: 'root', password: rootPassword } }),
       ...(ca !== undefined && { credentials: { rootCertificate: Buffer.from(ca) } }),
       ...options,
-      // grpc-js would send the IP address as the TLS server name, which Node 26 rejects. The
-      // self-signed certificate is also valid for localhost.
-      ...(ca !== undefined && {
-        grpcOptions: { 'grpc.ssl_target_name_override': 'localhost', ...options.grpcOptions },
-      }),
-    })
+      grpcOptions: {
+        // grpc-js would use `https_proxy` even for a loopback address.
+        'grpc.enable_http_proxy': 0,
+        // grpc-js would send the IP address as the TLS server name, which Node 26 rejects. The
+        // self-signed certificate is also valid for localhost.
+        ...(ca !== undefined && { 'grpc.ssl_target_name_override': 'localhost' }),
+        ...options.grpcOptions,
+      },
+    }
+    const client = new etcd3.Etcd3({ ...channelOptions, ...(auth && { auth }) })
+    logInThrough(client, () => new etcd3.Etcd3(channelOptions))
     this.#clients.add(client)
     return client
   }
@@ -70,15 +72,25 @@ export class ClientSet {
   }
 }
 
-/** Replaces the IP address in a URL with `localhost`, if that name reaches the same listener. */
-async function preferLocalhost(endpoint: string): Promise<string> {
-  const { hostname, port } = new URL(endpoint)
-  const address = hostname.replace(/^\[|\]$/g, '')
-  const localAddresses = await lookup('localhost', { all: true }).catch(() => [])
-  const reachable = ['0.0.0.0', '::', ...localAddresses.map((local) => local.address)]
-  return localAddresses.length > 0 && reachable.includes(address)
-    ? `https://localhost:${port || 443}`
-    : endpoint
+/**
+ * Makes `client` request its tokens through another client. etcd3 would log in on a channel without
+ * the `grpcOptions`, and has no option for that channel, so its private method is replaced.
+ */
+function logInThrough(client: Etcd3, openAnonymousClient: () => Etcd3): void {
+  const { authenticator } = Reflect.get(client as object, 'pool')
+  authenticator.getCredentialsFromHost = async (
+    _address: string,
+    name: string,
+    password: string,
+    callOptions: Parameters<Etcd3['auth']['authenticate']>[1],
+  ): Promise<string> => {
+    const anonymous = openAnonymousClient()
+    try {
+      return (await anonymous.auth.authenticate({ name, password }, callOptions)).token
+    } finally {
+      anonymous.close()
+    }
+  }
 }
 
 /**

@@ -104,6 +104,16 @@ describe('a started server', () => {
     expect(await ownClient.get('a').string()).toBe('1')
   })
 
+  test('gives clients that log in and write without the proxy of the environment', async () => {
+    await using secure = await startServer({ auth: { rootPassword: 'secret' } })
+    vi.stubEnv('https_proxy', 'http://127.0.0.1:9')
+    onTestFinished(() => void vi.unstubAllEnvs())
+    await (await secure.client()).put('a').value('1')
+    expect(await (await secure.etcd()).get('a')).toBe('1')
+    const guest = await secure.client({ auth: { username: 'root', password: 'wrong' } })
+    await expect(guest.get('a').string()).rejects.toThrow('invalid user ID or password')
+  })
+
   // Node 26 rejects an IP address as the server name, but older versions only warn, and only once.
   test.each([{}, { auth: { username: 'root', password: 'secret' } }])(
     'gives an etcd3 client that logs in over TLS with a valid server name (%#)',
