@@ -1,5 +1,5 @@
 // This module runs child processes, and reports how they end.
-import type { ChildProcess, StdioOptions } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { inheritance } from './inheritance.js'
 import { spawn } from './spawn.js'
 
@@ -54,12 +54,13 @@ export function startChild(
   { stdin = 'ignore', shell = false }: ChildOptions = {},
 ): Child {
   const input = typeof stdin === 'string' ? stdin : 'pipe'
-  const stdio: StdioOptions = [input, 'inherit', 'inherit', ...inheritedDescriptors()]
   let child: ChildProcess | undefined
   const exited = new Promise<ChildExit>((resolve) => {
     const fail = (error: Error): void => resolve({ kind: 'unstarted', file, error })
     try {
-      child = spawn(file, args, { env, shell, stdio })
+      child = withInheritedDescriptors((descriptors) =>
+        spawn(file, args, { env, shell, stdio: [input, 'inherit', 'inherit', ...descriptors] }),
+      )
     } catch (error) {
       return fail(error as Error) // Node throws some errors, such as E2BIG, and emits the others.
     }
@@ -82,11 +83,22 @@ export function startChild(
   }
 }
 
-/** Returns the `stdio` entries from descriptor 3 on. */
-function inheritedDescriptors(): (number | 'ignore')[] {
+/**
+ * Calls `start` with the `stdio` entries from descriptor 3 on. If the system refuses one of them,
+ * it was the runtime's own, and the child is started with the standard streams alone.
+ */
+function withInheritedDescriptors(
+  start: (entries: readonly (number | 'ignore')[]) => ChildProcess,
+): ChildProcess {
   const { descriptors } = inheritance()
   const length = Math.max(2, ...descriptors) - 2
-  return Array.from({ length }, (_, index) =>
+  const entries = Array.from({ length }, (_, index) =>
     descriptors.includes(index + 3) ? index + 3 : 'ignore',
   )
+  try {
+    return start(entries)
+  } catch (error) {
+    if (entries.length === 0) throw error
+    return start([])
+  }
 }

@@ -22,7 +22,10 @@ export function recordInheritance(): void {
     const isLinux = process.platform === 'linux'
     const status = isLinux ? fs.readFileSync('/proc/self/status', 'latin1') : ''
     recorded = {
-      descriptors: findShellDescriptors(isLinux ? '/proc/self/fd' : '/dev/fd'),
+      descriptors: selectInherited(
+        listDescriptors(isLinux ? '/proc/self/fd' : '/dev/fd'),
+        performance.timeOrigin,
+      ),
       // SIGHUP is the lowest bit of the hexadecimal mask.
       ignoresHangup: /^SigIgn:.*[13579bdf]$/m.test(status),
     }
@@ -31,22 +34,39 @@ export function recordInheritance(): void {
   }
 }
 
-/**
- * The runtime's own descriptors are recognized by having no file type, or by being pipes with both
- * ends in this process.
- */
-function findShellDescriptors(folder: string): number[] {
-  const open = fs.readdirSync(folder).flatMap((name) => {
+interface OpenDescriptor {
+  readonly descriptor: number
+  readonly stats: Pick<fs.Stats, 'mode' | 'dev' | 'ino' | 'atimeMs' | 'mtimeMs'>
+}
+
+const listDescriptors = (folder: string): OpenDescriptor[] =>
+  fs.readdirSync(folder).flatMap((name) => {
     try {
       return { descriptor: Number(name), stats: fs.fstatSync(Number(name)) }
     } catch {
       return [] // It was the descriptor of the folder itself.
     }
   })
-  const isInherited = (stats: fs.Stats): boolean => {
-    if (!stats.isFIFO()) return stats.isFile() || stats.isCharacterDevice() || stats.isSocket()
-    const ends = open.filter((it) => it.stats.ino === stats.ino && it.stats.dev === stats.dev)
-    return ends.length === 1 || ends.some(({ descriptor }) => descriptor < 3)
+
+/** File times can lag behind the clock. Loading the runtime takes longer than this. */
+const fileTimeLagMs = 2
+
+/**
+ * Returns the descriptors above 2 that are not the runtime's own event queues and pipes. Node sets
+ * close-on-exec on the inherited ones too, so only `fstat` distinguishes them.
+ */
+export function selectInherited(open: readonly OpenDescriptor[], processStartMs: number): number[] {
+  const { S_IFMT, S_IFIFO, S_IFREG, S_IFCHR, S_IFSOCK } = fs.constants
+  const isInherited = ({ mode, dev, ino, atimeMs, mtimeMs }: OpenDescriptor['stats']): boolean => {
+    // An event queue has no file type on Linux, and is a FIFO without an inode on macOS.
+    if ((mode & S_IFMT) !== S_IFIFO) return [S_IFREG, S_IFCHR, S_IFSOCK].includes(mode & S_IFMT)
+    if (ino === 0) return false
+    const ends = open.filter(({ stats }) => stats.ino === ino && stats.dev === dev)
+    if (ends.some(({ descriptor }) => descriptor < 3)) return true
+    // The runtime has both ends of its pipes. On macOS, where a pipe has no device, each end has
+    // its own inode, but the times show whether it existed before this process.
+    if (dev !== 0) return ends.length === 1
+    return Math.min(atimeMs, mtimeMs) < processStartMs - fileTimeLagMs
   }
   return open.filter((it) => it.descriptor > 2 && isInherited(it.stats)).map((it) => it.descriptor)
 }
