@@ -39,17 +39,19 @@ export async function loadSystemAuthorities(env: Environment): Promise<string | 
 }
 
 /**
- * Reads the certificate store of macOS or Windows. Returns undefined on other systems and before
- * Node.js 22.15. `getCACertificates` is looked up at run time, because a bundle knows only the
- * exports of the Node.js version that built it.
+ * Returns the certificate store of macOS or Windows together with the runtime's public roots,
+ * because the keychains have only what was added to them, and Windows downloads roots on demand.
+ * Returns undefined on other systems and before Node.js 22.15. `getCACertificates` is looked up at
+ * run time, because a bundle knows only the exports of the Node.js version that built it.
  */
 function readSystemStore(): string[] | undefined {
   if (process.platform !== 'darwin' && process.platform !== 'win32') return undefined
   const tls = process.getBuiltinModule?.('node:tls') ?? {}
   const getCertificates: unknown = Reflect.get(tls, 'getCACertificates')
-  return typeof getCertificates === 'function'
-    ? [normalizePem(Buffer.from(getCertificates('system').join('\n')))]
-    : undefined
+  if (typeof getCertificates !== 'function') return undefined
+  const stored: string[] = getCertificates('system')
+  if (stored.length === 0) return []
+  return [normalizePem(Buffer.from([...stored, ...getCertificates('bundled')].join('\n')))]
 }
 
 async function readFirstPem(names: readonly string[]): Promise<string> {

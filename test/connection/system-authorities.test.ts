@@ -1,12 +1,14 @@
 // Tests which certificate authorities a command trusts: those from --cacert, or those of the
 // system. The bundled server and a real etcd present the same certificate, which an intermediate CA
 // signed.
-import { copyFile, mkdir, mkdtemp, rm } from 'node:fs/promises'
+import { copyFile, mkdir, mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { loadSystemAuthorities } from '../../src/connection/system-authorities.js'
 import { run } from '../cli/framework/run.js'
 import { startEmbedded } from '../support/embedded.js'
+import { usePlatform } from '../support/other-systems.js'
 import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
 
 const chain = path.join(import.meta.dirname, '../../fixtures/tls/chain')
@@ -90,3 +92,18 @@ describeWithEtcd('a real etcd', () => {
   afterAll(() => etcd?.[Symbol.asyncDispose]())
   defineTrustTests(() => etcd.endpoint)
 })
+
+test.each(['darwin', 'win32'] as const)(
+  'the store of %s adds to the public roots',
+  async (name) => {
+    const stores = {
+      system: await readFile(fixture('impostor.crt'), 'utf8'),
+      bundled: await readFile(fixture('root.crt'), 'utf8'),
+    }
+    const tls = { getCACertificates: (type: keyof typeof stores) => [stores[type].trim()] }
+    const getModule = vi.spyOn(process, 'getBuiltinModule').mockReturnValue(tls)
+    onTestFinished(() => getModule.mockRestore())
+    usePlatform(name)
+    expect(await loadSystemAuthorities({})).toBe(stores.system + stores.bundled)
+  },
+)
