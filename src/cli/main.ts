@@ -251,10 +251,14 @@ const findGuardError = (error: unknown): Error | undefined =>
 const formatHint = (error: unknown): string =>
   error instanceof OperatingError && error.hint !== undefined ? `${error.hint}\n` : ''
 
+const lostBytes =
+  'an argument has U+FFFD, which on this system replaces bytes that are not UTF-8; ' +
+  'pass such a value on standard input, and such a key as "\\xff" in `tsctl txn`'
+
 /** Runs the command line of this process, and exits. Both entry points call it. */
 export async function runProcess(fromEntryPoint: EntryPointIo): Promise<void> {
   const io = processIo(fromEntryPoint)
-  const args = processArgs()
+  const args = processArgs(() => createOutput(io).notify({ kind: 'warning', text: lostBytes }))
   setLocalZone(() => loadTimeZone(process.env))
   endProcess(await main(io.program === 'etcd' ? ['server', ...args] : args, io))
 }

@@ -17,7 +17,7 @@ import path from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { withMember } from '../support/cluster.js'
 import { startEmbedded } from '../support/embedded.js'
-import { binary, programArgv, programCommand } from '../support/program.js'
+import { binary, nodeScript, programArgv, programCommand } from '../support/program.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/real-etcd.js'
 import { repetitions } from '../support/repetitions.js'
 import { needsLinux } from '../support/skipping.js'
@@ -202,4 +202,13 @@ describeWithEtcd('against a real etcd', () => {
     child.kill('SIGINT')
     expect(await end).toMatchObject(expected)
   })
+})
+
+test('warns if the bytes of an argument cannot be recovered', needsLinux, async () => {
+  const stderrWith = async (nodeFlags: string[], arg: string) =>
+    (await waitForExit(spawn(process.execPath, [...nodeFlags, nodeScript, 'version', arg]))).stderr
+  // A title overwrites /proc/self/cmdline, which macOS lacks.
+  expect(await stderrWith(['--title=other'], 'id\ufffd')).toContain('bytes that are not UTF-8')
+  expect(await stderrWith(['--title=other'], 'idé')).toBe('')
+  expect(await stderrWith([], 'id\ufffd')).toBe('')
 })

@@ -31,8 +31,12 @@ export interface ProcessIo extends Io {
 }
 
 /** Returns the exact bytes of the arguments, and hides a password from the process list. */
-export function processArgs(): readonly string[] {
-  const args = recoverRawArgs(process.argv.slice(2))
+export function processArgs(onLostBytes?: () => void): readonly string[] {
+  const decoded = process.argv.slice(2)
+  // The arguments of Windows are text, not bytes.
+  const exact = process.platform === 'win32' ? decoded : recoverRawArgs(decoded)
+  if (exact === undefined) onLostBytes?.()
+  const args = exact ?? decoded
   setProcessTitle(titleWithoutSecrets(args))
   return args
 }

@@ -50,20 +50,20 @@ export const goQuote = (text: string): string => quoteGoString(argToBytes(text))
 /**
  * Returns `args`, the last arguments of this process, with their invalid UTF-8 bytes recovered and
  * escaped for `argToBytes`. Node replaces invalid bytes with U+FFFD, but Linux keeps the originals
- * in /proc/self/cmdline. On other systems, `args` is returned unchanged.
+ * in /proc/self/cmdline. Returns undefined if bytes may have been replaced and cannot be recovered.
  */
 export function recoverRawArgs(
   args: readonly string[],
   readCmdline = readProcCmdline,
-): readonly string[] {
+): readonly string[] | undefined {
   if (!args.join('').includes('\ufffd')) return args
   const cmdline = readCmdline()
-  if (cmdline === undefined) return args
+  if (cmdline === undefined) return undefined
   const allArgs = splitAtNul(cmdline)
   const rawArgs = allArgs.slice(allArgs.length - args.length)
   // If the process title was changed, /proc/self/cmdline no longer holds the arguments.
   const isSame = rawArgs.length === args.length && rawArgs.every((data, i) => `${data}` === args[i])
-  return isSame ? rawArgs.map(bytesToArg) : args
+  return isSame ? rawArgs.map(bytesToArg) : undefined
 }
 
 function readProcCmdline(): Buffer | undefined {

@@ -65,6 +65,6 @@ test('does not read the raw command line if all arguments are valid UTF-8', () =
 })
 
 test('ignores a raw command line that is missing or does not match the arguments', () => {
-  expect(recoverRawArgs(['\ufffd'], () => cmdline(Buffer.from('other')))).toEqual(['\ufffd'])
-  expect(recoverRawArgs(['\ufffd'], () => undefined)).toEqual(['\ufffd'])
+  expect(recoverRawArgs(['\ufffd'], () => cmdline(Buffer.from('other')))).toBeUndefined()
+  expect(recoverRawArgs(['\ufffd'], () => undefined)).toBeUndefined()
 })
