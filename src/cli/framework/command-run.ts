@@ -88,7 +88,7 @@ export function createCommandRun(
   }
 
   const { format, formatName, checkRowFlags, checkRowCount, finish, ...printer } =
-    createResultPrinter(io, { parsed, output, globals, mistake, ...rowDeclaration })
+    createResultPrinter(io, { parsed, output, globals, mistake, isTsctlOnly, ...rowDeclaration })
   const { resolve, ...clusters } = createClusterOptions(io, {
     parsed,
     settings,

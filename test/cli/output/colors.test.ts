@@ -67,8 +67,25 @@ test('the error prefix is red only for an interactive tsctl user with color enab
   expect(await errorOutput(['--rev=99'], {}, 'etcdctl')).toMatch(/^Error: /m)
 })
 
-test('output is not colored when invoked as etcdctl', async () => {
-  expect(await terminalOutput(['endpoint', 'health'], {}, 'etcdctl')).toMatch(
-    /^127.* is healthy: success/,
-  )
+const etcdctlLines = ['endpoint health', 'member list -w table']
+const ownLines = ['status', 'ls /app -w table']
+
+test.each([
+  ['tsctl', 'pipe', { FORCE_COLOR: '1' }, ownLines],
+  ['tsctl', 'pipe', { FORCE_COLOR: 'false' }, []],
+  ['tsctl', 'terminal', { FORCE_COLOR: 'false' }, []],
+  ['tsctl', 'terminal', { FORCE_COLOR: '1', TERM: 'dumb' }, [...etcdctlLines, ...ownLines]],
+  ['etcdctl', 'terminal', {}, []],
+  ['etcdctl', 'terminal', { FORCE_COLOR: '1' }, []],
+  ['etcdctl', 'pipe', { ETCDCTL_COLOR: 'always', NO_COLOR: '1' }, [...etcdctlLines, ...ownLines]],
+] as const)('%s in a %s with %j colors %j', async (program, output, variables, expected) => {
+  const env = { ETCDCTL_ENDPOINTS: server.endpoint, ...variables }
+  const terminal = output === 'terminal' ? { columns: 200 } : undefined
+  const colored = []
+  for (const line of [...etcdctlLines, ...ownLines]) {
+    const got = await run(line.split(' '), { env, connection: 'real', terminal, program })
+    expect(got.code).toBe(0)
+    if (`${got.stdout}${got.stderr}`.includes('\x1b')) colored.push(line)
+  }
+  expect(colored).toEqual(expected)
 })

@@ -1,6 +1,5 @@
 // This module decides whether the output of a run has colors, and to which width it is fitted.
 
-import { isDumbTerminal } from '../../../platform/environment.js'
 import { terminalColumns } from '../../../platform/terminal-size.js'
 import { loadPaint } from '../../output/colors.js'
 import type { GlobalOptions } from '../flags/global-flags.js'
@@ -26,23 +25,27 @@ export const tableWidth = ({ width }: GlobalOptions, io: Io): number | undefined
 export const isTsctl = ({ program = 'tsctl' }: Io): boolean => program === 'tsctl'
 
 /** Colors the "Error:" prefix of an error text for a terminal. */
-export async function colorizeError(
-  text: string,
-  { env }: Io,
-  { color }: OutputState,
-): Promise<string> {
-  const hasColors = color !== 'never' && !env.NO_COLOR && !isDumbTerminal(env)
-  const paint = await loadPaint(hasColors)
+export async function colorizeError(text: string, io: Io, { color }: OutputState): Promise<string> {
+  const paint = await loadPaint(shouldUseColor(io, { stream: io.stderr, color }))
   return text.replace(/^Error:/gm, (prefix) => paint('bad', prefix))
 }
 
+interface ColorOptions {
+  readonly stream: { readonly isTTY?: boolean | undefined }
+  readonly color: GlobalOptions['color'] | undefined
+  readonly isTsctlOnly?: boolean | undefined
+}
+
 /**
- * Decides whether to use color: by --color, then NO_COLOR and FORCE_COLOR, then whether standard
- * output is a terminal.
+ * Decides whether a stream gets colors. CI jobs set FORCE_COLOR for other programs, so it does not
+ * change what their scripts read from a command that etcdctl has too.
  */
-export function shouldUseColor({ color }: GlobalOptions, { env, stdout }: Io): boolean {
+export function shouldUseColor(
+  io: Io,
+  { stream, color = 'auto', isTsctlOnly }: ColorOptions,
+): boolean {
   if (color !== 'auto') return color === 'always'
-  if (env.NO_COLOR) return false
-  if (env.FORCE_COLOR) return env.FORCE_COLOR !== '0'
-  return stdout.isTTY === true && env.TERM !== 'dumb'
+  const { NO_COLOR, FORCE_COLOR, TERM } = io.env
+  if (!isTsctl(io) || NO_COLOR || /^(0|false)$/i.test(FORCE_COLOR ?? '')) return false
+  return Boolean(FORCE_COLOR ? stream.isTTY || isTsctlOnly : stream.isTTY && TERM !== 'dumb')
 }

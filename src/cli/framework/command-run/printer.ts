@@ -32,6 +32,7 @@ import { once } from './once.js'
 interface ResultPrinterDeps extends Pick<CommandContext, 'mistake'> {
   readonly parsed: ParsedArgs
   readonly output: OutputState
+  readonly isTsctlOnly: boolean | undefined
   readonly countFlags: readonly CountFlag[]
   globals(): GlobalOptions
   loadRows(): Promise<DeclaredRows | undefined>
@@ -74,10 +75,12 @@ const writeOutcomes: Partial<Record<Result['kind'], string>> = {
 
 export function createResultPrinter(
   io: Io,
-  { parsed, output, globals, countFlags, loadRows, mistake }: ResultPrinterDeps,
+  { parsed, output, globals, isTsctlOnly, countFlags, loadRows, mistake }: ResultPrinterDeps,
 ): ResultPrinter {
   const { writer } = output
-  const textPaint = once(() => loadPaint(isTsctl(io) && shouldUseColor(globals(), io)))
+  const hasColors = (): boolean =>
+    shouldUseColor(io, { stream: io.stdout, color: globals().color, isTsctlOnly })
+  const textPaint = once(() => loadPaint(hasColors()))
   // A notice describes the output, so it is held until that has been written.
   const notices: Notice[] = []
   const mistakes: string[] = []
@@ -101,7 +104,8 @@ export function createResultPrinter(
   }
   let query: RowQuery | undefined
   const formatSettings = once(async (): Promise<FormatSettings> => {
-    const requested = await resolveFormatSettings(parsed, globals(), io)
+    const colors = { color: hasColors(), paint: await textPaint() }
+    const requested = { ...resolveFormatSettings(parsed, globals(), io), ...colors }
     const columns = isCountOnly ? [] : textColumns
     const settings = columns === undefined ? requested : { ...requested, columns }
     const decoder = await loadDecoder()
@@ -241,20 +245,18 @@ export function createResultPrinter(
 const hasPrintedRows = (rows: DeclaredRows | undefined): boolean =>
   rows !== undefined && ('kind' in rows || rows.columns.length > 0)
 
-async function resolveFormatSettings(
+function resolveFormatSettings(
   { explicitFlags }: ParsedArgs,
   globals: GlobalOptions,
   io: Io,
-): Promise<FormatSettings> {
+): Omit<FormatSettings, 'color'> {
   const { hex, tableStyle, writeOut } = globals
   // A value from ETCDCTL_COLUMNS or a context may be meant for other commands, so only the formats
   // that always print columns apply it.
   const columns = explicitFlags.has('columns') || hasColumns(writeOut) ? globals.columns : []
   const isTerminal = io.stdout.isTTY === true
-  const color = shouldUseColor(globals, io)
-  const paint = await loadPaint(color && isTsctl(io))
   const width = tableWidth(globals, io)
-  return { hex, tableStyle, columns, isTerminal, color, width, paint, rejectsWrites: !isTsctl(io) }
+  return { hex, tableStyle, columns, isTerminal, width, rejectsWrites: !isTsctl(io) }
 }
 
 /** Fields are read from decoded values even without --decode, which only adds its keys. */

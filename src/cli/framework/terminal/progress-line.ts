@@ -17,10 +17,15 @@ import { humanSize } from '../../output/numbers.js'
 import type { CommandContext } from '../command.js'
 
 export interface ProgressDeps extends Pick<CommandContext, 'clock'> {
+  readonly program?: CommandContext['program']
   readonly stderr: Pick<CommandContext['stderr'], 'isTTY' | 'columns'> & {
     write(text: string, onWritten?: () => void): unknown
   }
 }
+
+/** Scripts read the output of `etcdctl` from a terminal too, as with `kubectl exec -it`. */
+const canDraw = ({ stderr, program = 'tsctl' }: ProgressDeps): boolean =>
+  stderr.isTTY === true && program === 'tsctl'
 
 const frameMs = 80
 
@@ -74,17 +79,22 @@ class FrameBuffer {
  * Shows a spinner with the current result of `text` until `stop()` is called. Writes nothing if
  * standard error is not a terminal. `text` receives the number of columns that it may fill.
  */
-export async function startProgressLine(
-  { stderr, clock }: ProgressDeps,
-  text: (columns: number) => string,
-) {
-  if (!stderr.isTTY) return { stop() {} }
+export async function startProgressLine(deps: ProgressDeps, text: (columns: number) => string) {
+  if (!canDraw(deps)) return { stop() {} }
+  const { stderr, clock } = deps
   const { default: ora } = await import('ora')
   const buffer = new FrameBuffer()
   // ora's type requires a full stream, but ora uses only the members that FrameBuffer has.
   const stream = buffer as Partial<NodeJS.WriteStream> as NodeJS.WriteStream
   // `isEnabled` overrides ora's own terminal detection, because `stderr.isTTY` was already checked.
-  const spinner = ora({ stream, isEnabled: true, discardStdin: false, hideCursor: false })
+  // The spinner has no color, because ora would decide that by its own rules.
+  const spinner = ora({
+    stream,
+    isEnabled: true,
+    color: false,
+    discardStdin: false,
+    hideCursor: false,
+  })
   let isFrameWritten = true
   let isShown = false
   const showAtMs = clock.now() + showDelayMs
@@ -168,16 +178,16 @@ export async function withSpinner<T>(
 export async function besideOutput(
   ctx: ProgressDeps & Pick<CommandContext, 'isTerminal' | 'files'>,
 ): Promise<ProgressDeps> {
-  const mayDraw = ctx.stderr.isTTY && !ctx.isTerminal
+  const mayDraw = canDraw(ctx) && !ctx.isTerminal
   const stats = mayDraw ? await ctx.files.stat('/dev/stdout').catch(() => undefined) : undefined
   return stats?.isFile ? ctx : withoutProgress(ctx)
 }
 
 /** Returns `print` for use while progress is shown. The next frame appears below its text. */
 export const aboveProgress =
-  ({ stderr }: ProgressDeps, print: (text: string) => void) =>
+  (deps: ProgressDeps, print: (text: string) => void) =>
   (text: string): void => {
-    if (stderr.isTTY) stderr.write(`${lineStart}${clearToEnd}`)
+    if (canDraw(deps)) deps.stderr.write(`${lineStart}${clearToEnd}`)
     print(text)
   }
 

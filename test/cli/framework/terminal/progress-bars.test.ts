@@ -81,3 +81,10 @@ test.each([
   const stderr = await stderrOf('export app', { terminal, stdout, files })
   expect(stderr.includes('2 of 2 keys')).toBe(isShown)
 })
+
+test.each([
+  ['etcdctl', 'snapshot save DIR/third.db'],
+  ['etcdutl', 'snapshot restore DIR/first.db --data-dir DIR/other'],
+] as const)('`%s %s` shows no progress on a terminal', async (program, line) => {
+  expect(await stderrOf(line, { terminal, program })).not.toContain('\x1b')
+})
