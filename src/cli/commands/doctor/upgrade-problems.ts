@@ -188,7 +188,8 @@ function describeV2Data({ names, hasAccounts }: V2Data, clientUrl: string): File
   const remedy = [
     'before you upgrade to 3.6, move the v2 clients and the data that they need to the v3 API',
     'then start this member with --enable-v2, and delete the v2 data with etcdctl 3.4 or 3.5:',
-    hasAccounts && `  ${etcdctl} --username root auth disable    # if v2 authentication is enabled`,
+    hasAccounts && `  ${etcdctl} --username root auth disable`,
+    hasAccounts && '  (only if v2 authentication is enabled)',
     ...keys.map((key) => `  ${etcdctl} rm --recursive ${quoteForLocalShell(key)}`),
     hasAccounts && '  and its `user remove` and `role remove` commands for every user and role',
     clientUrl.startsWith('https:') &&

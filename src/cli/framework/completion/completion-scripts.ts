@@ -9,7 +9,7 @@ import type { ProgramName } from '../process/program.js'
 
 /** Returns the bash script. It also passes the text that bash will replace. */
 export const bash = (name: ProgramName): string =>
-  `# bash completion for ${name}: source <(${name} completion bash)
+  `# bash completion for ${name}: eval "$(${name} completion bash)"
 _${name}() {
   local line=\${COMP_LINE:0:COMP_POINT} options word about
   COMPREPLY=()

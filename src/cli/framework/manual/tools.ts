@@ -105,8 +105,8 @@ line, whichever is longest. --timeout sets a fixed limit instead.
 # completion
 Prints a shell script that completes commands, flags, flag values and keys.
 - enable completion in bash, now and for new shells
-$ source <(tsctl completion bash)
-$ echo "source <(tsctl completion bash)" >> ~/.bashrc
+$ eval "$(tsctl completion bash)"
+$ echo 'eval "$(tsctl completion bash)"' >> ~/.bashrc
 ! changes a home directory
 - enable completion in zsh, for new shells
 $ echo "autoload -U compinit; compinit; source <(tsctl completion zsh)" >> ~/.zshrc

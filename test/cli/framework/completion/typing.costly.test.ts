@@ -66,7 +66,7 @@ const shells = {
   bash: {
     start: 'bash --rcfile "$HOME/setup" -i',
     file: 'setup',
-    setup: `PS1=ready; source <(tsctl completion bash); last() { printf '<<%s>>\\n' "\${@: -1}"; }`,
+    setup: `PS1=ready; eval "$(tsctl completion bash)"; last() { printf '<<%s>>\\n' "\${@: -1}"; }`,
   },
   zsh: {
     start: 'zsh -d -i',
