@@ -3,6 +3,7 @@ import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 import { compiledSource } from './test/support/compiled-source.js'
 import { SummaryReporter } from './test/support/summary-reporter.js'
+import { isolateTestEnvironment } from './test/support/test-environment.js'
 import { listTestFiles, suffixes, suffixOf } from './test/support/tiers.js'
 
 /**
@@ -16,9 +17,7 @@ class LongestFirst extends BaseSequencer {
   }
 }
 
-// With this variable, Node parses all CA certificates at every start, which triples its duration.
-// The tests provide their own CAs.
-delete process.env.NODE_EXTRA_CA_CERTS
+isolateTestEnvironment()
 
 // Starting a process copies the page tables of the worker. With huge pages for glibc's allocator,
 // that takes a fifth of the time.

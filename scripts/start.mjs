@@ -7,6 +7,7 @@ import os from 'node:os'
 import path from 'node:path'
 import { root } from '../packaging/options.mjs'
 import { ensureBuilt, ensureInstalled } from '../packaging/prepare.mjs'
+import { isolatedEnvironment } from '../test/support/isolated-environment.mjs'
 
 const keep = process.argv.includes('--keep')
 const isTerminal = process.stdout.isTTY === true
@@ -22,7 +23,7 @@ const tsctl = path.join(root, 'bin/tsctl.js')
 /** The command that runs tsctl from the current directory. */
 const command = `node ${path.relative(process.cwd(), tsctl) || tsctl}`
 const children = new Set()
-let endpoint = ''
+let endpoint
 
 process.once('SIGINT', () => stop(130))
 process.once('SIGTERM', () => stop(143))
@@ -144,7 +145,7 @@ async function runSilently(args, options) {
 function start(args, { stderr = 'pipe', detached = false } = {}) {
   const child = spawn(process.execPath, [tsctl, ...args], {
     cwd: directory,
-    env: { ...process.env, ...(endpoint === '' ? {} : { ETCDCTL_ENDPOINTS: endpoint }) },
+    env: { ...isolatedEnvironment({ home: directory }), ETCDCTL_ENDPOINTS: endpoint },
     stdio: ['ignore', 'pipe', stderr],
     detached,
   })
@@ -186,27 +187,31 @@ function start(args, { stderr = 'pipe', detached = false } = {}) {
 }
 
 function printNextSteps() {
-  print(`\n${bold('The tutorial is complete, and everything is cleaned up.')} Next:`)
+  print(`\n${bold('The tutorial is complete, and everything is cleaned up.')}`)
   const next = [
-    ['npm start -- --keep', 'run the tutorial and keep the server for your own experiments'],
-    [`${command} server`, 'start a server with its data in ./default.etcd'],
-    [`${command} help`, 'list all commands; `help get` shows examples'],
+    ['npm start -- --keep', 'Run the tutorial and keep the server for your own experiments'],
+    [`${command} server`, 'Start a server with its data in ./default.etcd'],
+    [`${command} help`, 'List all commands (`help get` shows examples)'],
   ]
-  const width = Math.max(...next.map(([line]) => line.length))
-  for (const [line, description] of next) print(`  ${line.padEnd(width)}   ${description}`)
+  for (const [line, description] of next) print(`${description}:\n  ${line}`)
 }
 
 function keepServing({ child }) {
   print(`\n${bold('The server is still running.')} To use it:`)
-  const isWindows = process.platform === 'win32'
-  print(
-    isWindows
-      ? `  $env:ETCDCTL_ENDPOINTS = "${endpoint}"`
-      : `  export ETCDCTL_ENDPOINTS=${endpoint}`,
-  )
-  print(`  ${command} ls            list the keys, one level at a time`)
-  print(`  ${command} ui            browse the keys and their history in the web UI`)
-  print(`Stop it with: kill ${child.pid}   (its data is in ${directory})`)
+  // These variables would send the commands to the user's own cluster, or with its credentials.
+  const settings = Object.keys(process.env).filter((name) => /^(ETCDCTL|TSCTL)_\w+$/.test(name))
+  if (process.platform === 'win32') {
+    for (const name of settings) print(`  $env:${name} = $null`)
+    print(`  $env:ETCDCTL_ENDPOINTS = "${endpoint}"`)
+  } else {
+    if (settings.length > 0) print(`  unset ${settings.join(' ')}`)
+    print(`  export ETCDCTL_ENDPOINTS=${endpoint}`)
+  }
+  print('List the keys, or browse them and their history in the web UI:')
+  print(`  ${command} ls`)
+  print(`  ${command} ui`)
+  print(`Its data is in ${directory}. Stop it with:`)
+  print(`  kill ${child.pid}`)
   child.stdout.destroy()
   child.unref()
 }

@@ -55,7 +55,11 @@ jobs:
         with:
           node-version: ${{ matrix.node.build }}
       - run: npm ci
-      - run: npm run test:unit
+      - run: npm start
+      - if: runner.os == 'macOS'
+        run: npm test
+      - if: runner.os != 'macOS'
+        run: npm run test:unit
       # The pinned npm does not support Node 20.5, and the smoke test installs nothing.
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:

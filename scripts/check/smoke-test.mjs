@@ -13,6 +13,7 @@ import os from 'node:os'
 import path from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { root } from '../../packaging/options.mjs'
+import { isolatedEnvironment } from '../../test/support/isolated-environment.mjs'
 
 const program = path.resolve(process.argv[2] ?? path.join(root, 'bin/tsctl.js'))
 const [command, ...programArgs] = program.endsWith('.js') ? [process.execPath, program] : [program]
@@ -24,7 +25,7 @@ let endpoint = 'http://127.0.0.1:0'
 function start(...args) {
   const child = spawn(command, [...programArgs, ...args], {
     cwd: directory,
-    env: { ...process.env, ETCDCTL_ENDPOINTS: endpoint, XDG_STATE_HOME: directory },
+    env: { ...isolatedEnvironment({ home: directory }), ETCDCTL_ENDPOINTS: endpoint },
     stdio: ['ignore', 'pipe', 'pipe'],
   })
   let output = ''
