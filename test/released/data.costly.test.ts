@@ -1,7 +1,7 @@
 // These tests check that data stored by released versions opens in full and produces the recorded
 // output. They cover the data directories of a stopped and of a killed member, a snapshot and, if
 // the release had them, exports, contexts and watch state files.
-import { copyFile, mkdtemp, readFile, rm } from 'node:fs/promises'
+import { copyFile, mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -64,8 +64,10 @@ describe.each(releases)('data of $name', (release) => {
     test('resumes a watch from its state file', async () => {
       for (const [line, expected] of Object.entries(answers.watches ?? {})) {
         const [, file = ''] = /DIR\/(\S+)/.exec(line) ?? []
-        const copy = path.join(dir, file)
-        await copyFile(path.join(folder, file), copy)
+        const copy = path.join(dir, release.name, file)
+        // Later releases keep a record beside the state file, whose name includes that file's.
+        for (const name of (await readdir(folder)).filter((it) => it.includes(file)))
+          await copyFile(path.join(folder, name), path.join(dir, release.name, name))
         expect(await outputOf(release, line.replace(`DIR/${file}`, copy), env)).toBe(expected)
       }
     })
@@ -129,6 +131,9 @@ describe.each(releases.filter(({ answers }) => answers.files !== undefined))(
         'conf.jsonl': await outputOf(release, command),
         'conf.yaml': await outputOf(release, `${command} --format yaml`),
         'conf/%export.jsonl': await readFile(path.join(exported, '%export.jsonl'), 'utf8'),
+        ...((await readdir(path.join(folder, 'conf'))).includes('.tsctl-files') && {
+          'conf/.tsctl-files': await readFile(path.join(exported, '.tsctl-files'), 'utf8'),
+        }),
       }
       for (const [file, text] of Object.entries(written)) {
         const recorded = await readFile(path.join(folder, file), 'utf8')
