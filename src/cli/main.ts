@@ -253,7 +253,7 @@ const formatHint = (error: unknown): string =>
 
 const lostBytes =
   'an argument has U+FFFD, which on this system replaces bytes that are not UTF-8; ' +
-  'pass such a value on standard input, and such a key as "\\xff" in `tsctl txn`'
+  'pass such a value on standard input, and such a key as "\\xff" in `txn`'
 
 /** Runs the command line of this process, and exits. Both entry points call it. */
 export async function runProcess(fromEntryPoint: EntryPointIo): Promise<void> {

@@ -1,5 +1,6 @@
 // This module decides whether the output of a run has colors, and to which width it is fitted.
 
+import { isDumbTerminal } from '../../../platform/environment.js'
 import { terminalColumns } from '../../../platform/terminal-size.js'
 import { loadPaint } from '../../output/colors.js'
 import type { GlobalOptions } from '../flags/global-flags.js'
@@ -26,7 +27,8 @@ export const isTsctl = ({ program = 'tsctl' }: Io): boolean => program === 'tsct
 
 /** Colors the "Error:" prefix of an error text for a terminal. */
 export async function colorizeError(text: string, io: Io, { color }: OutputState): Promise<string> {
-  const paint = await loadPaint(shouldUseColor(io, { stream: io.stderr, color }))
+  const hasColors = shouldUseColor(io, { stream: io.stderr, color }) && !isDumbTerminal(io.env)
+  const paint = await loadPaint(hasColors)
   return text.replace(/^Error:/gm, (prefix) => paint('bad', prefix))
 }
 
