@@ -3,11 +3,13 @@
 // file, so the errors in test/ are removed from its output.
 import '../../test/support/aws-isolation.mjs'
 import { spawnSync } from 'node:child_process'
+import { realpathSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import path from 'node:path'
 import { root } from '../../packaging/options.mjs'
 
-const project = path.resolve(process.argv[2] ?? path.join(root, 'tsconfig.source.json'))
+// tsc prints paths relative to its working directory, in which links are resolved.
+const project = realpathSync(process.argv[2] ?? path.join(root, 'tsconfig.source.json'))
 const tsc = path.join(root, 'node_modules/typescript/bin/tsc')
 
 // tsc uses four checkers by default. They repeat part of the work, which pays only on four cores.

@@ -21,6 +21,7 @@ import { binary, nodeScript, programArgv, programCommand } from '../support/prog
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/real-etcd.js'
 import { repetitions } from '../support/repetitions.js'
 import { needsLinux } from '../support/skipping.js'
+import { needsBash } from '../support/system-programs.js'
 
 const root = path.join(import.meta.dirname, '../..')
 const [program = '', ...programArgs] = programArgv()
@@ -41,12 +42,18 @@ async function waitForExit(child: ChildProcess): Promise<ProcessResult> {
   return { code, signal, stdout: Buffer.concat(out), stderr: Buffer.concat(err).toString() }
 }
 
-const runShell = (script: string, endpoint = ''): Promise<ProcessResult> =>
+const runShell = (
+  script: string,
+  endpoint = '',
+  [shell = 'sh', ...flags]: string[] = [],
+): Promise<ProcessResult> =>
   waitForExit(
-    spawn('bash', ['--norc', '-c', `tsctl() { ${programCommand()} "$@"; }\n${script}`], {
+    spawn(shell, [...flags, '-c', `tsctl() { ${programCommand()} "$@"; }\n${script}`], {
       env: { PATH: process.env.PATH, ETCDCTL_ENDPOINTS: endpoint },
     }),
   )
+
+const runBash = (script: string, endpoint = '') => runShell(script, endpoint, ['bash', '--norc'])
 
 const put = (server: { endpoint: string }, key: string, value: string) =>
   withMember(server, ({ kv }) => kv.put({ key: Buffer.from(key), value: Buffer.from(value) }))
@@ -104,8 +111,8 @@ test(
   },
 )
 
-test('exits silently when standard output is closed', async () => {
-  const got = await runShell('set -o pipefail; tsctl options | true')
+test('exits silently when standard output is closed', needsBash, async () => {
+  const got = await runBash('set -o pipefail; tsctl options | true')
   expect(got).toMatchObject({ code: 0, stderr: '' })
 })
 
@@ -151,9 +158,9 @@ describeWithEtcd('against a real etcd', () => {
   })
   afterAll(() => etcd[Symbol.asyncDispose]())
 
-  test('round-trips binary keys and values', async () => {
+  test('round-trips binary keys and values', needsBash, async () => {
     const script = "tsctl put $'\\xff\\n\\x80k' $'v\\xc3'; tsctl get $'\\xff\\n\\x80k'"
-    const { stdout, stderr } = await runShell(script, etcd.endpoint)
+    const { stdout, stderr } = await runBash(script, etcd.endpoint)
     expect(stderr).toBe('')
     const kv = [0xff, 0x0a, 0x80, 0x6b, 0x0a, 0x76, 0xc3, 0x0a]
     expect(stdout).toEqual(Buffer.concat([Buffer.from('OK\n'), Buffer.from(kv)]))
@@ -167,18 +174,22 @@ describeWithEtcd('against a real etcd', () => {
     expect(`${stdout}`).toBe('OK\na\0b\n\n')
   })
 
-  test('writes output larger than the pipe buffer in full, and tolerates an early close', async () => {
-    const value = 'x'.repeat(300_000)
-    for (let i = 0; i < 10; i++) await put(etcd, `large/${i}`, value)
-    const whole = await runShell('tsctl get large/ --prefix | wc -c', etcd.endpoint)
-    expect(`${whole.stdout}`.trim()).toBe(String(10 * (300_000 + 'large/0\n\n'.length)))
-    const script = 'set -o pipefail; tsctl get large/ --prefix | head -1'
-    expect(await runShell(script, etcd.endpoint)).toMatchObject({
-      code: 0,
-      stdout: Buffer.from('large/0\n'),
-      stderr: '',
-    })
-  })
+  test(
+    'writes output larger than the pipe buffer in full, and tolerates an early close',
+    needsBash,
+    async () => {
+      const value = 'x'.repeat(300_000)
+      for (let i = 0; i < 10; i++) await put(etcd, `large/${i}`, value)
+      const whole = await runShell('tsctl get large/ --prefix | wc -c', etcd.endpoint)
+      expect(`${whole.stdout}`.trim()).toBe(String(10 * (300_000 + 'large/0\n\n'.length)))
+      const script = 'set -o pipefail; tsctl get large/ --prefix | head -1'
+      expect(await runBash(script, etcd.endpoint)).toMatchObject({
+        code: 0,
+        stdout: Buffer.from('large/0\n'),
+        stderr: '',
+      })
+    },
+  )
 
   test('exits even if standard input stays open', async () => {
     const child = spawn(program, [...programArgs, 'put', 'k', 'v', '--endpoints', etcd.endpoint])

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { ExitCode } from '../../src/platform/exit-codes.js'
 import { repetitions } from '../support/repetitions.js'
+import { needsBash } from '../support/system-programs.js'
 import { recordTranscripts } from './transcript.js'
 
 const unreachable = '--endpoints unix:missing.sock --command-timeout 100ms --dial-timeout 100ms'
@@ -29,7 +30,7 @@ test('the page has a row for each named exit code, and no other', () => {
   expect(documented).toEqual([...new Set(Object.values(ExitCode))])
 })
 
-test('the built program exits with the documented codes', async () => {
+test('the built program exits with the documented codes', needsBash, async () => {
   const cases = Object.entries(ExitCode).flatMap(([name, code]) => {
     const all = examples[name as keyof typeof ExitCode]
     return repetitions({ always: all.slice(0, 1), all }).map((args) => ({

@@ -7,6 +7,7 @@ import { listProcesses, type ProcessInfo } from '../../src/platform/process-list
 import { type ProcessControl, ProcessTree } from '../../src/platform/process-tree.js'
 import { createManualClock } from '../support/manual-clock.js'
 import { isWindows, usePlatform } from '../support/other-systems.js'
+import { needsPs } from '../support/system-programs.js'
 
 /** We are process 5. Our child 10 has the child 11 and the grandchild 12. 20 is unrelated. */
 function fakeProcesses(platform: NodeJS.Platform, { ignoresTerm = 0, hasTools = true } = {}) {
@@ -115,6 +116,7 @@ test.for(['linux', 'darwin'] as const)(
   async (platform, { skip }) => {
     skip(isWindows, 'on Windows, taskkill finds the descendants itself')
     skip(platform === 'linux' && process.platform !== 'linux', 'this system has no /proc')
+    skip(platform === 'darwin' && needsPs.skip === true, needsPs.meta?.skipReason)
     // Only the `ps` of macOS has the option that shows the environment.
     const hasMarker = platform === process.platform
     usePlatform(platform)

@@ -8,6 +8,7 @@ import { formatLocalTime, parseTime } from '../../src/data/keyspace/sources/time
 import { runtimeZone, setLocalZone } from '../../src/platform/local-time.js'
 import { loadTimeZone } from '../../src/platform/time-zone.js'
 import { skipWhen } from '../support/skipping.js'
+import { needsGnuDate } from '../support/system-programs.js'
 
 const berlin = '/usr/share/zoneinfo/Europe/Berlin'
 const hasZones = process.platform === 'linux' && existsSync(berlin)
@@ -32,7 +33,9 @@ function offsetsOfDate(TZ: string | undefined): number[] {
 const offsetsOf = (env: { TZ?: string; TZDIR?: string }): number[] =>
   times.map(loadTimeZone(env).offsetMsAt)
 
-describe('agrees with date', skipWhen(!hasZones, 'this system has no zone files'), () => {
+const needsZones = skipWhen(!hasZones, 'this system has no zone files')
+
+describe('agrees with date', { ...needsZones, ...needsGnuDate }, () => {
   test.each([
     ...['', 'UTC', 'UTC0', 'UTC-3', 'GMT+3', 'IST-5:30', '<+0545>-5:45', 'EST5EDT'],
     ...['Europe/Berlin', ':Europe/Dublin', 'Australia/Lord_Howe', 'Africa/Casablanca'],

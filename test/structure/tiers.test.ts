@@ -34,12 +34,6 @@ test.each([
   expect(files).not.toContain('cli/commands/doctor/recovery.costly.test.ts')
 })
 
-test('USING=root selects the core tests that an ordinary user skips', () => {
-  expect(listTestFiles({ mode: 'core', using: 'root' })).toEqual(
-    expect.arrayContaining(['platform/files.test.ts', 'server/start-up.test.ts']),
-  )
-})
-
 test('an unknown tier or program is refused', () => {
   expect(() => listTestFiles({ mode: 'full' })).toThrow('--mode must be one of unit, core, ')
   expect(() => listTestFiles({ mode: 'core', using: 'go' })).toThrow('USING must be one of etcd, ')

@@ -29,8 +29,6 @@ const needs: Readonly<Record<string, (text: string) => boolean>> = {
   kine: (text) => imports(text, /\/real-kine\.js$/),
   // The built program, or the single executable if TSCTL_BINARY names one.
   program: (text) => imports(text, /\/program\.js$/),
-  // A file imports `needsRoot`, or gives a reason of its own for skipping.
-  root: (text) => /^import [^']*\bneedsRoot\b|'only root (may|can) /m.test(text),
 }
 
 /** Returns the files of a run, relative to test/ and with forward slashes. */

@@ -9,6 +9,7 @@ import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { rawServer, serve } from '../../protocol/grpc/harness.js'
 import { programArgv } from '../../support/program.js'
 import { repetitions } from '../../support/repetitions.js'
+import { needsBash } from '../../support/system-programs.js'
 import { createSlowConnectClock, runWithFastPath } from './run.js'
 
 const tls = path.join(import.meta.dirname, '../../../fixtures/tls')
@@ -127,7 +128,7 @@ test('does not fall back if connecting and the TLS handshake each take 200 ms', 
   expect(result).toEqual({ ...success, usedFullCli: false })
 })
 
-test('reads a CA certificate from a pipe only once', async () => {
+test('reads a CA certificate from a pipe only once', needsBash, async () => {
   const { port } = await startTlsServer(readPem(path.join(tls, 'server.crt')), {
     key: readPem(path.join(tls, 'server.key')),
   })

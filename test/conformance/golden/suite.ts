@@ -11,7 +11,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { needsEtcdBefore } from '../../support/etcd-version.js'
 import { binary } from '../../support/program.js'
 import { needsEtcd } from '../../support/real-etcd.js'
-import { needsLinux, type SkipOptions } from '../../support/skipping.js'
+import type { SkipOptions } from '../../support/skipping.js'
+import { needsBash, needsScript } from '../../support/system-programs.js'
 import { type GoldenClient, tsctl } from './clients.js'
 import { type Comparable, expectedComparable, toComparable } from './comparison.js'
 import { type ClientServerPair, deviations } from './deviations.js'
@@ -88,8 +89,7 @@ export function describeGolden(client: GoldenClient, server: ServerKind): void {
 /** A group is skipped as a whole, because its later cases need the effects of the earlier ones. */
 function requirementsOf(scenes: readonly CaseWithSetup[], client: GoldenClient): SkipOptions {
   const cases = scenes.flatMap(({ before, expecting }) => [...before, expecting])
-  // A terminal comes from the `script` command of util-linux.
-  if (cases.some(({ tty }) => tty)) return needsLinux
+  if (cases.some(({ tty }) => tty)) return { ...needsBash, ...needsScript }
   if (client.name === 'etcdctl' && cases.some(isCommand('snapshot', 'restore')))
     return needsEtcdBefore('3.5', 'deprecated `etcdctl snapshot restore`, and 3.6 removed it')
   return {}

@@ -155,7 +155,7 @@ describe('edit writes nothing', () => {
       undefined,
     ],
     ['when the editor fails', 'a', 'false', /^1 .*`false` failed \(exit status 1\)$/, undefined],
-    ['when there is no such editor', 'a', 'no-editor', /^1 .*\(exit status 127\)$/, undefined],
+    ['when there is no such editor', 'a', 'no-editor 2>&-', /^1 .*\(exit status 127\)$/, undefined],
     [
       'when the editor fails after saving',
       'a',

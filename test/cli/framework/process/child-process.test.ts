@@ -7,7 +7,7 @@ import { shellQuote } from '../../../../src/cli/framework/hints/shell-quote.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { binary, programArgv } from '../../../support/program.js'
 import { repetitions } from '../../../support/repetitions.js'
-import { needsLinux } from '../../../support/skipping.js'
+import { needsScript } from '../../../support/system-programs.js'
 import { liveTsctl } from '../live-tsctl.js'
 
 let server: EmbeddedServer
@@ -94,7 +94,7 @@ test.for(signals)('watch ends on a %s just as its command exits', async (signal,
 
 test(
   'on a terminal, a signal from kill is forwarded and one from the keyboard is not',
-  needsLinux,
+  needsScript,
   async () => {
     // In a session of its own, the service receives only the signals that are forwarded.
     const argv = [...programArgv(), 'env', 'app', '--', 'setsid', ...service('echo "tsctl $PPID;"')]

@@ -13,6 +13,7 @@ import { programArgv } from '../../../support/program.js'
 import { repetitions } from '../../../support/repetitions.js'
 import { needsLinux } from '../../../support/skipping.js'
 import { isBlocking, openStalledOutput } from '../../../support/stalled-output.js'
+import { needsScript } from '../../../support/system-programs.js'
 import { liveTsctl } from '../live-tsctl.js'
 
 let server: EmbeddedServer
@@ -147,19 +148,21 @@ describe('the built program', needsLinux, () => {
     },
   )
 
-  test('restores the key of `put --while` while the terminal is stopped', async ({
-    onTestFinished,
-  }) => {
-    const { args, waitUntilWorking } = scenarios['put --while']('terminal')
-    const quoted = [...programArgv(), ...args].map((arg) => `'${arg}'`).join(' ')
-    const env = { PATH: process.env.PATH, ETCDCTL_ENDPOINTS: server.endpoint }
-    const line = `echo ready; read _; exec ${quoted}`
-    const terminal = spawn('script', ['-qec', line, '/dev/null'], { env })
-    onTestFinished(() => void terminal.kill('SIGKILL'))
-    await once(terminal.stdout, 'data')
-    terminal.stdin.write('\x13\n') // Ctrl-S stops the output.
-    // The second warning is certain to come after the start of the job.
-    await waitUntilWorking()
-    await waitUntilWorking()
-  })
+  test(
+    'restores the key of `put --while` while the terminal is stopped',
+    needsScript,
+    async ({ onTestFinished }) => {
+      const { args, waitUntilWorking } = scenarios['put --while']('terminal')
+      const quoted = [...programArgv(), ...args].map((arg) => `'${arg}'`).join(' ')
+      const env = { PATH: process.env.PATH, ETCDCTL_ENDPOINTS: server.endpoint }
+      const line = `echo ready; read _; exec ${quoted}`
+      const terminal = spawn('script', ['-qec', line, '/dev/null'], { env })
+      onTestFinished(() => void terminal.kill('SIGKILL'))
+      await once(terminal.stdout, 'data')
+      terminal.stdin.write('\x13\n') // Ctrl-S stops the output.
+      // The second warning is certain to come after the start of the job.
+      await waitUntilWorking()
+      await waitUntilWorking()
+    },
+  )
 })

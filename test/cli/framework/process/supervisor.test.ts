@@ -12,6 +12,7 @@ import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js
 import { programArgv } from '../../../support/program.js'
 import { repetitions } from '../../../support/repetitions.js'
 import { needsLinux } from '../../../support/skipping.js'
+import { needsScript } from '../../../support/system-programs.js'
 import { liveTsctl } from '../live-tsctl.js'
 
 let server: EmbeddedServer
@@ -87,23 +88,27 @@ test(
 )
 
 describe.concurrent('the built program', needsLinux, () => {
-  test('keeps the lock for a process that ignores Ctrl-C, until a second one', async (context) => {
-    const script = `${worker('trap "" INT; trap "echo got TERM; exit" TERM')} & read line </dev/tty
+  test(
+    'keeps the lock for a process that ignores Ctrl-C, until a second one',
+    needsScript,
+    async (context) => {
+      const script = `${worker('trap "" INT; trap "echo got TERM; exit" TERM')} & read line </dev/tty
       echo "typed $line;"; wait`
-    const line = `exec ${supervised('lock terminal', script)
-      .map((arg) => shellQuote(arg))
-      .join(' ')}`
-    const terminal = start(['script', '-qec', line, '/dev/null'], context)
-    const pid = await terminal.workerPid
-    terminal.child.stdin.write('yes\n')
-    await terminal.waitFor(/typed yes;/)
-    terminal.child.stdin.write('\x03')
-    await terminal.waitFor(new RegExp(`Warning: waiting for .*${pid}`, 's'))
-    expect(await liveTsctl(() => server)('lock', 'terminal', '--wait=0', 'true')).toMatch(/^7/)
-    terminal.child.stdin.write('\x03')
-    await terminal.waitFor(/got TERM/)
-    expect([await terminal.code, await terminal.isWorkerRunning()]).toEqual([255, false])
-  })
+      const line = `exec ${supervised('lock terminal', script)
+        .map((arg) => shellQuote(arg))
+        .join(' ')}`
+      const terminal = start(['script', '-qec', line, '/dev/null'], context)
+      const pid = await terminal.workerPid
+      terminal.child.stdin.write('yes\n')
+      await terminal.waitFor(/typed yes;/)
+      terminal.child.stdin.write('\x03')
+      await terminal.waitFor(new RegExp(`Warning: waiting for .*${pid}`, 's'))
+      expect(await liveTsctl(() => server)('lock', 'terminal', '--wait=0', 'true')).toMatch(/^7/)
+      terminal.child.stdin.write('\x03')
+      await terminal.waitFor(/got TERM/)
+      expect([await terminal.code, await terminal.isWorkerRunning()]).toEqual([255, false])
+    },
+  )
 
   const commands = ['env app', 'put service 1 --while', 'run']
   test.for(repetitions({ always: ['env app'], all: commands }))(
@@ -136,7 +141,7 @@ describe.concurrent('the built program', needsLinux, () => {
   test.for(signals)(
     'ends a child in its own session after %s, if its parent was still running',
     async (signal, context) => {
-      const tsctl = start(supervised(`lock ${signal}`, `setsid -w ${worker()}; true`), context)
+      const tsctl = start(supervised(`lock ${signal}`, `setsid ${worker()}; true`), context)
       await tsctl.workerPid
       tsctl.child.kill(signal)
       expect([await tsctl.code, await tsctl.isWorkerRunning()]).toEqual([255, false])

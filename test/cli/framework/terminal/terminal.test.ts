@@ -10,7 +10,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { eventually } from '../../../support/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { programCommand } from '../../../support/program.js'
-import { needsLinux } from '../../../support/skipping.js'
+import { needsScript } from '../../../support/system-programs.js'
 import { run } from '../run.js'
 
 const ctrlS = '\x13'
@@ -44,7 +44,7 @@ function runInTerminal(line: string) {
   return { child, ended, shown: () => shown }
 }
 
-describe('in a terminal', needsLinux, () => {
+describe('in a terminal', needsScript, () => {
   test.each(['cols 0 rows 0', 'cols 1 rows 1'])(
     'saves a snapshot with the size %s',
     async (size) => {

@@ -133,7 +133,7 @@ test('keeps an edit that conflicts with another client, and resumes it', async (
   await screen.waitForScreen(/Nothing was changed; press e to resume/)
   screen.type('q')
   await screen.ended
-  const [, file = ''] = /it is kept in (\S+)/.exec(screen.normalScreenText()) ?? []
+  const [, file = ''] = /kept\s+in\s+(\S+)/.exec(screen.normalScreenText()) ?? []
   expect(await readFile(file, 'utf8')).toBe('mine')
   await rm(path.dirname(file), { recursive: true })
 })
