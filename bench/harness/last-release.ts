@@ -14,17 +14,18 @@ export interface OtherBuild {
   readonly folder: string
 }
 
+export const findLastRelease = (): OtherBuild | undefined => findRelease(lastRelease)
+
 /** Returns undefined if the repository lacks the release, as a shallow clone does. */
-export function findLastRelease(): OtherBuild | undefined {
+export function findRelease(commit: string): OtherBuild | undefined {
   const { OTHER_TSCTL: other } = process.env
   if (other !== undefined) return { name: path.basename(other), folder: other }
-  const folder = path.join(root, '.cache/releases', lastRelease)
+  const folder = path.join(root, '.cache/releases', commit)
   if (!existsSync(folder)) {
-    if (spawnSync('git', ['cat-file', '-e', lastRelease], { cwd: root }).status !== 0)
-      return undefined
-    buildRelease(folder)
+    if (spawnSync('git', ['cat-file', '-e', commit], { cwd: root }).status !== 0) return undefined
+    buildRelease({ name: commit, folder })
   }
-  return { name: lastRelease, folder }
+  return { name: commit, folder }
 }
 
 /** Returns the single executable of a build, or undefined if it was not built. */
@@ -34,13 +35,13 @@ export function findExecutable({ name, folder }: OtherBuild): Program | undefine
 }
 
 /** Builds under another name first, so that an interrupted build is not taken for a whole one. */
-function buildRelease(folder: string): void {
-  console.error(`building the release ${lastRelease} (once) ...`)
+function buildRelease({ name, folder }: OtherBuild): void {
+  console.error(`building the release ${name} (once) ...`)
   const staging = `${folder}.part`
   const archive = path.join(staging, 'source.tar')
   rmSync(staging, { recursive: true, force: true })
   mkdirSync(staging, { recursive: true })
-  execFileSync('git', ['archive', `--output=${archive}`, lastRelease], { cwd: root })
+  execFileSync('git', ['archive', `--output=${archive}`, name], { cwd: root })
   execFileSync('tar', ['-xf', archive], { cwd: staging })
   execFileSync('npm', ['ci'], { cwd: staging })
   execFileSync('npm', ['run', 'build:binary'], { cwd: staging })

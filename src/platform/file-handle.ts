@@ -67,6 +67,9 @@ export async function syncDirectory(dir: string): Promise<void> {
   }
 }
 
+export const statDescriptor = (fd: number): Promise<callbackFs.BigIntStats> =>
+  fstat(fd, { bigint: true })
+
 async function openDescriptor(file: string, mode: OpenMode): Promise<number> {
   // Reject directories and pipes early. Both can be opened but not read by position, and opening a
   // pipe would wait for its writer.

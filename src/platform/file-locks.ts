@@ -1,7 +1,9 @@
-// This module uses the file locks of macOS, BSD and Windows, which have no /proc to show who uses a
-// file. Node has no call for locks, but these systems can take one while they open a file. They
-// release it when the process exits, however that happens.
-import { constants } from 'node:fs'
+// This module uses the system's file locks, which it releases when the process exits, however that
+// happens. macOS, BSD and Windows have no /proc to show who uses a file, but can take a lock while
+// they open it. Linux needs the calls of lock-calls.ts, which may be unavailable to either side.
+// There, a lock that is busy shows a running process, and a lock that is free shows nothing.
+import fs, { constants } from 'node:fs'
+import { promisify } from 'node:util'
 import { GeneralError } from './operating-error.js'
 
 export interface FileLocks {
@@ -12,6 +14,33 @@ export interface FileLocks {
    * undefined if the system or the file system cannot tell.
    */
   isHeld(file: string): Promise<boolean | undefined>
+  /** Takes Linux's flock(2) lock on a file or directory. It neither waits nor rejects. */
+  flock(file: string, kind: LockKind, options?: FlockOptions): Promise<KernelLock>
+  /** Takes Linux's open file description (OFD) write lock on a byte, until the file is closed. */
+  lockByte(descriptor: number, offset: number): Promise<LockState>
+}
+
+type LockKind = 'shared' | 'exclusive'
+
+/** `busy` means that another holder has a conflicting lock. Any other failure is `unsupported`. */
+export type LockState = 'held' | 'busy' | 'unsupported'
+
+export interface FlockOptions {
+  /** Skips the lock if it needs a child process, which takes several milliseconds. */
+  readonly onlyIfFast?: boolean
+}
+
+export interface KernelLock {
+  readonly state: LockState
+  /** Unless the lock is busy, the file stays open, so that its inode number cannot be reused. */
+  readonly descriptor?: number
+  release(): Promise<void>
+}
+
+/** The system calls of Linux, as far as the runtime can make them. */
+export interface LockCalls extends Pick<FileLocks, 'lockByte'> {
+  readonly startsProcess: boolean
+  flock(descriptor: number, kind: LockKind): Promise<LockState>
 }
 
 export type OpenWithFlags = (file: string, flags: number) => Promise<{ close(): Promise<void> }>
@@ -32,10 +61,15 @@ const flagsByPlatform: Readonly<Record<string, typeof bsdFlags>> = {
 
 const macOsEopnotsupp = 102
 
-export function createFileLocks(platform: string, open: OpenWithFlags): FileLocks {
+export function createFileLocks(
+  platform: string,
+  open: OpenWithFlags,
+  lockCalls?: LockCalls,
+): FileLocks {
+  const calls = platform === 'linux' ? lockCalls : undefined
   const flags = flagsByPlatform[platform]
 
-  async function tryLock(file: string, kind: 'shared' | 'exclusive') {
+  async function tryLock(file: string, kind: LockKind) {
     if (flags === undefined) return 'unsupported'
     try {
       return await open(file, constants.O_RDONLY | flags[kind])
@@ -66,5 +100,25 @@ export function createFileLocks(platform: string, open: OpenWithFlags): FileLock
         await lock.close()
       }
     },
+    async flock(file, kind, { onlyIfFast = false } = {}) {
+      if (calls === undefined || (onlyIfFast && calls.startsProcess)) return noLock
+      return flockPath(file, kind, calls).catch(() => noLock)
+    },
+    lockByte: async (descriptor, offset) =>
+      calls?.lockByte(descriptor, offset).catch(() => noLock.state) ?? noLock.state,
   }
+}
+
+const noLock: KernelLock = { state: 'unsupported', release: async () => {} }
+
+async function flockPath(file: string, kind: LockKind, calls: LockCalls): Promise<KernelLock> {
+  // Without O_NONBLOCK, opening a pipe would wait for its writer.
+  const descriptor = await promisify(fs.open)(file, constants.O_RDONLY | constants.O_NONBLOCK)
+  // A second close(2) could close another file that has received the same descriptor.
+  let closed: Promise<void> | undefined
+  const release = () => (closed ??= promisify(fs.close)(descriptor))
+  const state = await calls.flock(descriptor, kind).catch(() => noLock.state)
+  if (state !== 'busy') return { state, descriptor, release }
+  await release()
+  return { state, release }
 }

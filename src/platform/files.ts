@@ -1,7 +1,7 @@
 // `Files` is the interface to the file operations that storage is built on. It is injectable so
 // that a simulation can lose unsynced data and a test can run out of space. Paths are absolute or
 // relative to the working directory, and errors carry Node's `code` (ENOENT, ENOSPC, EACCES, ...).
-import { constants } from 'node:fs'
+import { type BigIntStats, constants } from 'node:fs'
 import fs from 'node:fs/promises'
 import path from 'node:path'
 import { requireWorkingDirectory } from './absolute-path.js'
@@ -48,6 +48,8 @@ export interface Files {
   exists(file: string): Promise<boolean>
   /** Returns the file's metadata, or undefined if it does not exist. */
   stat(file: string): Promise<FileStat | undefined>
+  /** Like `stat`, for an open file. It is absent if the implementation has no descriptors. */
+  statOpen?(descriptor: number): Promise<FileStat>
   /** Returns the path with all symbolic links resolved. */
   realPath(file: string): Promise<string>
   /**
@@ -105,28 +107,15 @@ export const systemFiles: Files = {
   },
   async stat(file) {
     try {
-      const stats = await fs.stat(file, { bigint: true })
-      return {
-        isDirectory: stats.isDirectory(),
-        isFile: stats.isFile(),
-        size: Number(stats.size),
-        mode: process.platform === 'win32' ? undefined : Number(stats.mode) & 0o7777,
-        inode: stats.ino,
-        ...(process.platform !== 'win32' && {
-          posix: {
-            uid: Number(stats.uid),
-            gid: Number(stats.gid),
-            device: stats.dev,
-            allocatedBytes: Number(stats.blocks) * 512,
-          },
-        }),
-      }
+      return toFileStat(await fs.stat(file, { bigint: true }))
     } catch (error) {
       return (error as NodeJS.ErrnoException).code === 'ENOENT'
         ? undefined
         : rethrowWithPath(file)(error)
     }
   },
+  statOpen: async (descriptor) =>
+    toFileStat(await (await import('./file-handle.js')).statDescriptor(descriptor)),
   async realPath(file) {
     requireWorkingDirectory(file)
     return fs.realpath(file)
@@ -173,13 +162,34 @@ export const systemFiles: Files = {
   locks: {
     hold: async (file) => (await loadLocks()).hold(file),
     isHeld: async (file) => (await loadLocks()).isHeld(file),
+    flock: async (...args) => (await loadLocks()).flock(...args),
+    lockByte: async (...args) => (await loadLocks()).lockByte(...args),
   },
+}
+
+function toFileStat(stats: BigIntStats): FileStat {
+  return {
+    isDirectory: stats.isDirectory(),
+    isFile: stats.isFile(),
+    size: Number(stats.size),
+    mode: process.platform === 'win32' ? undefined : Number(stats.mode) & 0o7777,
+    inode: stats.ino,
+    ...(process.platform !== 'win32' && {
+      posix: {
+        uid: Number(stats.uid),
+        gid: Number(stats.gid),
+        device: stats.dev,
+        allocatedBytes: Number(stats.blocks) * 512,
+      },
+    }),
+  }
 }
 
 const loadLocks = async (): Promise<FileLocks> =>
   (await import('./file-locks.js')).createFileLocks(
     process.platform,
     (await import('./locking-open.js')).openWithLockFlags,
+    (await import('./lock-calls.js')).lockCalls,
   )
 
 /** On Windows, a virus scanner or an indexer briefly opens a new file, which blocks its rename. */

@@ -1,6 +1,6 @@
 // This module starts the periodic tasks of a member: request timeouts, detection of a missing
-// leader, watcher synchronization, lease expiry, lease checkpoints, auto-compaction, and corruption
-// checks.
+// leader, watcher synchronization, lease expiry, lease checkpoints, auto-compaction, corruption
+// checks, and the check of the data directory.
 
 import type { Clock, Timer } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'
@@ -8,6 +8,7 @@ import { LeaseCheckpointRequest } from '../protocol/etcd/gen/raft_internal.js'
 import * as rpc from '../protocol/etcd/gen/rpc.js'
 import { hexId } from '../protocol/etcd/ids.js'
 import { revokerIdentity } from '../storage/apply/permission.js'
+import type { DirGuard } from '../storage/dir-guard.js'
 import type { LeaseCheckpoint, Lessor } from '../storage/lease/lessor.js'
 import type { WatchHub } from '../storage/mvcc/watch-hub.js'
 import type { Outcome } from './apply.js'
@@ -33,6 +34,7 @@ interface BackgroundDeps extends ServiceDeps {
    * The `VersionMonitor`, which is already running and is cancelled together with the other tasks.
    */
   versions: Cancellable
+  guard: DirGuard | undefined
 }
 
 /** How often pending requests are checked for an expired deadline. */
@@ -41,15 +43,18 @@ const expireIntervalMs = 500
 const watcherSyncIntervalMs = 100
 /** How often the leader checks for expired leases and due lease checkpoints, as in etcd. */
 const leaseCheckIntervalMs = 500
+/** How often the member checks that its data directory is still its own. */
+const dataDirCheckIntervalMs = 1_000
 
 /** Starts all periodic tasks, and returns the handles that cancel them. */
 export function startBackgroundTasks(deps: BackgroundDeps): readonly Cancellable[] {
-  const { clock, wait, config, node, store, hub, leaderless, versions } = deps
+  const { clock, wait, config, node, store, hub, leaderless, versions, guard } = deps
   const timers = [
     clock.every(expireIntervalMs, () => wait.expire(clock.now(), deps.timeoutReason)),
     clock.every(config.electionTimeoutMs, () => leaderless.check(node.leader !== 0n)),
     startWatcherSync(hub, clock),
     versions,
+    guard && clock.every(dataDirCheckIntervalMs, () => void guard.poll()),
     startLeaseExpiry(deps),
     config.leaseCheckpoint ? startLeaseCheckpoints(deps) : undefined,
     startAutoCompaction(config, {

@@ -86,6 +86,7 @@ export class Member {
    */
   readonly transport: PeerTransport | undefined
   readonly #peerLink: PeerLink | undefined
+  #transportClosed: Promise<void> | undefined
   #isAbandoned = false
   #clientUrls: readonly string[] = []
   #fail: (error: Error) => void = () => {}
@@ -99,7 +100,7 @@ export class Member {
     this.#peerRequestOptions = network?.peerRequestOptions ?? {}
     this.#config = config
     this.#recovered = recovered
-    this.#platform = platform
+    this.#platform = { ...platform, files: recovered.guard?.files ?? platform.files }
     this.#stats = new MemberStats(platform, config.heartbeatIntervalMs)
     const { clock, log } = platform
     this.#slowRequests = new SlowRequests({ config, clock, log, count: this.#stats.slowApplies })
@@ -111,7 +112,7 @@ export class Member {
     this.#raft = createRaft(config, recovered, platform)
     this.#compactionRemover = new CompactionRemover(recovered.state.store, platform, this.#stats)
     this.#applier = this.#createApplier()
-    this.#checkpointer = createCheckpointer(config, recovered, platform, {
+    this.#checkpointer = createCheckpointer(config, recovered, this.#platform, {
       applier: this.#applier,
       stats: this.#stats,
     })
@@ -135,6 +136,7 @@ export class Member {
       maxVersion: config.maxClusterVersion,
       proposer: this.service.proposer,
     })
+    recovered.guard?.onLost((error) => this.#fence(error))
   }
 
   /**
@@ -194,13 +196,33 @@ export class Member {
     for (const timer of this.#timers) timer.cancel()
     this.#firstStartCheck?.cancel()
     if (!this.#isAbandoned) await this.#leadership.transferBeforeStop()
-    this.#leases.close()
-    await this.transport?.close()
+    await this.#disconnect()
     await this.#node.close()
     this.#wait.rejectAll(new EtcdError('stopped'))
-    await (this.#node.hasFailed || this.#isAbandoned
-      ? this.#checkpointer?.abandon()
-      : this.#checkpointer?.close())
+    if (this.#node.hasFailed || this.#isAbandoned) return this.#checkpointer?.abandon()
+    await this.#checkpointer?.close().catch((error: unknown) => {
+      if (!this.#node.isFenced) throw error
+    })
+  }
+
+  #disconnect(): Promise<void> | undefined {
+    this.#leases.close()
+    this.#transportClosed ??= this.transport?.close()
+    return this.#transportClosed
+  }
+
+  /**
+   * Takes a member that has lost its data directory out of its cluster, as if it had crashed. It
+   * keeps running, because its memory may hold the last copy of the data.
+   */
+  #fence(cause: Error): void {
+    this.#node.fence()
+    // The other members may still commit these requests, so their outcome is unknown.
+    this.#wait.rejectAll(new EtcdError('stopped'))
+    this.#recovered.state.auth.expireLoginsUpTo(0)
+    // `close` awaits both again, and reports their errors.
+    void Promise.allSettled([this.#checkpointer?.abandon(), this.#disconnect()])
+    if (!this.#publication.isReady) this.#fail(cause)
   }
 
   /** Makes `close` skip the leadership transfer and the final checkpoint. */
@@ -474,6 +496,7 @@ export class Member {
       ...this.service,
       wait: this.#wait,
       timeoutReason: (deadlineMs) => this.#leadership.timeoutReason(deadlineMs),
+      guard: this.#recovered.guard,
       versions: this.#versionMonitor,
     })
   }

@@ -119,6 +119,7 @@ export class Node {
   #wake: () => void = () => {}
   #isStopping = false
   #hasFailed = false
+  #isFenced = false
   #leader = 0n
   #leaderChangeCount = 0
   #isLeader = false
@@ -175,6 +176,11 @@ export class Node {
     return this.#hasFailed
   }
 
+  /** True once the member has lost its data directory. See `fence`. */
+  get isFenced(): boolean {
+    return this.#isFenced
+  }
+
   /** The ID of the leader, or 0n if none is known. */
   get leader(): bigint {
     return this.#leader
@@ -219,15 +225,15 @@ export class Node {
 
   status(): RaftStatus {
     const status = this.#deps.raft.status()
-    return this.#isReadOnly ? { ...status, leader: this.#leader } : status
+    return this.#isReadOnly || this.#isFenced ? { ...status, leader: this.#leader } : status
   }
 
   /**
    * Proposes an entry. If there is no leader, or a leadership transfer is in progress, the proposal
    * waits for the next leader until its deadline passes or its caller cancels. Nothing is proposed
    * on behalf of a caller that has already received an error.
-   * @throws EtcdError stopped, diskFull; notLeader if `asLeader` is set and this member cannot
-   * propose as the leader
+   * @throws EtcdError stopped, dataDirLost, diskFull; notLeader if `asLeader` is set and this
+   * member cannot propose as the leader
    */
   propose(data: Buffer, conditions: ProposalConditions): void {
     const { raft } = this.#deps
@@ -285,10 +291,10 @@ export class Node {
   /**
    * Resolves when a read from the local state sees every write that was acknowledged before the
    * call. Concurrent reads share one ReadIndex round.
-   * @throws EtcdError timeout, stopped
+   * @throws EtcdError timeout, stopped, dataDirLost
    */
   linearizable(): Promise<void> {
-    if (this.#isStopping) return Promise.reject(new EtcdError('stopped'))
+    if (this.#isStopping) return Promise.reject(this.#refusal())
     return this.#reads.join()
   }
 
@@ -301,6 +307,25 @@ export class Node {
     this.#wake()
     await this.#running
     this.#reads.fail(new EtcdError('stopped'))
+  }
+
+  /**
+   * Stops at once and for good, without failing the member. Not even the save in progress is
+   * acknowledged, because it may have gone to a deleted file.
+   */
+  fence(): void {
+    this.#isFenced = true
+    this.#isStopping = true
+    this.#isLeader = false
+    this.#isDiskFull = false
+    this.#isReadOnly = false
+    this.#ticker?.cancel()
+    this.#reads.fail(this.#refusal())
+    this.#setLeader(0n)
+  }
+
+  #refusal(): EtcdError {
+    return new EtcdError(this.#isFenced ? 'dataDirLost' : 'stopped')
   }
 
   get #isWaitingForDisk(): boolean {
@@ -331,7 +356,7 @@ export class Node {
   }
 
   #failWith(error: Error): void {
-    if (this.#hasFailed) return
+    if (this.#hasFailed || this.#isFenced) return
     this.#isStopping = true
     this.#hasFailed = true
     this.#ticker?.cancel()
@@ -344,7 +369,7 @@ export class Node {
    * not accept it.
    */
   #submit(tryPropose: () => boolean, conditions: ProposalConditions): void {
-    if (this.#isStopping) throw new EtcdError('stopped')
+    if (this.#isStopping) throw this.#refusal()
     if (this.#isDiskFull) throw new EtcdError('diskFull')
     const isLeader = this.#deps.raft.role === 'leader'
     if (conditions.asLeader === true && !isLeader) throw new EtcdError('notLeader')
@@ -393,6 +418,7 @@ export class Node {
     }
     this.#isOnlySavePending = false
     if (ready.snapshot) await this.#applySnapshot(ready.snapshot, ready.committedEntries)
+    if (this.#isFenced) return
     if (ready.hardState) log.setHardState(ready.hardState)
     if (ready.entries.length > 0) log.append(ready.entries)
     const hasStalled = clock.now() - startedMs >= this.#options.requestTimeoutMs

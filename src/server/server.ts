@@ -175,8 +175,9 @@ async function recoverOrBootstrap(
   if (!(await files.exists(walDir))) initialClusterMembers(config)
   const dataDir = track(await openDataDir(config.dataDir, { files, log, walDir }))
   const join = (joinConfig: ServerConfig) => joinCluster(joinConfig, peerPortTls?.dial)
-  const recovered = await recoverMember(config, dataDir, newState, { files, log, join })
-  await defragmentAtStart(config.bootstrapDefragThresholdMegabytes, recovered, platform)
+  const recovered = await recoverMember(config, dataDir, newState, { log, join })
+  const guarded = { ...platform, files: dataDir.guard.files }
+  await defragmentAtStart(config.bootstrapDefragThresholdMegabytes, recovered, guarded)
   return recovered
 }
 

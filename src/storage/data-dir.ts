@@ -15,12 +15,15 @@
 import path from 'node:path'
 import type { Files } from '../platform/files.js'
 import type { Log } from '../platform/log.js'
+import { hasErrorCode } from '../platform/operating-error.js'
 import { isDiskFullError } from '../platform/system-error.js'
-import { acquireLock, currentProcessOwner, type LockOwner } from './dir-lock.js'
+import { DirGuard } from './dir-guard.js'
+import { currentProcessOwner, type LockOwner } from './dir-lock.js'
 import { DataDirError, toDataDirError } from './errors.js'
-import { describeHolder, findFileLockedByEtcd } from './etcd-lock.js'
+import { describeHolder, findEtcdBeforeWriting } from './etcd-lock.js'
+import { lockMember } from './member-lock.js'
 import { checkNotBeingReplaced, keptMemberPattern } from './replacement-marker.js'
-import { parseSegmentName, tempSegmentName } from './wal/segment.js'
+import { parseSegmentName, segmentNames, segmentPaths, tempSegmentName } from './wal/segment.js'
 
 export { DataDirError } from './errors.js'
 
@@ -54,6 +57,7 @@ export interface DataDir {
   readonly walDir: string
   /** The path of the bbolt database, member/snap/db. */
   readonly dbFile: string
+  readonly guard: DirGuard
   /** Releases the directory lock. */
   close(): Promise<void>
 }
@@ -73,16 +77,18 @@ export async function openDataDir(dir: string, options: DataDirOptions): Promise
   await ensureWritableDirs(paths, options)
   const owner = options.owner ?? (await currentProcessOwner(files))
   const spareFile = `${memberDir}/tsctl.spare`
-  const unlock = await acquireLock(`${memberDir}/tsctl.lock`, owner, files, { spareFile })
+  const lock = await lockMember(dir, { files, owner, spareFile })
   try {
+    const { dbFile } = paths
+    const guard = await DirGuard.create({ dir, dbFile, lock, files, log: options.log })
     await checkNotBeingReplaced({ dataDir: dir, walDir }, files)
     await checkNotUsedByEtcd(paths, options)
     await removeLeftovers(paths, files)
     const contents = await checkComplete(paths, options)
-    return { dir, snapDir, walDir, dbFile: paths.dbFile, ...contents, close: unlock }
+    return { dir, snapDir, walDir, dbFile, ...contents, guard, close: () => guard.close() }
   } catch (error) {
     // A failure here must not hide the cause. The next start recognizes a stale lock file.
-    await unlock().catch(() => undefined)
+    await lock.release().catch(() => undefined)
     throw error
   }
 }
@@ -179,6 +185,8 @@ async function checkWritable(dir: string, files: Files): Promise<void> {
     await (await files.open(file, 'create')).close()
     await files.remove(file)
   } catch (error) {
+    // Another server that is starting has just created the file. The lock decides between them.
+    if (hasErrorCode(error, 'EEXIST')) return
     // A member can start on a full disk, where even an empty file may not fit.
     if (!isDiskFullError(error)) throw toDataDirError('write to', dir, error)
   }
@@ -188,10 +196,8 @@ async function checkNotUsedByEtcd(
   { dir, dbFile, walDir }: Paths,
   { files, log }: DataDirOptions,
 ): Promise<void> {
-  const lockedFile = await findFileLockedByEtcd(
-    [dbFile, ...(await segmentPaths(walDir, files))],
-    files,
-  )
+  const segments = await segmentPaths(walDir, files)
+  const lockedFile = await findEtcdBeforeWriting({ dbFile, segments }, files)
   if (lockedFile === undefined) return
   // A supervisor restarts the server with no user to ask, so refusing would keep it down for good.
   if (lockedFile === 'unknown')
@@ -247,13 +253,4 @@ async function checkComplete(
  */
 async function hasPartialWal(walDir: string, files: Files): Promise<boolean> {
   return (await files.exists(`${walDir}/${tempSegmentName}`)) || files.exists(`${walDir}.tmp`)
-}
-
-/** Returns the paths of the WAL's segments. A running member locks at least the newest. */
-export const segmentPaths = async (walDir: string, files: Files): Promise<string[]> =>
-  (await segmentNames(walDir, files)).map((name) => `${walDir}/${name}`)
-
-async function segmentNames(walDir: string, files: Files): Promise<string[]> {
-  if (!(await files.exists(walDir))) return []
-  return (await files.list(walDir)).filter((name) => parseSegmentName(name) !== undefined)
 }

@@ -2,8 +2,9 @@
 // identifies its owner. A killed process leaves the file behind, so the lock is valid only while
 // that exact process is running. Process IDs are reused, so the ID alone cannot show that: on Linux
 // the file also has the start time and the boot ID, and elsewhere the owner holds a file lock
-// on it.
+// on it. A process in another container can be seen only through a lock that the kernel holds.
 import path from 'node:path'
+import type { FlockOptions } from '../platform/file-locks.js'
 import type { Files } from '../platform/files.js'
 import { GeneralError } from '../platform/operating-error.js'
 import {
@@ -21,6 +22,8 @@ interface LockOptions {
    * lock can be acquired again on a full disk.
    */
   spareFile?: string
+  /** If this is given, Linux holds a lock on the lock file, which other containers see too. */
+  kernelLock?: FlockOptions
 }
 
 interface Lock extends LockOptions {
@@ -29,33 +32,49 @@ interface Lock extends LockOptions {
   files: Files
 }
 
+/** Releases a lock. With `keepsFile`, the path of the lock file is not touched. */
+export type Unlock = (options?: { keepsFile: boolean }) => Promise<void>
+
 /** Acquires the lock and returns a function that releases it. */
 export async function acquireLock(
   file: string,
   owner: LockOwner,
   files: Files,
   options: LockOptions = {},
-): Promise<Release> {
+): Promise<Unlock> {
   const lock = { file, owner, files, ...options }
   let release = await tryLock(lock)
   if (release === undefined) {
     await removeStaleLock(lock)
     release = await tryLock(lock)
   }
+  // Locks are mandatory on SMB, so this one follows the write, and lets others read the file.
+  const kernelLock =
+    release && lock.kernelLock && (await files.locks?.flock(file, 'shared', lock.kernelLock))
   const isOurs = async () => (await readTrimmedFile(file, files)) === owner.identity
   // Check that the lock is still ours: another server that is starting may have read the file while
   // it was still empty and removed it as stale.
   if (release === undefined || !(await isOurs())) {
-    await release?.()
+    await release?.().finally(kernelLock?.release)
     throw inUseError(file)
   }
-  return async () => {
+  return async (unlockOptions) => {
     try {
-      if (await isOurs()) await keepAsSpareOrRemove(file, lock)
+      if (!unlockOptions?.keepsFile && (await isOurs())) await keepAsSpareOrRemove(file, lock)
     } finally {
-      await release()
+      await release().finally(kernelLock?.release)
     }
   }
+}
+
+/** Returns the ID of the process that the lock file names, if that process is running. */
+export async function findLiveHolder(
+  file: string,
+  owner: LockOwner,
+  files: Files,
+): Promise<number | undefined> {
+  const holder = await readTrimmedFile(file, files)
+  return holder && (await owner.isAlive(holder, file)) ? pidFromIdentity(holder) : undefined
 }
 
 type Release = () => Promise<void>
@@ -140,6 +159,9 @@ async function removeStaleLock(lock: Lock): Promise<void> {
     const advice = isOnlyPid ? '; if that process is not tsctl, remove the file' : ''
     throw inUseError(file, pidFromIdentity(holderIdentity), advice)
   }
+  const probe = lock.kernelLock && (await files.locks?.flock(file, 'exclusive'))
+  await probe?.release()
+  if (probe?.state === 'busy') throw inUseError(file)
   // Another server that is starting may have found the same stale lock and already replaced it.
   // Move the file aside, check that it is the one that was inspected, and move it back if it is
   // not.
@@ -154,7 +176,7 @@ async function removeStaleLock(lock: Lock): Promise<void> {
   else await keepAsSpareOrRemove(asidePath, lock)
 }
 
-function inUseError(file: string, pid?: number, advice = ''): DirInUseError {
+export function inUseError(file: string, pid?: number, advice = ''): DirInUseError {
   const holder = pid === undefined ? 'another process' : `process ${pid}`
   const dir = file.replace(/\/member\/[^/]*$/, '')
   return new DirInUseError(`data-dir "${dir}" is in use by ${holder} (${file})${advice}`, pid)
@@ -203,4 +225,4 @@ function ownerWithoutProc({ locks }: Files): LockOwner {
   }
 }
 
-export const pidFromIdentity = (identity: string): number => Number(identity.split(' ')[0])
+const pidFromIdentity = (identity: string): number => Number(identity.split(' ')[0])

@@ -57,6 +57,9 @@ export class DirInUseError extends DataDirError {
   }
 }
 
+/** The directory of a running server was deleted, replaced or taken over by etcd. */
+export class DataDirLostError extends DataDirError {}
+
 /** The WAL stopped accepting writes after an I/O error. It must be reopened. */
 export class WalBrokenError extends OperatingError {
   readonly code = 'walBroken'

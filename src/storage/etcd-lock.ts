@@ -1,8 +1,9 @@
-// This module detects an etcd that is using a data directory. etcd locks its WAL and database with
-// system calls that Node does not expose. On Linux, /proc/locks lists those locks by inode;
-// elsewhere, `Files.locks` tests them. That reveals an etcd that is running now, but cannot prevent
-// one from starting later.
-import type { FileStat, Files } from '../platform/files.js'
+// This module detects an etcd that is using a data directory, and keeps one out where it can. On
+// Linux, etcd has a flock(2) lock on its database, and an OFD lock on each WAL segment in use.
+// /proc/locks lists both by inode, but hides the first from other containers. Elsewhere,
+// `FileLocks.isHeld` tests etcd's locks.
+import type { FlockOptions, LockState } from '../platform/file-locks.js'
+import type { FileHandle, FileStat, Files } from '../platform/files.js'
 import { readTrimmedFile, waitForExit } from '../platform/process-state.js'
 
 export interface LockedFile {
@@ -26,6 +27,69 @@ export async function findFileLockedByEtcd(
   return hasHolderExited ? findLockedFile(candidates, files) : lockedFile
 }
 
+interface MemberFiles {
+  readonly dbFile: string
+  readonly segments: readonly string[]
+}
+
+/**
+ * Like `findFileLockedByEtcd`, for a caller that is about to change the files. It also finds an
+ * etcd in another container whose WAL is not among `segments`.
+ */
+export async function findEtcdBeforeWriting(
+  { dbFile, segments }: MemberFiles,
+  files: Files,
+): Promise<LockedFile | 'unknown' | undefined> {
+  const [listed, wasLocked] = await Promise.all([
+    findFileLockedByEtcd([dbFile, ...segments], files),
+    isDatabaseLocked(dbFile, files),
+  ])
+  if (typeof listed === 'object' || !wasLocked) return listed
+  // A killed etcd may have exited in the meantime.
+  return (await isDatabaseLocked(dbFile, files)) ? { file: dbFile, pid: undefined } : listed
+}
+
+/** Returns whether Linux shows that a program has the database open for writing. */
+export async function isDatabaseLocked(
+  dbFile: string,
+  { locks }: Files,
+  options?: FlockOptions,
+): Promise<boolean> {
+  // Readers, such as `etcdutl snapshot status`, take a shared lock, which does not conflict.
+  const probe = await locks?.flock(dbFile, 'shared', options)
+  await probe?.release()
+  return probe?.state === 'busy'
+}
+
+/** Returns a segment of a running server that another process has certainly locked. */
+export async function findSegmentLockedByEtcd(
+  { dbFile, segments }: MemberFiles,
+  files: Files,
+): Promise<string | undefined> {
+  const locks = (await readLocks(files)) ?? []
+  for (const file of locks.length > 0 ? segments : []) {
+    const stat = await files.stat(file)
+    const lock = stat && (await findLockOn(stat, locks, files))
+    if (lock && (lock.isCertain || (await isDatabaseLocked(dbFile, files)))) return file
+  }
+  return undefined
+}
+
+/**
+ * tsctl locks one byte, which conflicts with etcd's lock on the whole file, and can be told from it
+ * in /proc/locks. The byte is far beyond the data, because a lock on SMB also excludes readers.
+ */
+const lockedByteOffset = 2 ** 31 - 2
+
+/** Makes an etcd exit that starts on this WAL before `segment` is closed. */
+export async function lockSegmentAgainstEtcd(
+  segment: FileHandle,
+  { locks }: Files,
+): Promise<LockState> {
+  if (locks === undefined || segment.descriptor === undefined) return 'unsupported'
+  return locks.lockByte(segment.descriptor, lockedByteOffset)
+}
+
 /** Names the holder of a lock in a message. */
 export const describeHolder = ({ pid }: LockedFile): string =>
   pid === undefined ? 'another process' : `process ${pid}`
@@ -34,16 +98,16 @@ async function findLockedFile(
   candidates: readonly string[],
   files: Files,
 ): Promise<LockedFile | 'unknown' | undefined> {
-  const lockList = await readTrimmedFile('/proc/locks', files)
-  const locks = lockList === undefined ? undefined : parseLocks(lockList)
+  let lockList: Promise<Lock[] | undefined> | undefined
   let result: 'unknown' | undefined
   for (const file of candidates) {
     const stat = await files.stat(file)
     if (stat === undefined) continue
+    // Reading the list takes about 10 ms, which a new directory does not need.
+    lockList ??= readLocks(files)
+    const locks = await lockList
     if (locks !== undefined) {
-      const matches = locks.filter(({ inode }) => inode === stat.inode)
-      const device = matches.length > 0 ? await findLockDevice(stat, files) : undefined
-      const pid = matches.find((lock) => device === undefined || lock.device === device)?.pid
+      const pid = (await findLockOn(stat, locks, files))?.pid
       if (pid !== undefined) return { file, pid: pid === '-1' ? undefined : pid }
     } else if (files.locks !== undefined) {
       const isHeld = await files.locks.isHeld(file)
@@ -61,9 +125,22 @@ interface Lock {
   readonly inode: bigint
 }
 
-/** Parses /proc/locks. A line looks like `1: OFDLCK ADVISORY WRITE -1 fe:00:1234 0 EOF`. */
-function parseLocks(text: string): Lock[] {
-  const linePattern = /^\d+: (?:FLOCK|OFDLCK)\s+\S+\s+WRITE\s+(-?\d+) (\w+):(\w+):(\d+) /gm
+/** Unless `isCertain`, the lock may be on a file of another file system with the same inode. */
+async function findLockOn(stat: FileStat, locks: readonly Lock[], files: Files) {
+  const matches = locks.filter(({ inode }) => inode === stat.inode)
+  const device = matches.length > 0 ? await findLockDevice(stat, files) : undefined
+  const lock = matches.find((match) => device === undefined || match.device === device)
+  return lock && { pid: lock.pid, isCertain: device !== undefined }
+}
+
+/**
+ * Returns the write locks on whole files, or undefined without /proc/locks. A line there looks like
+ * `1: OFDLCK ADVISORY WRITE -1 fe:00:1234 0 EOF`.
+ */
+async function readLocks(files: Files): Promise<Lock[] | undefined> {
+  const text = await readTrimmedFile('/proc/locks', files)
+  if (text === undefined) return undefined
+  const linePattern = /^\d+: (?:FLOCK|OFDLCK)\s+\S+\s+WRITE\s+(-?\d+) (\w+):(\w+):(\d+) 0 EOF/gm
   return [...text.matchAll(linePattern)].map(
     ([, pid = '', major = '', minor = '', inode = '']) => ({
       pid,

@@ -229,7 +229,6 @@ export class SimulatedMember {
     const dataDir = await openDataDir('/data', { files, log, owner })
     const join = async () => this.#joined
     const recovered = await recoverMember(this.#config, dataDir, newState, {
-      files,
       log,
       join,
       segmentBytes: this.#environment.segmentBytes,

@@ -24,7 +24,9 @@ async function setUp() {
   const alive = new Set<string>()
   const open = (identity: string, files: Files) => {
     const owner = { identity, isAlive: async (other: string) => alive.has(other) }
-    return openDataDir(dir, { files, log: silentLog, owner })
+    // These owners share one process, in which the kernel would not release a killed owner's lock.
+    const { locks: _, ...withoutLocks } = files
+    return openDataDir(dir, { files: withoutLocks, log: silentLog, owner })
   }
   return { dir, alive, open, readLock: () => readFile(`${dir}/member/tsctl.lock`, 'utf8') }
 }

@@ -11,7 +11,7 @@ import { DataDirError, DirInUseError } from '../../storage/errors.js'
 import { ClaimError } from './target.js'
 
 export interface TargetLock {
-  /** A process in another container cannot see this one, and so takes the lock for a stale one. */
+  /** Without the kernel's lock, a process in another container takes the lock for a stale one. */
   isTakenOver(): Promise<boolean>
   release(): Promise<void>
 }
@@ -53,14 +53,17 @@ async function createLock(target: string, { lockFile, files }: LockOptions): Pro
     },
   }
   const lockFiles: Files = { ...files, readFile: (file) => readWhenWritten(file, files) }
-  const release = await acquireLock(lockFile, owner, lockFiles).catch((thrown: unknown) => {
-    const error = originalError(thrown)
-    // The file is missing at its rename if another run has removed the same stale lock first.
-    const hasLostRace = hasErrorCode(error, 'ENOENT') && Object(error).syscall === 'rename'
-    if (hasLostRace) throw inUseError(target)
-    if (error instanceof DirInUseError) throw inUseError(target, error.holderPid)
-    throw error instanceof DataDirError ? error.cause : error
-  })
+  const options = { kernelLock: { onlyIfFast: true } }
+  const release = await acquireLock(lockFile, owner, lockFiles, options).catch(
+    (thrown: unknown) => {
+      const error = originalError(thrown)
+      // The file is missing at its rename if another run has removed the same stale lock first.
+      const hasLostRace = hasErrorCode(error, 'ENOENT') && Object(error).syscall === 'rename'
+      if (hasLostRace) throw inUseError(target)
+      if (error instanceof DirInUseError) throw inUseError(target, error.holderPid)
+      throw error instanceof DataDirError ? error.cause : error
+    },
+  )
   return {
     async isTakenOver() {
       const holder = await readTrimmedFile(lockFile, files)

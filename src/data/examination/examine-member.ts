@@ -8,8 +8,8 @@
 //     free-space.ts, file-access.ts  whether etcd can write its files
 import type { FileHandle, Files } from '../../platform/files.js'
 import type { Random } from '../../platform/random.js'
-import { segmentPaths } from '../../storage/data-dir.js'
 import type { AlarmRecord } from '../../storage/schema.js'
+import { segmentPaths } from '../../storage/wal/segment.js'
 import { compareWithLog, type LogComparison } from '../salvage/compare-with-log.js'
 import { inspectSnapshot, type SnapshotInspection } from '../snapshot/checks/examine.js'
 import type { Progress } from '../snapshot/progress.js'

@@ -5,8 +5,7 @@
 // exits when the current segment is full.
 import path from 'node:path'
 import type { Files } from '../../platform/files.js'
-import { segmentPaths } from '../../storage/data-dir.js'
-import { defaultSegmentBytes, tempSegmentName } from '../../storage/wal/segment.js'
+import { defaultSegmentBytes, segmentPaths, tempSegmentName } from '../../storage/wal/segment.js'
 
 export interface VolumeSpace {
   readonly mountPoint: string

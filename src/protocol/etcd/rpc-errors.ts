@@ -33,6 +33,8 @@ const errorTable = {
   // `noSpace` because the remedy for an exceeded quota does not help with them.
   diskFull: [8, 'no space left on the disk of this member'],
   memoryFull: [8, 'no room left in the memory of this member'],
+  // This error is tsctl's own too. Its status lets a client try another member.
+  dataDirLost: [14, 'this member has lost its data directory'],
   leaseNotFound: [5, 'requested lease not found'],
   leaseExists: [9, 'lease already exists'],
   leaseTtlTooLarge: [11, 'too large lease TTL'],

@@ -14,6 +14,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import type { Etcd3, IOptions } from 'etcd3'
+import { absolutePath } from '../../platform/absolute-path.js'
 import { systemClock } from '../../platform/clock.js'
 import { systemFiles } from '../../platform/files.js'
 import { createLineLog, type LogLevel, silentLog } from '../../platform/log.js'
@@ -172,7 +173,7 @@ async function startMembers(options: ClusterOptions, { client, peer }: Ports): P
       ...fastTestConfig,
       ...options.config,
       name,
-      dataDir: path.join(parentDir, name),
+      dataDir: absolutePath(parentDir, name),
       listenClientUrls: [`http://127.0.0.1:${client[index]}`],
       listenPeerUrls: [peerUrl(index)],
       initialAdvertisePeerUrls: [peerUrl(index)],

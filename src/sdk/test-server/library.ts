@@ -11,6 +11,7 @@
 // The server runs in this process on its own timers, and does not keep the process alive. A server
 // that was not stopped is reported when the process exits.
 
+import { absolutePath } from '../../platform/absolute-path.js'
 import { type Clock, systemClock } from '../../platform/clock.js'
 import { systemEnvironment } from '../../platform/environment.js'
 import { systemFiles } from '../../platform/files.js'
@@ -121,7 +122,8 @@ function createConfig(options: StartOptions): ServerConfig {
     // resist.
     bcryptCost: 4,
     ...options.config,
-    dataDir: storage === 'memory' ? undefined : storage.dir,
+    // A test may change the working directory while the server runs.
+    dataDir: storage === 'memory' ? undefined : absolutePath(storage.dir),
     listenClientUrls: [url],
     ...(requestBytes !== undefined && { maxRequestBytes: requestBytes }),
     ...(txnOps !== undefined && { maxTxnOps: txnOps }),

@@ -5,6 +5,7 @@
 import { errorMessage } from '../../platform/error-message.js'
 import { GeneralError } from '../../platform/operating-error.js'
 import { AlarmType } from '../../protocol/etcd/gen/rpc.js'
+import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { isMemoryFull } from '../quota.js'
 import type { ServiceDeps } from '../rpc/service-deps.js'
 import { type Reply, textContentType, textError } from './reply.js'
@@ -22,6 +23,7 @@ export async function buildHealthReply(deps: ServiceDeps, query: URLSearchParams
  * is healthy.
  */
 async function unhealthyReason(deps: ServiceDeps, query: URLSearchParams): Promise<string> {
+  if (deps.node.isFenced) return 'DATA DIRECTORY LOST'
   const excluded = query.getAll('exclude')
   const isNoSpaceExcluded = excluded.includes('NOSPACE')
   if (deps.isDiskFull() && !isNoSpaceExcluded) return 'DISK FULL'
@@ -43,7 +45,10 @@ async function unhealthyReason(deps: ServiceDeps, query: URLSearchParams): Promi
 type Check = (deps: ServiceDeps) => Promise<void> | void
 
 const checks = {
-  serializable_read: ({ store }) => void store.get(Buffer.from([0])),
+  serializable_read: ({ node, store }) => {
+    if (node.isFenced) throw new EtcdError('dataDirLost')
+    store.get(Buffer.from([0]))
+  },
   linearizable_read: ({ node }) => node.linearizable(),
   data_corruption: ({ alarms }) => {
     if (alarms.isActive(AlarmType.CORRUPT)) throw new GeneralError('alarm activated: CORRUPT')

@@ -21,7 +21,7 @@ import type { Timer } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
 import { isDiskFullError, originalError } from '../../platform/system-error.js'
 import type { Entry } from '../../protocol/etcd/gen/raft.js'
-import { NoSpaceError } from '../../storage/errors.js'
+import { DataDirLostError, NoSpaceError } from '../../storage/errors.js'
 import type { Applier } from '../apply.js'
 import type { ServerConfig } from '../config.js'
 import { LogThrottle } from '../log-throttle.js'
@@ -268,7 +268,8 @@ export class Checkpointer {
       },
       (error: Error) => {
         // The WAL still contains everything, and the next checkpoint may succeed.
-        if (!(error instanceof TooLongError) && this.#failureLogThrottle.shouldLogFailure()) {
+        const isExpected = error instanceof TooLongError || error instanceof DataDirLostError
+        if (!isExpected && this.#failureLogThrottle.shouldLogFailure()) {
           logger.warn('failed to write the database to disk', { error: error.message })
         }
         if (isDiskFullError(originalError(error))) this.#isDiskFull = true

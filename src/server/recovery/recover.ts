@@ -14,6 +14,7 @@ import type { TokenProvider } from '../../storage/auth/token.js'
 import { openDatabase } from '../../storage/bbolt/reader.js'
 import { type Bucket, saveDatabase } from '../../storage/bbolt/writer.js'
 import type { DataDir } from '../../storage/data-dir.js'
+import type { DirGuard } from '../../storage/dir-guard.js'
 import { DataDirError } from '../../storage/errors.js'
 import { addMemberConfChange, bootstrapEntries, clusterId } from '../../storage/initial-cluster.js'
 import { minTtlSeconds } from '../../storage/lease/lessor.js'
@@ -55,6 +56,8 @@ export interface RecoveredMember {
   log: MemoryStorage
   /** The directory of the database and the .snap files, or undefined if nothing is kept on disk. */
   snapDir: string | undefined
+  /** The guard of the data directory. It is absent if nothing is kept on disk. */
+  guard?: DirGuard
   /**
    * The members that a joining member learned of from its peers. They are used until its own log
    * contains them.
@@ -87,9 +90,24 @@ export async function recoverMember(
   config: ServerConfig,
   dataDir: DataDir,
   newState: StateFactory,
+  options: Omit<RecoverOptions, 'files' | 'onSegmentOpened'>,
+): Promise<RecoveredMember> {
+  const { guard } = dataDir
+  const start = dataDir.hasWal ? restartMember : bootstrapMember
+  const member = await start(config, dataDir, newState, {
+    ...options,
+    files: guard.files,
+    onSegmentOpened: (file, handle) => guard.onSegmentOpened(file, handle),
+  })
+  return { ...member, guard }
+}
+
+async function restartMember(
+  config: ServerConfig,
+  dataDir: DataDir,
+  newState: StateFactory,
   options: RecoverOptions,
 ): Promise<RecoveredMember> {
-  if (!dataDir.hasWal) return bootstrapMember(config, dataDir, newState, options)
   const { files } = options
   if (dataDir.hasDb) await checkStorageVersion(dataDir.dbFile, files)
   const records = await readWalSnapshots(dataDir.walDir, options)

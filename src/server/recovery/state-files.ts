@@ -20,6 +20,7 @@ import { appendDatabase } from '../../storage/bbolt/append.js'
 import { openDatabase } from '../../storage/bbolt/reader.js'
 import { planDatabase, saveDatabase, type WriteOptions } from '../../storage/bbolt/writer.js'
 import { CorruptionError } from '../../storage/errors.js'
+import { isDatabaseLocked } from '../../storage/etcd-lock.js'
 import { decodeRevision, metaKey } from '../../storage/schema.js'
 import { purgeSnapFiles, writeSnapFile } from '../../storage/snap-file.js'
 import type { Wal } from '../../storage/wal/open.js'
@@ -149,8 +150,11 @@ export class StateFiles {
    * @throws if a write fails
    */
   async save({ isSnapshot, ...options }: SaveOptions): Promise<void> {
-    const { state, clock, logger } = this.#deps
+    const { state, snapDir, files, clock, logger } = this.#deps
     const startedMs = clock.now()
+    // An etcd that starts here may write to db before it finds the WAL locked, and would overwrite
+    // appended pages. It cannot harm a new file.
+    if (await isDatabaseLocked(`${snapDir}/db`, files, { onlyIfFast: true })) this.#isDamaged = true
     if (!this.#isDamaged) this.#savedFile ??= await this.#readSavedFile()
     // Capture the position, the members and (in `#saveDatabase`) the buckets without an `await` in
     // between, so that they describe the same state.

@@ -190,7 +190,7 @@ async function authenticate(
       password: '',
       simple_token: auth.tokens.generatePrefix(),
     }).finish()
-  await node.linearizable()
+  if (!node.isFenced) await node.linearizable()
   for (;;) {
     const checkedRevision = await checkPassword(deps, name, password)
     const outcome = await executeLoggedRead(deps, requestField.authenticate, encode, { caller })

@@ -36,6 +36,7 @@ function status(deps: ServiceDeps): Uint8Array {
   const { node, headers, store, size, config, alarms, isLearner, membership } = deps
   const { leader, commit, term } = node.status()
   const errors = [
+    ...(node.isFenced ? ['dataDirLost' as const] : []),
     ...(deps.isDiskFull() ? ['diskFull' as const] : []),
     ...(leader === 0n ? ['noLeader' as const] : []),
     ...(isMemoryFull(deps) ? ['memoryFull' as const] : []),

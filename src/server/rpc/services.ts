@@ -32,7 +32,7 @@ export function createServiceHandlers(deps: ServiceDeps): ReadonlyMap<string, Ha
     ...coreHandlers,
     ...lockService(deps, coreHandlers),
     ...electionService(deps, coreHandlers),
-    ...healthService(),
+    ...healthService(deps),
   ] as const
   return new Map(
     allHandlers.map(([path, handler]) => [path, withWireValidation(path, handler, deps.log)]),

@@ -21,7 +21,7 @@ import type { FileHandle } from '../../platform/files.js'
 import { GeneralError } from '../../platform/operating-error.js'
 import { isDiskFullError } from '../../platform/system-error.js'
 import type { ConfState, Entry, HardState } from '../../protocol/etcd/gen/raft.js'
-import { NoSpaceError, WalBrokenError } from '../errors.js'
+import { DataDirLostError, NoSpaceError, WalBrokenError } from '../errors.js'
 import { RecordWriter, type SnapshotPosition, type WalMetadata } from './record.js'
 import {
   defaultSegmentBytes,
@@ -215,12 +215,18 @@ export class LogWriter implements Wal {
     } catch (error) {
       // Only log the failure. No caller is waiting for these records, because a synced save reports
       // its own errors.
-      this.#options.log.warn('closing the WAL although its last records could not be saved', {
-        error: String(error),
-      })
+      if (!this.#isDirectoryLost)
+        this.#options.log.warn('closing the WAL although its last records could not be saved', {
+          error: String(error),
+        })
     }
     await this.#flushLoop
     await this.#handle.close()
+  }
+
+  /** `DirGuard` has logged this cause already. */
+  get #isDirectoryLost(): boolean {
+    return this.#brokenError?.cause instanceof DataDirLostError
   }
 
   #assertUsable(): void {
@@ -330,7 +336,8 @@ export class LogWriter implements Wal {
       `wal ${this.#dir} accepts no more writes, because its last ${action} failed: ${reason}`,
       { cause },
     )
-    this.#options.log.error('WAL failed', { dir: this.#dir, action, error: reason })
+    if (!this.#isDirectoryLost)
+      this.#options.log.error('WAL failed', { dir: this.#dir, action, error: reason })
     this.#rejectAll(batch, this.#brokenError)
   }
 
@@ -363,6 +370,7 @@ export class LogWriter implements Wal {
       await this.#handle.truncate(this.#endOffset)
       await this.#handle.sync()
       await files.rename(tempFile, `${this.#dir}/${next.name}`)
+      await this.#options.onSegmentOpened?.(`${this.#dir}/${next.name}`, handle)
       await files.syncDir(this.#dir)
     } catch (error) {
       await handle.close()

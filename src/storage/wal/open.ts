@@ -97,6 +97,7 @@ export async function prepareWal(
       const segment = describeSegment(0, 0)
       try {
         await files.rename(tempFile, `${dir}/${segment.name}`)
+        await options.onSegmentOpened?.(`${dir}/${segment.name}`, handle)
         await files.syncDir(dir)
       } catch (error) {
         await handle.close()
@@ -122,6 +123,7 @@ export async function openWal(
   const { metadata, hardState, entries, segments, lastSegment, lastIndex, end } = content
   const handle = await options.files.open(`${dir}/${lastSegment.name}`, 'write')
   try {
+    await options.onSegmentOpened?.(`${dir}/${lastSegment.name}`, handle)
     // Zero everything after the last record. Any bytes there were never synced, and they would look
     // like a damaged record if they were partly overwritten.
     await zeroTail(handle, end.offset, options.segmentBytes ?? defaultSegmentBytes)

@@ -24,6 +24,8 @@ export interface WalOptions {
    * When an append fills a segment to this size, the segment is closed and a new one is started.
    */
   segmentBytes?: number
+  /** Is awaited whenever a segment has been opened for appending under its final name. */
+  onSegmentOpened?(file: string, handle: FileHandle): Promise<void>
 }
 
 export interface Segment {
@@ -57,6 +59,15 @@ export async function listSegments(dir: string, { files, log }: WalOptions): Pro
     }
   }
   return segments
+}
+
+/** Returns the paths of the WAL's segments. A running member locks at least the newest. */
+export const segmentPaths = async (walDir: string, files: Files): Promise<string[]> =>
+  (await segmentNames(walDir, files)).map((name) => `${walDir}/${name}`)
+
+export async function segmentNames(walDir: string, files: Files): Promise<string[]> {
+  if (!(await files.exists(walDir))) return []
+  return (await files.list(walDir)).filter((name) => parseSegmentName(name) !== undefined)
 }
 
 /** Durably zeroes the file from offset `end` on, and extends it to at least `lengthMin` bytes. */

@@ -1,9 +1,9 @@
 // This module ensures that only one backup agent writes to a backup.
 //
-// In a directory, a lock file names the owning process. That process may run on another machine or
-// in another container, where its ID means nothing. So before an agent takes over a lock, it checks
-// that the backup has stopped growing. An S3 bucket has no lock file, so that check is the only one
-// there.
+// In a directory, a lock file names the owning process, and the kernel holds a lock on that file if
+// it can. The process may run on another machine, where neither means anything. So before an agent
+// takes over a lock, it checks that the backup has stopped growing. An S3 bucket has no lock file,
+// so that check is the only one there.
 //
 // An agent that is suspended or cannot reach its cluster does not write, so another agent may take
 // over by mistake. The first agent then stops when it sees a file of its successor, or when a
@@ -72,7 +72,8 @@ export async function lockFolder(
       return false
     },
   }
-  const unlock = await acquireLock(path.join(folder, lockFileName), owner, files).catch((error) => {
+  const lockFile = path.join(folder, lockFileName)
+  const unlock = await acquireLock(lockFile, owner, files, { kernelLock: {} }).catch((error) => {
     if (!(error instanceof DirInUseError)) throw error
     const holder = error.holderPid === undefined ? '' : ` (process ${error.holderPid})`
     const problem = `another \`backup follow\`${holder} is writing to ${folder}; only one may run`

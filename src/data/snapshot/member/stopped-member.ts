@@ -11,11 +11,16 @@ import { replaceFile } from '../../../platform/replace-file.js'
 import { formatSystemError } from '../../../platform/system-error.js'
 import { type Database, openDatabase } from '../../../storage/bbolt/reader.js'
 import { type BucketStream, createDatabase, type Item } from '../../../storage/bbolt/writer.js'
-import { segmentPaths } from '../../../storage/data-dir.js'
-import { acquireLock, currentProcessOwner } from '../../../storage/dir-lock.js'
+import { currentProcessOwner } from '../../../storage/dir-lock.js'
 import { DataDirError } from '../../../storage/errors.js'
-import { describeHolder, findFileLockedByEtcd } from '../../../storage/etcd-lock.js'
+import {
+  describeHolder,
+  findEtcdBeforeWriting,
+  isDatabaseLocked,
+} from '../../../storage/etcd-lock.js'
+import { lockMember } from '../../../storage/member-lock.js'
 import { checkNotBeingReplaced } from '../../../storage/replacement-marker.js'
+import { segmentPaths } from '../../../storage/wal/segment.js'
 import { SnapshotError } from '../errors.js'
 import type { Progress } from '../progress.js'
 
@@ -128,6 +133,9 @@ async function replaceDatabase(database: Database, buckets: readonly BucketStrea
     // Keep the file's owner, because the member usually runs as a different user than this command.
     await files.copyOwner?.(file, tempFile)
     await database.close() // Windows cannot replace an open file.
+    // A supervisor can have started etcd in the meantime, which would continue on the old file.
+    if (await isDatabaseLocked(file, files))
+      throw new DataDirError(`${file} is now in use by another process; nothing was changed`)
   }).catch((error: unknown) => {
     if (!(error instanceof Error && 'syscall' in error)) throw error
     throw new SnapshotError(formatSystemError('write', tempFile, error), { cause: error })
@@ -144,7 +152,7 @@ export async function lockDataDir(
   const startedMs = clock.now()
   for (;;) {
     try {
-      const unlock = await acquireLock(`${dataDir}/member/tsctl.lock`, owner, files)
+      const { release: unlock } = await lockMember(dataDir, { files, owner })
       await checkNotUsedByEtcd(dataDir, deps).catch(async (error) => {
         await unlock()
         throw error
@@ -163,10 +171,9 @@ export async function checkNotUsedByEtcd(
   dataDir: string,
   { files, assumesStopped, walDir }: StoppedMemberDeps & { walDir?: string },
 ): Promise<undefined> {
-  // Check the WAL too, because Linux hides the database lock of an etcd in another container.
   const segments = await segmentPaths(`${dataDir}/member/wal`, files)
   if (walDir !== undefined) segments.push(...(await segmentPaths(walDir, files)))
-  const locked = await findFileLockedByEtcd([databasePath(dataDir), ...segments], files)
+  const locked = await findEtcdBeforeWriting({ dbFile: databasePath(dataDir), segments }, files)
   if (typeof locked === 'object') {
     throw new DataDirError(`data-dir "${dataDir}" is in use by ${describeHolder(locked)}`)
   }

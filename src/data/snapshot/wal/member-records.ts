@@ -5,7 +5,6 @@
 import type { Files } from '../../../platform/files.js'
 import { silentLog } from '../../../platform/log.js'
 import { formatCount } from '../../../platform/plural.js'
-import { readTrimmedFile } from '../../../platform/process-state.js'
 import {
   ConfChange,
   ConfChangeType,
@@ -15,13 +14,14 @@ import {
 import type { InternalRaftRequest } from '../../../protocol/etcd/gen/raft_internal.js'
 import { decodeBucket } from '../../../storage/apply/restore.js'
 import type { Database } from '../../../storage/bbolt/reader.js'
-import { segmentPaths } from '../../../storage/data-dir.js'
-import { currentProcessOwner, pidFromIdentity } from '../../../storage/dir-lock.js'
+import { currentProcessOwner, findLiveHolder } from '../../../storage/dir-lock.js'
 import { CorruptionError } from '../../../storage/errors.js'
 import { describeHolder, findFileLockedByEtcd } from '../../../storage/etcd-lock.js'
+import { memberLockFile } from '../../../storage/member-lock.js'
 import { checkNotBeingReplaced } from '../../../storage/replacement-marker.js'
 import { decodeMember, decodeUint64, type MemberRecord, metaKey } from '../../../storage/schema.js'
 import { readWal, readWalSnapshots } from '../../../storage/wal/reader.js'
+import { segmentPaths } from '../../../storage/wal/segment.js'
 import { SnapshotError } from '../errors.js'
 import { openSnapshot } from '../keys/key-bucket.js'
 import { openRecords, type Records } from '../keys/records.js'
@@ -146,11 +146,8 @@ async function checkStopped(
 ): Promise<void> {
   const inUseError = (holder: string): SnapshotError =>
     new SnapshotError(`${dataDir} is in use by ${holder}: stop it, or read from its endpoint`)
-  const lockFile = `${dataDir}/member/tsctl.lock`
-  const owner = (await readTrimmedFile(lockFile, files)) ?? ''
-  if (owner !== '' && (await (await currentProcessOwner(files)).isAlive(owner, lockFile))) {
-    throw inUseError(`process ${pidFromIdentity(owner)}`)
-  }
+  const pid = await findLiveHolder(memberLockFile(dataDir), await currentProcessOwner(files), files)
+  if (pid !== undefined) throw inUseError(`process ${pid}`)
   const segments = await segmentPaths(walDir, files)
   // On Windows an open file counts as locked, and other readers keep the database open.
   const skipsDatabase = process.platform === 'win32' && segments.length > 0
