@@ -2,7 +2,7 @@
 // Linux, etcd has a flock(2) lock on its database, and an OFD lock on each WAL segment in use.
 // /proc/locks lists both by inode, but hides the first from other containers. Elsewhere,
 // `FileLocks.isHeld` tests etcd's locks.
-import type { FlockOptions, LockState } from '../platform/file-locks.js'
+import type { LockState } from '../platform/file-locks.js'
 import type { FileHandle, FileStat, Files } from '../platform/files.js'
 import { readTrimmedFile, waitForExit } from '../platform/process-state.js'
 
@@ -50,15 +50,23 @@ export async function findEtcdBeforeWriting(
 }
 
 /** Returns whether Linux shows that a program has the database open for writing. */
-export async function isDatabaseLocked(
-  dbFile: string,
-  { locks }: Files,
-  options?: FlockOptions,
-): Promise<boolean> {
+export async function isDatabaseLocked(dbFile: string, { locks }: Files): Promise<boolean> {
   // Readers, such as `etcdutl snapshot status`, take a shared lock, which does not conflict.
-  const probe = await locks?.flock(dbFile, 'shared', options)
+  const probe = await locks?.flock(dbFile, 'shared')
   await probe?.release()
   return probe?.state === 'busy'
+}
+
+/**
+ * Like `isDatabaseLocked`, for a running server, which the start of a process would stall. On Node,
+ * it therefore misses a lock in another container.
+ */
+export async function isDatabaseVisiblyLocked(dbFile: string, files: Files): Promise<boolean> {
+  const probe = await files.locks?.flock(dbFile, 'shared', { onlyIfFast: true })
+  await probe?.release()
+  if (probe?.state !== 'unsupported') return probe?.state === 'busy'
+  const [stat, locks] = await Promise.all([files.stat(dbFile), readLocks(files)])
+  return (stat && locks && (await findLockOn(stat, locks, files)))?.isCertain === true
 }
 
 /** Returns a segment of a running server that another process has certainly locked. */

@@ -549,3 +549,15 @@ test('a leader-only proposal is rejected rather than held for another leader', a
   harness.receive(MessageType.MsgHeartbeat, { term: 3 })
   expect(await harness.forwarded()).toEqual([])
 })
+
+test('a follower that is fenced during a save does not acknowledge it', async () => {
+  await using harness = new NodeHarness()
+  harness.disk.mode = 'waits'
+  const entries = [{ Type: EntryType.EntryNormal, Term: 2, Index: 2, Data: Buffer.from('x') }]
+  harness.receive(MessageType.MsgApp, { index: 1, logTerm: 1, entries })
+  await settled()
+  harness.node.fence()
+  harness.disk.waiting.shift()?.()
+  expect(await harness.countSent(MessageType.MsgAppResp)).toBe(0)
+  expect(harness.node.status().leader).toBe(0n)
+})

@@ -1,7 +1,7 @@
 // Tests how a lock in /proc/locks is attributed to a file. data-dir.test.ts uses real locks.
 import { expect, test } from 'vitest'
 import { type FileStat, type Files, systemFiles } from '../../src/platform/files.js'
-import { findFileLockedByEtcd } from '../../src/storage/etcd-lock.js'
+import { findFileLockedByEtcd, isDatabaseVisiblyLocked } from '../../src/storage/etcd-lock.js'
 
 test.for([
   ['the same file system', '103:123', 'ext4', true],
@@ -19,4 +19,5 @@ test.for([
   }
   const expected = isLocked ? { file: '/data/db', pid: undefined } : undefined
   expect(await findFileLockedByEtcd(['/data/db'], files)).toEqual(expected)
+  expect(await isDatabaseVisiblyLocked('/data/db', files)).toBe(isLocked && type === 'ext4')
 })

@@ -21,7 +21,7 @@ import type { Timer } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
 import { isDiskFullError, originalError } from '../../platform/system-error.js'
 import type { Entry } from '../../protocol/etcd/gen/raft.js'
-import { DataDirLostError, NoSpaceError } from '../../storage/errors.js'
+import { DataDirLostError, DirInUseError, NoSpaceError } from '../../storage/errors.js'
 import type { Applier } from '../apply.js'
 import type { ServerConfig } from '../config.js'
 import { LogThrottle } from '../log-throttle.js'
@@ -174,7 +174,7 @@ export class Checkpointer {
   }
 
   /**
-   * Writes a final checkpoint, unless that takes too long or the disk is full.
+   * Writes a final checkpoint, unless that takes too long, the disk is full or db is locked.
    * @throws on any other write error
    */
   async close(): Promise<void> {
@@ -188,7 +188,8 @@ export class Checkpointer {
       await this.#save({ mayRewrite: false, isSnapshot: true })
     } catch (thrown) {
       const error = originalError(thrown)
-      if (!isDiskFullError(error) && !(error instanceof TooLongError)) throw error
+      const isSkipped = error instanceof TooLongError || error instanceof DirInUseError
+      if (!isSkipped && !isDiskFullError(error)) throw error
       // The WAL contains everything, and the next start replays it.
       logger.info('skipped writing the database at shutdown; the next start replays the WAL', {
         reason: errorMessage(error),

@@ -19,8 +19,8 @@ import { OperatingError } from '../../platform/operating-error.js'
 import { appendDatabase } from '../../storage/bbolt/append.js'
 import { openDatabase } from '../../storage/bbolt/reader.js'
 import { planDatabase, saveDatabase, type WriteOptions } from '../../storage/bbolt/writer.js'
-import { CorruptionError } from '../../storage/errors.js'
-import { isDatabaseLocked } from '../../storage/etcd-lock.js'
+import { CorruptionError, DirInUseError } from '../../storage/errors.js'
+import { isDatabaseVisiblyLocked } from '../../storage/etcd-lock.js'
 import { decodeRevision, metaKey } from '../../storage/schema.js'
 import { purgeSnapFiles, writeSnapFile } from '../../storage/snap-file.js'
 import type { Wal } from '../../storage/wal/open.js'
@@ -147,14 +147,12 @@ export class StateFiles {
 
   /**
    * Saves the current state to the files.
-   * @throws if a write fails
+   * @throws if a write fails; DirInUseError while another program has db open for writing
    */
   async save({ isSnapshot, ...options }: SaveOptions): Promise<void> {
-    const { state, snapDir, files, clock, logger } = this.#deps
+    const { state, clock, logger } = this.#deps
     const startedMs = clock.now()
-    // An etcd that starts here may write to db before it finds the WAL locked, and would overwrite
-    // appended pages. It cannot harm a new file.
-    if (await isDatabaseLocked(`${snapDir}/db`, files, { onlyIfFast: true })) this.#isDamaged = true
+    await this.#checkNoOtherWriter()
     if (!this.#isDamaged) this.#savedFile ??= await this.#readSavedFile()
     // Capture the position, the members and (in `#saveDatabase`) the buckets without an `await` in
     // between, so that they describe the same state.
@@ -172,6 +170,17 @@ export class StateFiles {
       'db-size': this.#savedFile?.sizeBytes,
       took: `${Math.round(clock.now() - startedMs)}ms`,
     })
+  }
+
+  /**
+   * A starting etcd opens db before the WAL. It would overwrite pages that are appended meanwhile,
+   * and continue on the deleted file after a rewrite.
+   */
+  async #checkNoOtherWriter(): Promise<void> {
+    const file = `${this.#deps.snapDir}/db`
+    if (!(await isDatabaseVisiblyLocked(file, this.#deps.files).catch(() => false))) return
+    this.#savedFile = undefined
+    throw new DirInUseError(`${file} is locked by another process`, undefined)
   }
 
   async #readSavedFile(): Promise<SavedFile | undefined> {

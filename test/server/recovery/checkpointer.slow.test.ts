@@ -259,6 +259,15 @@ test('a shutdown with many keys writes only the new changes', async () => {
   expect(fixture.snapshots).toEqual([2])
 })
 
+test('no checkpoint is written while another program has locked the database', async () => {
+  const fixture = await createFixture()
+  const flock = async () => ({ state: 'busy', release: async () => {} })
+  Object.assign(fixture.files, { locks: { flock } })
+  fixture.put(1)
+  expect(await fixture.measureWrittenBytes(fixture.idleOneSecond)).toBe(0)
+  expect(await fixture.measureWrittenBytes(() => fixture.checkpointer.close())).toBe(0)
+})
+
 test('a shutdown skips a slow checkpoint and relies on the WAL', async () => {
   const fixture = await createFixture()
   fixture.put(repetitions({ always: 10_000, all: 100_000 }), Buffer.alloc(100))

@@ -1,0 +1,17 @@
+// This module lets a test hold one of Linux's locks, as another program would.
+import { expect, onTestFinished } from 'vitest'
+import { systemFiles } from '../../src/platform/files.js'
+import { findProgram } from './find-program.js'
+import { needsLinux, skipWhen } from './skipping.js'
+
+export const needsFlock = {
+  ...skipWhen(findProgram('flock') === undefined, 'flock is not installed'),
+  ...needsLinux,
+}
+
+/** Holds the lock until the end of the test. */
+export async function holdLock(file: string, kind: 'shared' | 'exclusive'): Promise<void> {
+  const lock = await systemFiles.locks?.flock(file, kind)
+  onTestFinished(() => lock?.release())
+  expect(lock?.state).toBe('held')
+}
