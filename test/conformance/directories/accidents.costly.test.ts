@@ -129,7 +129,7 @@ for (const setting of settings)
         await scene.expectIntact(runtime)
       })
 
-      // test/server/lost-directory.test.ts and test/storage/member-lock.test.ts have the short forms.
+      // lost-directory.test.ts and member-lock.test.ts have the short forms.
       describe(
         'in the full table',
         skipWhen(!isScheduledTier, 'it is in the scheduled tier'),
