@@ -36,6 +36,7 @@ describe('a member', skipWhen(isWindows, 'Windows cannot move a directory in use
     const token = await client.logIn('root', 'secret')
     const key = Buffer.from('key')
     expect(await client.outcome('Put', { key }, token)).toContain('lost its data directory')
+    expect(await tsctl('--user=root:secret', 'del', 'key')).toContain('lost its data directory')
     expect(await client.outcome('Range', { key }, token)).toContain('lost its data directory')
     expect(await client.outcome('UserList', {}, token)).toContain('lost its data directory')
     expect(await tsctl('--user=root:secret', 'snapshot', 'save', `${dataDir}.db`)).toMatch(/^0/)

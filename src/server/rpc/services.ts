@@ -40,7 +40,10 @@ export function createServiceHandlers(deps: ServiceDeps): ReadonlyMap<string, Ha
 }
 
 /** The dependencies of `withGuards`. */
-type GuardDeps = Pick<ServiceDeps, 'access' | 'node' | 'leaderless' | 'isLearner' | 'whenReady'>
+type GuardDeps = Pick<
+  ServiceDeps,
+  'access' | 'node' | 'membership' | 'leaderless' | 'isLearner' | 'whenReady'
+>
 
 /**
  * The methods that a learner serves. The Range handler additionally requires the request to be
@@ -75,7 +78,11 @@ export function withGuards(deps: GuardDeps, path: string, handler: Handler): Han
     if (deps.isLearner() && !learnerMethods.has(path)) {
       throw new EtcdError('notSupportedForLearner')
     }
-    if (deps.node.leader === 0n && needsLeader(call)) throw new EtcdError('noLeader')
+    if (deps.node.leader === 0n && needsLeader(call)) {
+      // `noLeader` sends a client to another member. Without one, it would only hide the cause.
+      const isLostAlone = deps.node.isFenced && deps.membership.size <= 1
+      throw new EtcdError(isLostAlone ? 'dataDirLost' : 'noLeader')
+    }
     return access.check(path, call)
   }
   // Most calls have nothing to wait for, so avoid creating a promise, which adds to the cost of a
