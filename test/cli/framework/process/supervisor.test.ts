@@ -92,8 +92,8 @@ describe.concurrent('the built program', needsLinux, () => {
     'keeps the lock for a process that ignores Ctrl-C, until a second one',
     needsScript,
     async (context) => {
-      const script = `${worker('trap "" INT; trap "echo got TERM; exit" TERM')} & read line </dev/tty
-      echo "typed $line;"; wait`
+      const script = `${worker('trap "" INT; trap "echo got TERM; exit" TERM')} &
+        read line </dev/tty; echo "typed $line;"; wait`
       const line = `exec ${supervised('lock terminal', script)
         .map((arg) => shellQuote(arg))
         .join(' ')}`
