@@ -130,9 +130,12 @@ export async function renewLease(
     : Number(LeaseKeepAliveResponse.decode(response.body).TTL)
 }
 
+/** With these statuses, etcd or a proxy that knows only etcd's paths refuses any other path. */
+const unknownPathStatuses: readonly number[] = [403, 404, 405, 501]
+
 /**
  * Tries to renew leases on the leader at `url`, and returns a result for each. Returns undefined if
- * the request is refused, as etcd, or a proxy that knows only etcd's paths, refuses it.
+ * the leader has no batches. After any other error status, only these leases need single requests.
  * @throws EtcdError if the member is not the leader, or is not ready yet
  */
 export async function renewLeaseBatch(
@@ -144,7 +147,8 @@ export async function renewLeaseBatch(
   const request = { method: 'POST', path: renewalBatchPath, ...content } as const
   const response = await requestPeer(url, request, options)
   assertLeaderIsReady(response)
-  return response.status === 200 ? decodeAttempts(response.body, ids.length) : undefined
+  if (response.status === 200) return decodeAttempts(response.body, ids.length)
+  return unknownPathStatuses.includes(response.status) ? undefined : ids.map(() => 'mustWait')
 }
 
 /**

@@ -32,6 +32,7 @@ type LeaseDeps = Pick<
   | 'headers'
   | 'leases'
   | 'quotaCheck'
+  | 'clock'
 >
 
 export function leaseService(deps: LeaseDeps): MethodTable {
@@ -41,7 +42,7 @@ export function leaseService(deps: LeaseDeps): MethodTable {
     // Clients renew all their leases on one stream. Concurrent renewals share the leader's
     // confirmation, whereas each would otherwise wait for a round trip of its own.
     LeaseKeepAlive: streaming((stream) =>
-      respondInOrder(stream, (data) => keepAlive(deps, data, stream)),
+      respondInOrder(stream, deps.clock, (data) => keepAlive(deps, data, stream)),
     ),
     LeaseTimeToLive: unary((data, call) => timeToLive(deps, data, call)),
     LeaseLeases: unary((_, call) => listLeases(deps, call)),

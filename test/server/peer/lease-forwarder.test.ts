@@ -118,15 +118,25 @@ test('a renewal for which the leader must wait gets the result of a single reque
   expect(singles.toSorted()).toEqual([2n, 3n])
 })
 
-test('a leader that refuses batches gets single requests, and later a batch again', async () => {
+test('a leader without batches gets single requests, and later a batch again', async () => {
   const { clock, renew, batches, singles } = await startForwarder({
-    tryRenewLeases: () => Promise.reject(new Error('unknown path')),
+    // This error has the status 404, as an unknown path does.
+    tryRenewLeases: () => Promise.reject(new EtcdError('leaseNotFound')),
   })
   expect(await renew([1n])).toEqual([1])
   expect(await renew([2n])).toEqual([2])
   clock.advance(batchRetryDelayMs)
   expect(await renew([3n])).toEqual([3])
   expect({ batches, singles }).toEqual({ batches: [[1n], [3n]], singles: [1n, 2n, 3n] })
+})
+
+test('after any other error, only the leases of that batch get single requests', async () => {
+  const { renew, batches, singles } = await startForwarder({
+    tryRenewLeases: async ([id]) =>
+      id === 1n ? Promise.reject(new EtcdError('leaderChanged')) : [2],
+  })
+  expect([await renew([1n]), await renew([2n])]).toEqual([[1], [2]])
+  expect({ batches, singles }).toEqual({ batches: [[1n], [2n]], singles: [1n] })
 })
 
 test.each(['notLeader', 'timeoutWaitAppliedIndex'] as const)(
