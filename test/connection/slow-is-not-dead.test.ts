@@ -215,3 +215,12 @@ test.each([
   await run(read())
   expect(count('Authenticate')).toBe(loginCount)
 })
+
+test('a member that is cut off is left although it serves serializable reads', async () => {
+  const { connection, clock, states, run, read } = await start({})
+  states[0] = 'cutOff'
+  const readLocally = () => connection.kv.range({ key, serializable: true }, call).catch(() => {})
+  const timer = clock.every(25, readLocally)
+  expect((await run(read())).value).toBe('1')
+  timer.cancel()
+})

@@ -7,6 +7,10 @@
 // The silent server loses only if a rival has served the probe, and it has not done so itself one
 // step later. It always starts first, so servers that are equally distant or slow tie. Without a
 // quorum no probe is served, and the race continues for as long as calls are waiting.
+//
+// While other responses arrive, that to the probe may be queued behind them on a slow link, so the
+// race pauses. But a server without a quorum serves some calls too. The race therefore continues if
+// the server has rejected the probe, or has responded to a later one that needs no quorum.
 import { backoffMs } from '../../../platform/backoff.js'
 import type { Clock, Timer } from '../../../platform/clock.js'
 import type { Address } from '../address.js'
@@ -66,6 +70,10 @@ export class Race<Connection extends Contestant> {
   readonly #opened = new Map<Address, Connection>()
   #winner: Connection | undefined
   #hasSeenElection = false
+  /** Whether the silent server has rejected the probe. */
+  #isRejected = false
+  /** The later probe, whose response would be queued behind that to the first one. */
+  #queueCheck: { hasResponse: boolean } | undefined
   #timer: Timer | undefined
 
   constructor(own: Connection, deps: RaceDeps<Connection>) {
@@ -97,6 +105,7 @@ export class Race<Connection extends Contestant> {
     const isOwn = address === this.#own.address
     if (isOwn && error !== undefined && probes.showsElection(error)) this.#hasSeenElection = true
     if (error !== undefined && !probes.isServed(error)) {
+      if (isOwn) this.#isRejected = true
       const delayMs = backoffMs(probeBackoff, failureCount + 1)
       clock.after(delayMs, () => void this.#probe(address, failureCount + 1))
     } else if (isOwn) {
@@ -104,6 +113,8 @@ export class Race<Connection extends Contestant> {
       onServed({ response, hasSeenElection: this.#hasSeenElection })
     } else if (this.#winner === undefined) {
       this.#winner = connection
+      // A server that is as slow as the winner had nothing to queue at the time of the last check.
+      this.#queueCheck = undefined
       this.#scheduleStep()
     }
   }
@@ -132,20 +143,35 @@ export class Race<Connection extends Contestant> {
     const timer = clock.after(stepMs, () =>
       setImmediate(() => {
         if (timer !== this.#timer || this.#controller.signal.aborted) return
-        this.#step({ hasProgressed: getProgress() !== progress })
+        this.#step({ isPaused: getProgress() !== progress && this.#mayBeQueued() })
       }),
     )
     this.#timer = timer
   }
 
-  #step({ hasProgressed }: { hasProgressed: boolean }): void {
+  /** Returns whether other responses may be delaying that to the probe, and starts to find out. */
+  #mayBeQueued(): boolean {
+    if (this.#isRejected) return false
+    if (this.#own.hasCapacity) this.#queueCheck ??= this.#startQueueCheck()
+    return this.#queueCheck?.hasResponse !== true
+  }
+
+  #startQueueCheck(): { hasResponse: boolean } {
+    const check = { hasResponse: false }
+    void this.#own.probe(this.#deps.probes.term, this.#controller.signal).then(() => {
+      check.hasResponse = true
+    })
+    return check
+  }
+
+  #step({ isPaused }: { isPaused: boolean }): void {
     const winner = this.#winner
-    if (winner !== undefined && !hasProgressed) {
+    if (winner !== undefined && !isPaused) {
       if (this.#deps.onLost(winner)) this.#opened.delete(winner.address)
       this.end()
       return
     }
-    const rival = hasProgressed ? undefined : this.#untried.shift()
+    const rival = isPaused ? undefined : this.#untried.shift()
     if (rival !== undefined) {
       // If the network has changed, every old connection is dead, and only a ping shows that.
       this.#own.pingNow()

@@ -25,7 +25,7 @@ export interface ProbeResult {
 export interface Probes {
   /** A request to which a server responds only while it can serve calls, and then quickly. */
   readonly service: ProbeRequest
-  /** A request whose response has the term, for a server that rejects `service`. */
+  /** A request that a server serves by itself and to any client. Its response has the term. */
   readonly term: ProbeRequest
   /** Returns whether a server that rejects `service` in this way can serve calls. */
   isServed(error: RpcError): boolean
