@@ -18,6 +18,8 @@ const seedCounts = {
   'sim:times': [10, 1000],
   'sim:mirror': [20, 2000],
   'sim:leases': [200, 5000],
+  'sim:renewals': [50, 2000],
+  'sim:failover': [50, 2000],
 }
 
 /**

@@ -1,0 +1,29 @@
+// Runs a few seeds of this simulation. `npm run sim:failover -- --seeds 2000` runs many.
+import { expect, test } from 'vitest'
+import { firstSeeds, repetitions } from '../../support/repetitions.js'
+import { bundledSimulation } from '../source-mutation.js'
+import { failoverSimulation } from './mutations.js'
+
+const { load, mutations } = bundledSimulation(failoverSimulation)
+const seeds = firstSeeds(repetitions({ always: 18, all: 200 }))
+
+test('other traffic neither prevents nor causes a failover', async () => {
+  const simulate = await load()
+  const outcomes = new Set<string>()
+  for (const seed of seeds) {
+    const { failure, statistics } = await simulate(seed, { keepTrace: false })
+    expect(failure, `seed ${seed}`).toBeUndefined()
+    for (const [name, count] of Object.entries(statistics)) if (count > 0) outcomes.add(name)
+  }
+  expect([...outcomes].sort()).toEqual(['kept', 'left'])
+})
+
+test.each(repetitions({ always: mutations.slice(0, 1), all: mutations }))(
+  'detects that $name',
+  async (mutation) => {
+    const simulate = await load(mutation)
+    let failure: string | undefined
+    for (const seed of seeds) failure ??= (await simulate(seed, { keepTrace: false })).failure
+    expect(failure).toBeDefined()
+  },
+)
