@@ -8,6 +8,8 @@ import {
   type ServerOptions,
 } from 'node:http'
 import type { Duplex } from 'node:stream'
+import { type Clock, systemClock } from '../../../platform/clock.js'
+import { HeadersDeadline, type HeadersLimits } from './headers-deadline.js'
 import { Listener, type ListenerOptions, type ListenTarget } from './listener.js'
 
 // Captured at load time, so that fake timers installed later by a test affect only the test's own
@@ -17,7 +19,13 @@ const { setImmediate } = globalThis
 /** The limit on the headers of a request. It equals that of HTTP/2; Node's default is 16 KiB. */
 const maxHeaderBytes = 64 * 1024
 
+/** These are Node's defaults. */
+const defaultHeadersTimeoutMs = 60_000
+const defaultIdleTimeoutMs = 5000
+
 interface Http1Options extends ServerOptions<typeof IncomingMessage> {
+  /** The default is the system's, so that advancing a test server's clock closes no connection. */
+  readonly clock?: Clock
   /** Handles a request with an Upgrade header, and returns whether it took over the connection. */
   readonly onUpgrade?: UpgradeHandler | undefined
   /** Called when the client sends invalid HTTP. The callback must close the connection. */
@@ -27,20 +35,35 @@ interface Http1Options extends ServerOptions<typeof IncomingMessage> {
 /** An HTTP/1.1 server for sockets that were accepted elsewhere. */
 export class Http1Server {
   readonly #server: Server
+  readonly #limits: HeadersLimits
+  readonly #deadlines = new WeakMap<Duplex, HeadersDeadline>()
   #isDraining = false
 
-  constructor({ onUpgrade, onClientError, ...options }: Http1Options, onRequest: RequestListener) {
+  constructor(
+    { onUpgrade, onClientError, clock = systemClock, ...options }: Http1Options,
+    onRequest: RequestListener,
+  ) {
+    this.#limits = {
+      clock,
+      headersTimeoutMs: options.headersTimeout ?? defaultHeadersTimeoutMs,
+      idleTimeoutMs: options.keepAliveTimeout ?? defaultIdleTimeoutMs,
+    }
     this.#server = createServer(
-      { maxHeaderSize: maxHeaderBytes, ...options },
+      { maxHeaderSize: maxHeaderBytes, ...options, headersTimeout: 0 },
       (request, response) => {
-        // A keep-alive connection becomes idle after its response, and must not delay shutdown.
+        const deadline = this.#deadlines.get(request.socket)
+        deadline?.beginRequest()
         response.once('close', () => {
+          deadline?.endRequest()
+          // A keep-alive connection becomes idle after its response, and must not delay shutdown.
           if (this.#isDraining) setImmediate(() => this.#server.closeIdleConnections())
         })
         onRequest(request, response)
       },
     )
     if (onUpgrade !== undefined) {
+      // If the upgrade is declined, `accept` starts a new deadline.
+      this.#server.on('upgrade', ({ socket }) => this.#deadlines.get(socket)?.cancel())
       this.#server.on(
         'upgrade',
         upgradeOrFallBack(onUpgrade, (socket) => this.accept(socket)),
@@ -53,6 +76,7 @@ export class Http1Server {
   }
 
   accept(socket: Duplex): void {
+    this.#deadlines.set(socket, new HeadersDeadline(socket, this.#limits))
     this.#server.emit('connection', socket)
   }
 
