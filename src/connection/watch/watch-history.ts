@@ -17,14 +17,13 @@
 import { type Event, Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type {
   RangeRequest,
-  RangeResponse,
   ResponseHeader,
   WatchCreateRequest,
   WatchResponse,
 } from '../../protocol/etcd/gen/rpc.js'
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { findDiscontinuity } from '../cluster-position.js'
-import { isTransientFailure } from '../failure-rules.js'
+import { isEventMissing, type KnownEvent, type ReadRange, unlessRejected } from './event-check.js'
 
 type WatchedKeys = Partial<WatchCreateRequest> & { key: Buffer }
 type KeyState = Pick<KeyValue, 'key' | 'value' | 'mod_revision'>
@@ -66,9 +65,6 @@ export class BaselineBuilder {
     return { revision: BigInt(revision), keyCount: this.#keyCount, newestKey }
   }
 }
-
-/** Sends a linearizable read. */
-export type ReadRange = (request: Partial<RangeRequest>) => Promise<RangeResponse>
 
 /**
  * The maximum number of keys in a range that is searched for modifications that the watch did not
@@ -155,19 +151,13 @@ export class WatchHistory {
   async #isLastChangeMissing(revision: bigint, read: ReadRange): Promise<boolean> {
     const last = this.#lastChanged
     if (last === undefined) return false
-    const readAt = async ({ key }: KeyState, at: bigint) =>
-      (await unlessRejected(read({ key, revision: String(at) })))?.kvs
-    const isPutMissing = async (put: KeyState, at: bigint): Promise<boolean> => {
-      const kvs = await readAt(put, at)
-      if (kvs === undefined) return false
-      return !kvs.some((kv) => kv.mod_revision === put.mod_revision && kv.value.equals(put.value))
-    }
-    if (this.#lastEvent?.type !== Event_EventType.DELETE) return isPutMissing(last, revision)
-    if ((await readAt(last, revision))?.length === 1) return true
-    if ((await readAt(last, BigInt(last.mod_revision) - 1n))?.length === 0) return true
+    const event = toKnownPut(last)
+    if (this.#lastEvent?.type !== Event_EventType.DELETE)
+      return isEventMissing(event, read, revision)
+    if (await isEventMissing({ ...event, hasValue: undefined }, read, revision)) return true
     // Two histories can have the same deletion by chance, so the put before it is compared too.
     const put = this.#lastPut?.kv ?? this.#baseline?.newestKey
-    return put !== undefined && isPutMissing(put, BigInt(put.mod_revision))
+    return put !== undefined && isEventMissing(toKnownPut(put), read)
   }
 
   /** Returns whether keys were written or deleted after the last change that the consumer saw. */
@@ -201,15 +191,8 @@ const positionOf = ({ cluster_id, revision, raft_term }: ResponseHeader) => ({
   raftTerm: BigInt(raft_term),
 })
 
-/**
- * Returns undefined if the server rejects a read, which is inconclusive: the revision may have been
- * compacted, or the user may have lost a permission.
- */
-async function unlessRejected<T>(read: Promise<T>): Promise<T | undefined> {
-  try {
-    return await read
-  } catch (error) {
-    if (isTransientFailure(error)) throw error
-    return undefined
-  }
-}
+const toKnownPut = ({ key, value, mod_revision }: KeyState): KnownEvent => ({
+  key,
+  revision: BigInt(mod_revision),
+  hasValue: (stored) => stored.equals(value),
+})

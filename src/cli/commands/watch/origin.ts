@@ -4,13 +4,17 @@
 import { findDiscontinuity, type KnownPosition } from '../../../connection/cluster-position.js'
 import type { Connection, WatchCreate } from '../../../connection/connect.js'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
+import { isKineHeader } from '../../../connection/known-server.js'
+import { isEventMissing } from '../../../connection/watch/event-check.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
+import { type EventRecord, isEventRecord, toKnownEvent } from './last-event.js'
 
 export interface Origin {
   /** The cluster when the watch began. `appliedIndexOffset` is at most the true one. */
   readonly position: KnownPosition
   /** The key and the end of the range, each in base64. */
   readonly range: string
+  readonly lastEvent?: EventRecord | undefined
 }
 
 /** Persisted format: the file `.NAME.tsctl-origin` beside a state file. */
@@ -21,24 +25,27 @@ interface StoredOrigin {
   readonly raftTerm: string
   readonly appliedIndexOffset: number | undefined
   readonly range: string
+  /** It is absent before the first event, and in the files of earlier releases. */
+  readonly lastEvent: EventRecord | undefined
 }
 
 export const formatRange = ({ key, range_end: end = Buffer.alloc(0) }: WatchCreate): string =>
   `${key.toString('base64')} ${end.toString('base64')}`
 
-/** Returns the start of the file. Its length is fixed, so that it can be overwritten in place. */
-export const formatRevisions = (previous: bigint, next: bigint): string =>
-  `{"stateRevisions":["${previous}","${next}"],`.padEnd(64)
-
-export function formatOrigin({ position, range }: Origin, stateRevision: bigint): string {
-  const rest: Omit<StoredOrigin, 'stateRevisions'> = {
+export function formatOrigin(
+  { position, range, lastEvent }: Origin,
+  stateRevisions: readonly bigint[],
+): string {
+  const stored: StoredOrigin = {
+    stateRevisions: stateRevisions.map(String),
     clusterId: position.clusterId,
     revision: String(position.revision),
     raftTerm: String(position.raftTerm ?? 0n),
     appliedIndexOffset: position.appliedIndexOffset,
     range,
+    lastEvent,
   }
-  return `${formatRevisions(stateRevision, stateRevision)}${JSON.stringify(rest).slice(1)}\n`
+  return JSON.stringify(stored)
 }
 
 /** Returns undefined if the text is damaged, or was not written for this revision. */
@@ -48,7 +55,8 @@ export function parseOrigin(text: string, stateRevision: bigint): Origin | undef
     if (!stored.stateRevisions.includes(String(stateRevision))) return undefined
     const { clusterId, appliedIndexOffset, range } = stored
     const counters = { revision: BigInt(stored.revision), raftTerm: BigInt(stored.raftTerm) }
-    return { position: { clusterId, ...counters, appliedIndexOffset }, range }
+    const lastEvent = isEventRecord(stored.lastEvent) ? stored.lastEvent : undefined
+    return { position: { clusterId, ...counters, appliedIndexOffset }, range, lastEvent }
   } catch {
     return undefined
   }
@@ -62,7 +70,8 @@ interface OriginParams {
 
 /**
  * Returns the present origin, and the evidence if the cluster has another history than `saved`.
- * A restored cluster often keeps its ID, and then only the length of its log shows the restore.
+ * A restored cluster often keeps its ID, and then the length of its log may show the restore. If a
+ * data directory was copied back, only the last event does.
  */
 export async function readOrigin(
   { connection, createRequest, call }: OriginParams,
@@ -96,5 +105,14 @@ export async function readOrigin(
     raftTerm: 'its Raft term is lower than before',
     appliedIndexOffset: 'its Raft log has started again',
   }
-  return { origin, evidence: discontinuity && evidence[discontinuity] }
+  if (discontinuity !== undefined) return { origin, evidence: evidence[discontinuity] }
+  const { lastEvent } = saved
+  // Some versions of kine report a key as missing at a revision that is merely compacted.
+  if (lastEvent === undefined || isKineHeader(header)) return { origin, evidence: undefined }
+  const event = toKnownEvent(lastEvent)
+  const isMissing =
+    event.revision > position.revision ||
+    (await isEventMissing(event, (request) => connection.kv.range(request, call)))
+  if (!isMissing) return { origin: { ...origin, lastEvent }, evidence: undefined }
+  return { origin, evidence: `it no longer has the event of revision ${event.revision}` }
 }

@@ -13,6 +13,7 @@ import { LinkedAbortController } from '../../../connection/linked-abort.js'
 import type { Event } from '../../../protocol/etcd/gen/kv.js'
 import { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
+import { retryAfterOutages } from './outage.js'
 import type { EventFilter } from './rows.js'
 import type { StateFile } from './state-file.js'
 import { checkpointAfter, type WatchStep } from './step.js'
@@ -42,10 +43,14 @@ export async function* startResumableWatch(
   let hasResponse = false
   try {
     await using state = stateFile === undefined ? undefined : await openState(ctx, stateFile)
-    const { checkpoint, origin } = (await state?.resume(ctx, createRequest)) ?? {}
-    const params = { connection, createRequest, checkpoint, origin, signal }
-    const steps = watchSteps(ctx, params, options)
-    let previous = checkpoint ?? { revision: 0n, extraEvents: 0 }
+    await state?.resume(ctx, createRequest)
+    const startSteps = () => {
+      const { checkpoint, origin } = state?.saved ?? {}
+      return watchSteps(ctx, { connection, createRequest, checkpoint, origin, signal }, options)
+    }
+    const retryOptions = { connection, signal, waitsAtStart: timeoutMs !== undefined }
+    const steps = state ? retryAfterOutages(ctx, startSteps, retryOptions) : startSteps()
+    let previous = state?.saved.checkpoint ?? { revision: 0n, extraEvents: 0 }
     for await (const step of steps) {
       if (step.kind === 'origin') state?.setOrigin(step.origin)
       else hasResponse = true
@@ -59,14 +64,15 @@ export async function* startResumableWatch(
       if (response && (events.length > 0 || response.canceled || createRequest.progress_notify))
         yield { ...response, events }
       const nextCheckpoint = checkpointAfter(step, events.length, previous)
-      if (nextCheckpoint !== undefined) await state?.write(nextCheckpoint)
+      if (nextCheckpoint !== undefined) await state?.write(nextCheckpoint, events)
       previous = nextCheckpoint ?? previous
       if (remainingCount <= 0) return
     }
   } catch (error) {
     // The timeout has canceled the read with which --initial and --state begin.
     const isTimedOut = timeoutController.signal.aborted && error instanceof ContextError
-    if (!isTimedOut || hasResponse) throw error
+    if (!isTimedOut) throw error
+    if (hasResponse) throw new CommandError('timed out while reading the keys', { cause: error })
   } finally {
     timer?.cancel()
   }

@@ -18,8 +18,10 @@ import { FileClaim } from '../../../data/claim/file-claim.js'
 import type { FileHandle, Files } from '../../../platform/files.js'
 import { hasErrorCode, OperatingError } from '../../../platform/operating-error.js'
 import { systemErrorText } from '../../../platform/system-error.js'
+import type { Event } from '../../../protocol/etcd/gen/kv.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
-import { formatOrigin, formatRange, formatRevisions, type Origin, parseOrigin } from './origin.js'
+import { recordNewest } from './last-event.js'
+import { formatOrigin, formatRange, type Origin, parseOrigin } from './origin.js'
 
 /** A disk writes one sector completely or not at all. */
 const sectorBytes = 512
@@ -36,11 +38,11 @@ export class StateFile implements AsyncDisposable {
   readonly #originPath: string
   /** The size of the file, once this process has written a checkpoint. */
   #sizeBytes: number | undefined
-  #revision = 0n
+  #saved: SavedState = {}
   /** The origin that the next checkpoint is the first to have. */
   #newOrigin: Origin | undefined
   /** The origin file stays open, so that a checkpoint costs only one more system call. */
-  #originHandle: FileHandle | undefined
+  #originFile: { readonly handle: FileHandle; readonly sizeBytes: number } | undefined
 
   private constructor(name: string, claim: FileClaim, files: Files) {
     this.#name = name
@@ -56,17 +58,22 @@ export class StateFile implements AsyncDisposable {
   }
 
   /**
-   * Returns where the last run ended: no checkpoint if the file is missing or empty, and no origin
+   * Reads where the last run ended: no checkpoint if the file is missing or empty, and no origin
    * if it was edited. Throws if the next checkpoint could not be saved.
    */
-  async resume(ctx: Pick<CommandContext, 'mistake'>, request: WatchCreate): Promise<SavedState> {
+  async resume(ctx: Pick<CommandContext, 'mistake'>, request: WatchCreate): Promise<void> {
     const saved = await this.#read()
     if (saved.origin !== undefined && saved.origin.range !== formatRange(request)) {
       const problem = `${this.#name} was saved by a watch of other keys, so changes may be skipped`
       ctx.mistake(`${problem}; give each watch its own file`)
     }
     await this.#checkReplaceable()
-    return saved
+    this.#saved = saved
+  }
+
+  /** The last checkpoint of this or an earlier run, with its origin. */
+  get saved(): SavedState {
+    return this.#saved
   }
 
   async #read(): Promise<SavedState> {
@@ -95,16 +102,22 @@ export class StateFile implements AsyncDisposable {
     this.#newOrigin = origin
   }
 
-  async write(checkpoint: Checkpoint): Promise<void> {
+  /** Saves the checkpoint that the consumer has reached by handling `events`. */
+  async write(checkpoint: Checkpoint, events: readonly Event[] = []): Promise<void> {
     const { revision } = checkpoint
-    const origin = this.#newOrigin
+    const isNew = this.#newOrigin !== undefined
+    const base = this.#newOrigin ?? this.#saved.origin
+    const origin = base && { ...base, lastEvent: recordNewest(events, base.lastEvent) }
     // The origin accepts both revisions, because the process may be killed between the two writes.
-    if (origin === undefined)
-      await this.#originHandle?.write([Buffer.from(formatRevisions(this.#revision, revision))], 0)
+    if (origin && !isNew)
+      await this.#updateOrigin(
+        formatOrigin(origin, [this.#saved.checkpoint?.revision ?? 0n, revision]),
+      )
     await this.#writeCheckpoint(Buffer.from(`${formatCheckpoint(checkpoint)}\n`))
-    this.#revision = revision
     // A new origin comes second, or a kill could pair it with a checkpoint of another history.
-    if (origin !== undefined) await this.#replaceOrigin(origin)
+    if (origin && isNew) await this.#replaceOrigin(formatOrigin(origin, [revision]))
+    this.#saved = { checkpoint, origin }
+    this.#newOrigin = undefined
   }
 
   async #writeCheckpoint(content: Buffer): Promise<void> {
@@ -121,12 +134,18 @@ export class StateFile implements AsyncDisposable {
     }
   }
 
-  async #replaceOrigin(origin: Origin): Promise<void> {
-    await this.#originHandle?.close()
-    const content = Buffer.from(formatOrigin(origin, this.#revision))
-    await this.#claim.replace(content, path.basename(this.#originPath))
-    this.#originHandle = await this.#files.open(this.#originPath, 'write')
-    this.#newOrigin = undefined
+  async #updateOrigin(text: string): Promise<void> {
+    const file = this.#originFile
+    if (file === undefined || text.length >= file.sizeBytes) return this.#replaceOrigin(text)
+    await file.handle.write([pad(text, file.sizeBytes)], 0)
+  }
+
+  /** The file is padded to whole sectors, so that events with other keys fit in place. */
+  async #replaceOrigin(text: string): Promise<void> {
+    await this.#originFile?.handle.close()
+    const sizeBytes = Math.ceil((text.length + 1) / sectorBytes) * sectorBytes
+    await this.#claim.replace(pad(text, sizeBytes), path.basename(this.#originPath))
+    this.#originFile = { handle: await this.#files.open(this.#originPath, 'write'), sizeBytes }
   }
 
   async #readText(file: string): Promise<string> {
@@ -135,9 +154,12 @@ export class StateFile implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#claim.release()
-    await this.#originHandle?.close()
+    await this.#originFile?.handle.close()
   }
 }
+
+const pad = (text: string, sizeBytes: number): Buffer =>
+  Buffer.from(`${text.padEnd(sizeBytes - 1)}\n`)
 
 const rethrowUnwritable =
   (name: string) =>

@@ -49,12 +49,13 @@ export async function* watchSteps(
   }
   const { connection, signal, checkpoint } = params
   const call = { deadlineMs: ctx.globals.commandTimeoutMs, signal }
+  const waitsForLeader = stateFile !== undefined
   const findOrigin = async (saved?: Origin) =>
     stateFile === undefined
       ? undefined
       : (await import('./origin.js')).readOrigin({ ...params, call }, saved)
   if (checkpoint === undefined && !initial) {
-    for await (const response of connection.watch(request, { signal })) {
+    for await (const response of connection.watch(request, { signal, waitsForLeader })) {
       yield { kind: 'response', response }
       if (!response.created) continue
       // The first checkpoint is the revision at which the watch was created. Every later change
@@ -100,6 +101,7 @@ export async function* watchSteps(
       ...params,
       createRequest: request,
       checkpoint: position,
+      waitsForLeader,
     })
     if (resumeFailure === undefined) return
     position = restartAfter(resumeFailure)
@@ -137,9 +139,9 @@ interface ResumeFailure {
  */
 async function* resumeWatch(
   ctx: CommandContext,
-  params: WatchParams & { checkpoint: Checkpoint },
+  params: WatchParams & { checkpoint: Checkpoint; waitsForLeader: boolean },
 ): AsyncGenerator<WatchStep, ResumeFailure | undefined, undefined> {
-  const { connection, createRequest, checkpoint, signal } = params
+  const { connection, createRequest, checkpoint, signal, waitsForLeader } = params
   const { revision } = checkpoint
   const startRevision = revision + 1n
   const clusterRevision = await fetchCurrentRevision(ctx, params)
@@ -152,7 +154,7 @@ async function* resumeWatch(
   let deliveredRevision = String(revision)
   for await (const response of connection.watch(
     { ...createRequest, start_revision: String(startRevision) },
-    { signal, baseline: { revision } },
+    { signal, waitsForLeader, baseline: { revision } },
   )) {
     if (isHistoryChanged(response)) return { reason: 'the cluster was restored', isRestored: true }
     if (response.canceled && response.compact_revision !== '0') {

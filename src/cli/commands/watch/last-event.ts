@@ -1,0 +1,45 @@
+// `watch --state` records the last event that it has handled, so that its next run can confirm that
+// the cluster still has it. The counters of a cluster do not show every restore.
+import { createHash } from 'node:crypto'
+import type { KnownEvent } from '../../../connection/watch/event-check.js'
+import { type Event, Event_EventType } from '../../../protocol/etcd/gen/kv.js'
+
+/** Persisted format: the field `lastEvent` of an origin file. */
+export interface EventRecord {
+  readonly revision: string
+  /** The SHA-256 of the value, in base64. A deletion has none. */
+  readonly digest: string | undefined
+  /** The key, in base64. */
+  readonly key: string
+}
+
+const digestOf = (value: Buffer): string => createHash('sha256').update(value).digest('base64')
+
+/** Returns the record of the event with the highest revision. A listing is not in that order. */
+export function recordNewest(
+  events: readonly Event[],
+  previous: EventRecord | undefined,
+): EventRecord | undefined {
+  let newest: Event | undefined
+  let newestRevision = Number(previous?.revision ?? 1)
+  for (const event of events) {
+    const revision = Number(event.kv?.mod_revision ?? 0)
+    if (revision < newestRevision) continue
+    newest = event
+    newestRevision = revision
+  }
+  if (newest?.kv === undefined) return previous
+  const { key, value, mod_revision: revision } = newest.kv
+  const digest = newest.type === Event_EventType.DELETE ? undefined : digestOf(value)
+  return { revision, digest, key: key.toString('base64') }
+}
+
+/** Returns whether a record from a file is intact. */
+export const isEventRecord = (record: Partial<EventRecord> | undefined): boolean =>
+  typeof record?.key === 'string' && /^\d{1,19}$/.test(record.revision ?? '')
+
+export const toKnownEvent = ({ revision, digest, key }: EventRecord): KnownEvent => ({
+  key: Buffer.from(key, 'base64'),
+  revision: BigInt(revision),
+  hasValue: digest === undefined ? undefined : (value) => digestOf(value) === digest,
+})

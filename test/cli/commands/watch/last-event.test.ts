@@ -1,0 +1,110 @@
+// Tests that `watch --state` confirms its last event. A second server stands for a data directory
+// that was copied back: it has another history, but its counters and its ID show nothing.
+import { readFile, writeFile } from 'node:fs/promises'
+import { describe, expect, test } from 'vitest'
+import { temporaryDir } from '../../../storage/bbolt/databases.js'
+import { startEmbedded } from '../../../support/embedded.js'
+import { describeWithEtcd, startRealEtcd } from '../../../support/real-etcd.js'
+import { repetitions } from '../../../support/repetitions.js'
+import { run } from '../../framework/run.js'
+
+type StartServer = () => Promise<AsyncDisposable & { endpoint: string }>
+
+interface Case {
+  readonly name: string
+  /** The commands that have made each history. */
+  readonly before: string
+  readonly after: string
+  /** Whether the first run lists the keys, instead of receiving their events. */
+  readonly isListed?: true
+  readonly isReleasedFile?: true
+  readonly isRefused?: true
+}
+
+const longKey = 'k'.repeat(2000)
+const deletion = 'put a 1, del a'
+
+const cases: readonly Case[] = [
+  { name: 'the same put', before: 'put a 1', after: 'put a 1' },
+  { name: 'another value', before: 'put a 1', after: 'put a 2', isRefused: true },
+  {
+    name: 'another key',
+    before: `put a 1, put ${longKey} 1`,
+    after: 'put a 1, put b 1',
+    isRefused: true,
+  },
+  { name: 'an older put', before: 'put a 1, put a 1', after: 'put a 1, put b 1', isRefused: true },
+  { name: 'the same deletion', before: deletion, after: deletion },
+  { name: 'no deletion', before: deletion, after: 'put a 1, put b 1', isRefused: true },
+  {
+    name: 'the deletion of another key',
+    before: deletion,
+    after: 'put b 1, del b',
+    isRefused: true,
+  },
+  { name: 'a compaction at the deletion', before: deletion, after: `${deletion}, compaction 3` },
+  {
+    name: 'another newest key of a listing',
+    before: 'put b 1, put a 1',
+    after: 'put b 1, put a 2',
+    isListed: true,
+    isRefused: true,
+  },
+  { name: 'a file without an event', before: 'put a 1', after: 'put a 2', isReleasedFile: true },
+]
+
+async function check(start: StartServer, { before, after, ...expected }: Case): Promise<void> {
+  await using dir = await temporaryDir()
+  const state = dir.file('state')
+  async function watchHistory(history: string, ...flags: string[]) {
+    await using server = await start()
+    const tsctl = (...args: string[]) =>
+      run([`--endpoints=${server.endpoint}`, ...args], { connection: 'real' })
+    for (const line of history.split(', ')) expect((await tsctl(...line.split(' '))).code).toBe(0)
+    return await tsctl('watch', 'a', 'z', '--state', state, ...flags)
+  }
+  await writeFile(state, expected.isListed ? '' : '1\n')
+  await watchHistory(before, '--initial', `--count=${before.split(', ').length}`)
+  const originFile = dir.file('.state.tsctl-origin')
+  const { stateRevisions, range, lastEvent } = JSON.parse(await readFile(originFile, 'utf8'))
+  const origin = { stateRevisions, range, revision: '1', raftTerm: '0' }
+  await writeFile(
+    originFile,
+    JSON.stringify(expected.isReleasedFile ? origin : { ...origin, lastEvent }),
+  )
+  const { code, shown } = await watchHistory(`${after}, put next 1`, '--count=1')
+  expect(`${code} ${shown}`).toMatch(
+    expected.isRefused ? /^1 Error: .*no longer has the event/ : /^0 PUT\nnext\n1\n$/,
+  )
+}
+
+const startBundled = () => startEmbedded({ storage: 'memory' })
+
+describe('the bundled server', () => {
+  test.each(cases)('with $name', (it) => check(startBundled, it))
+
+  test('a run without events keeps the record, and a compacted one is not checked', async () => {
+    await using dir = await temporaryDir()
+    await using server = await startBundled()
+    const tsctl = (...args: string[]) =>
+      run([`--endpoints=${server.endpoint}`, ...args], { connection: 'real' })
+    const watch = (count: number) =>
+      tsctl('watch', 'a', '--initial', '--state', dir.file('state'), `--count=${count}`)
+    for (const key of ['a', 'b', 'c']) await tsctl('put', key, '1')
+    await watch(1)
+    await tsctl('compaction', '3')
+    expect((await watch(0)).shown).toBe('')
+    const origin = JSON.parse(await readFile(dir.file('.state.tsctl-origin'), 'utf8'))
+    expect(origin.lastEvent).toEqual({
+      revision: '2',
+      key: 'YQ==',
+      digest: 'a4ayc/80/OGda4BO/1o/V0etpOqiLx1JwB5S3beHW0s=',
+    })
+  })
+})
+
+if (repetitions({ always: false, all: true })) {
+  describeWithEtcd('etcd', () => {
+    test.each(cases)('with $name', (it) => check(() => startRealEtcd(), it))
+  })
+}

@@ -1,0 +1,51 @@
+// Tests which watches outlast a lost quorum and the restart of their cluster.
+import { writeFile } from 'node:fs/promises'
+import { expect, test } from 'vitest'
+import { temporaryDir } from '../../../storage/bbolt/databases.js'
+import { startEmbeddedCluster } from '../../../support/embedded-cluster.js'
+import { liveRun } from '../../framework/live-run.js'
+import { run } from '../../framework/run.js'
+
+test('a watch with --state reports the outage and resumes, and other watches end', async () => {
+  await using dir = await temporaryDir()
+  const flags = ['--heartbeat-interval=20', '--election-timeout=200']
+  await using cluster = await startEmbeddedCluster({
+    programs: ['tsctl', 'tsctl'],
+    bundledFlags: flags,
+  })
+  const [first, second] = cluster.members
+  const endpoints = `--endpoints=${first.endpoint}`
+  const put = (value: string) => run([endpoints, 'put', 'k', value], { connection: 'real' })
+  const watch = (...args: string[]) => liveRun([endpoints, 'watch', 'k', ...args])
+  await put('before')
+  const running = watch('--initial', '--count=3', '--state', dir.file('running'))
+  const stateless = watch('--initial')
+  await Promise.all([running, stateless].map((it) => it.waitForOutput(/before/)))
+  await put('during')
+  await Promise.all([running, stateless].map((it) => it.waitForOutput(/during/)))
+
+  await second.stop('SIGKILL')
+  expect(await stateless.code).toBe(5)
+  for (const name of ['starting', 'expiring']) await writeFile(dir.file(name), '3\n')
+  const starting = watch(
+    '--count=1',
+    '--timeout=10m',
+    '--command-timeout=1s',
+    '--state',
+    dir.file('starting'),
+  )
+  const expiring = watch('--timeout=2s', '--command-timeout=1s', '--state', dir.file('expiring'))
+  const firstRun = watch('--timeout=2s', '--state', dir.file('first'))
+  await running.waitForOutput(/the cluster is unavailable, retrying: .*no leader/)
+  await starting.waitForOutput(/the cluster is unavailable, retrying/)
+  expect([await expiring.code, await firstRun.code]).toEqual([2, 2])
+
+  await first.stop('SIGKILL')
+  await Promise.all([first.start(), second.start()])
+  await put('after')
+  expect([await starting.code, starting.stdout()]).toEqual([0, 'PUT\nk\nafter\n'])
+  expect([await running.code, running.stdout().split('PUT\nk\n')]).toEqual([
+    0,
+    ['', 'before\n', 'during\n', 'after\n'],
+  ])
+})
