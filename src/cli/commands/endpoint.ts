@@ -4,6 +4,7 @@
 import type { Connection } from '../../connection/connect.js'
 import { shortageOf } from '../../connection/diagnosis/member-status.js'
 import { ConnectionError, UnsupportedError } from '../../connection/errors.js'
+import { isAccessRefused } from '../../connection/login.js'
 import type { ReachedMember } from '../../connection/reach-member.js'
 import { errorMessage } from '../../platform/error-message.js'
 import { ExitCode } from '../../platform/exit-codes.js'
@@ -38,7 +39,7 @@ import {
   UsageError,
 } from '../framework/command.js'
 import { parseEnvVariable } from '../framework/flags/settings.js'
-import { looksForMistakes } from '../framework/hints/shows-hints.js'
+import { looksForMistakes, showsHints } from '../framework/hints/shows-hints.js'
 import { alarmName } from '../output/response-text.js'
 import type { EndpointHealth, EndpointResponse } from '../output/result.js'
 
@@ -165,9 +166,14 @@ interface EndpointQuery<T> {
   send(connection: Connection, budget: Budget): Promise<T>
 }
 
+/** Returns whether a login has failed because of its member, so that another may accept it. */
+const isLoginUnavailable = (error: unknown): boolean =>
+  error instanceof ConnectionError && error.code === 'notConnected' && !isAccessRefused(error.cause)
+
 /**
  * Sends a request to each endpoint in turn. A failure is reported immediately and does not stop the
- * loop, unless `isFatalError` classifies it as fatal.
+ * loop, unless `isFatalError` classifies it as fatal. As in etcdctl, that includes a login at a
+ * member that is down. On a terminal, the caller throws that error only after the rows.
  */
 async function queryEachEndpoint<T extends { header?: ResponseHeader | undefined }>(
   ctx: CommandContext,
@@ -182,7 +188,7 @@ async function queryEachEndpoint<T extends { header?: ResponseHeader | undefined
         rows.push({ endpoint, response: await send(connection, ctx.startCommandTimeout()) }),
       )
     } catch (error) {
-      if (isFatalError(error)) throw error
+      if (isFatalError(error) && !(showsHints(ctx) && isLoginUnavailable(error))) throw error
       ctx.writeStderr(
         `Failed to get the ${subject} of endpoint ${target.endpoint} (${errorMessage(error)})\n`,
       )
@@ -243,7 +249,8 @@ export const endpointCommand = defineGroup(
         const hasLegacyColumns = options.isLegacy && /^(simple|table)$/.test(ctx.outputFormat)
         await ctx.print({ kind: 'endpointStatus', rows, hasLegacyColumns })
         if (failures.length === 0) return
-        throw new CommandExit(ExitCode.failure, { cause: new AggregateError(failures) })
+        const cause = new AggregateError(failures)
+        throw failures.find(isFatalError) ?? new CommandExit(ExitCode.failure, { cause })
       },
     }),
     hashkv: subcommand('Prints the hash of the key-value history of each endpoint', {
@@ -258,7 +265,7 @@ export const endpointCommand = defineGroup(
           send: ({ maintenance }, budget) => maintenance.hashKV(request, budget()),
         })
         await ctx.print({ kind: 'endpointHashKv', rows })
-        if (failures.length > 0) throw failures.at(-1)
+        if (failures.length > 0) throw failures.find(isFatalError) ?? failures.at(-1)
       },
     }),
   },

@@ -256,6 +256,10 @@ async function runLocked(
   if (loss.isDetected) throw sessionExpiredError()
   const stdin = passesStdin ? 'inherit' : 'ignore'
   const exitStatus = await supervise(ctx, command, env, { stdin, termination: loss.detected })
+  if (loss.isDetected) {
+    const cause = session.lost.aborted ? 'the lock was lost' : 'the lock could not be renewed'
+    ctx.warning(`${cause}, so the command was terminated`)
+  }
   // If the machine slept, the command may have finished without the lock.
   if (loss.isDetected || !(await session.confirm())) throw sessionExpiredError()
   const unlockPromise = mutex.unlock(ctx.commandTimeout())

@@ -98,7 +98,8 @@ async function readHealth(
   ctx: CommandContext,
   { waitMs, ...options }: Omit<HealthWait, 'waitMs'> & { waitMs: number | undefined },
 ) {
-  if (waitMs === undefined) return surveyHealth(ctx, options.timeout)
+  if (waitMs === undefined)
+    return surveyHealth(ctx, { ...options.timeout, acceptsPlaceholders: true })
   const { waitForHealth } = await import('./status/wait.js')
   return waitForHealth(ctx, { waitMs, ...options })
 }
@@ -108,7 +109,11 @@ async function watchStatus(ctx: CommandContext, timeout: MemberTimeout): Promise
   let knownMembers: readonly Member[] | undefined
   let backup: BackupHealth | undefined
   for (let refresh = 0; !ctx.signal.aborted; refresh++) {
-    const survey = await surveyHealth(ctx, { ...timeout, fallbackMembers: knownMembers })
+    const survey = await surveyHealth(ctx, {
+      ...timeout,
+      fallbackMembers: knownMembers,
+      acceptsPlaceholders: true,
+    })
     const health = await withQuotas(ctx, survey, timeout)
     if (ctx.signal.aborted) return
     if (ctx.isInteractive) await ctx.write(clearScreen)

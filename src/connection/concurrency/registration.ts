@@ -25,6 +25,9 @@ const retryDelayMs = 500
 /** The timeout of each attempt. */
 const attemptTimeoutMs = 5000
 
+/** Why a key is no longer registered. After the last two, it may well still exist. */
+export type KeyLoss = 'deleted' | 'overwritten' | 'notRenewed' | 'notChecked'
+
 interface RegistrationOptions extends SessionListeners {
   key: Buffer
   value: Buffer
@@ -34,7 +37,7 @@ interface RegistrationOptions extends SessionListeners {
   /** The call options for the initial write. */
   call?: CallOptions
   /** Called whenever the key is lost or restored. It must not throw. */
-  onChange?(isThere: boolean): void
+  onChange?(isThere: boolean, loss: KeyLoss | undefined): void
   /**
    * Called once if the lease is lost and the cluster refuses the user or the client certificate.
    * The attempts continue. It must not throw.
@@ -175,7 +178,8 @@ export class KeyRegistration implements Registration {
     const write = { key: this.#options.key, computeValue, isRepeatable: true }
     const { header, isWritten, previous } = await compareAndSwap(this.#connection, write, call)
     for (const leaseId of this.#leaseIds) if (leaseId !== lease) this.#leaseIds.delete(leaseId)
-    this.#setRegistered(!isOwnedByOther && (await session.confirm()))
+    if (isOwnedByOther) this.#setLoss('overwritten')
+    else this.#setLoss((await session.confirm()) ? undefined : 'notRenewed')
     // `set` may have been called during the write.
     if (value !== this.#value) await this.set(this.#value, call)
     if (isWritten) return this.#afterWrite(value, header)
@@ -187,10 +191,12 @@ export class KeyRegistration implements Registration {
     return { range: { key }, header, kv: { key, value, mod_revision: header?.revision ?? '0' } }
   }
 
-  #setRegistered(isThere: boolean): void {
+  /** Without a `loss`, the key is registered. */
+  #setLoss(loss: KeyLoss | undefined): void {
+    const isThere = loss === undefined
     if (this.#isRegistered === isThere || this.#abortController.signal.aborted) return
     this.#isRegistered = isThere
-    this.#options.onChange?.(isThere)
+    this.#options.onChange?.(isThere, loss)
   }
 
   /** Restores the key whenever it is lost, until `end()` is called or the connection is closed. */
@@ -203,14 +209,14 @@ export class KeyRegistration implements Registration {
       try {
         if (state !== undefined) await this.#waitUntilLost(session, state)
         if (session.lost.aborted) {
-          this.#setRegistered(false)
+          this.#setLoss('notRenewed')
           session = await this.#openSession(call)
         }
         state = await this.#restoreKey(session, call)
         isRefused = false
       } catch (error) {
         // etcd is unreachable or rejects the user, so the key is not known to exist.
-        this.#setRegistered(false)
+        this.#setLoss(session.lost.aborted ? 'notRenewed' : 'notChecked')
         if (isCanceledByCaller(error)) return
         if ((isAccessRefused(error) || isCertificateRefused(error)) && !isRefused) {
           isRefused = session.lost.aborted
@@ -231,10 +237,9 @@ export class KeyRegistration implements Registration {
     try {
       for await (const { events } of eventsAfter(this.#connection, state, stop.signal)) {
         const last = events.at(-1)
-        const isDeleted = last?.type === Event_EventType.DELETE
-        const isOurs = !isDeleted && last?.kv?.lease === session.leaseId
-        this.#setRegistered(isOurs && (this.#isRegistered || (await session.confirm())))
-        if (isDeleted) return
+        if (last?.type === Event_EventType.DELETE) return this.#setLoss('deleted')
+        if (last?.kv?.lease !== session.leaseId) this.#setLoss('overwritten')
+        else if (!this.#isRegistered && (await session.confirm())) this.#setLoss(undefined)
       }
     } finally {
       stop.abort()

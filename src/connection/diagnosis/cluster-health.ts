@@ -21,7 +21,7 @@ import { hexId } from '../../protocol/etcd/ids.js'
 import { quorumSize } from '../../protocol/etcd/quorum-size.js'
 import { isKineHeader } from '../known-server.js'
 import { isSameAddress, routeAdvice } from '../reach-member.js'
-import { isUnlisted, type MemberView } from './cluster-view.js'
+import { hasPlaceholders, isUnlisted, type MemberView } from './cluster-view.js'
 import { type MemberQuotas, spaceOf } from './database-space.js'
 import { diagnosisTable, type Observation, type Symptom } from './diagnosis.js'
 import { type EndpointView, hasNoId, type StatusResult } from './endpoint-query.js'
@@ -97,6 +97,7 @@ const hasStatus = <View extends MemberView>(view: View): view is View & Reporter
   view.result !== undefined
 
 export function assessCluster(reports: ClusterReports): ClusterHealth {
+  if (hasPlaceholders(reports.members)) return assessPlaceholders(reports)
   if (isUnlisted(reports.members)) return assessUnlisted(reports)
   const allViews = withRouteProblems(reports)
   const reference = findReference({ ...reports, members: allViews })
@@ -481,6 +482,28 @@ function findFullDatabases(
   if (full.length === 0 || alarms.some(({ type }) => type === 'NOSPACE')) return undefined
   const facts = { members: full.map(memberLabel).join(', ') }
   return { symptom: 'quotaReached', facts, memberIds: [] }
+}
+
+/** Assesses endpoints that list their members only after a login, for which they lack a leader. */
+function assessPlaceholders(reports: ClusterReports): ClusterHealth {
+  const members = reports.members.map((view): AssessedMember => {
+    return { ...view, state: view.lacksLeader ? 'noLeader' : 'down', isLeader: false }
+  })
+  const where = members.find(({ lacksLeader }) => lacksLeader)?.member.name
+  const outage: Violation =
+    where === undefined
+      ? { symptom: 'noMemberResponds', facts: {}, memberIds: [] }
+      : { symptom: 'loginWithoutLeader', facts: { where }, memberIds: [], confirmMs: electionMs }
+  return {
+    reports,
+    verdict: 'unhealthy',
+    members,
+    violations: [outage],
+    alarms: [],
+    hasQuorum: false,
+    toleratedFailureCount: undefined,
+    uncompared: [],
+  }
 }
 
 /**

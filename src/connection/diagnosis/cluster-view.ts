@@ -216,10 +216,7 @@ async function queryMember(
         isResponding: true,
         hasNoRoute: true,
       }
-    const isResponding = views.some(
-      ({ error }) =>
-        error instanceof EtcdError || error instanceof LoginTimeoutError || isLoginRejected(error),
-    )
+    const isResponding = views.some(hasErrorResponse)
     const reason = findPermanentProblem(views[0]?.error)
     const problem = reason === undefined ? describeProblem(views, deps) : diagnose(reason).cause
     const isTimedOut = isTimeout(views[0]?.error)
@@ -229,9 +226,7 @@ async function queryMember(
       problem,
       isResponding,
       isTimedOut,
-      lacksLeader: views.some(
-        ({ error }) => error instanceof LoginTimeoutError && !error.hasLeader,
-      ),
+      lacksLeader: views.some(lacksLeader),
       permanentProblem: reason,
       urlOwner: views.flatMap(({ endpoint: url, result }) =>
         result?.status.header ? { url, clusterId: result.status.header.cluster_id } : [],
@@ -239,6 +234,31 @@ async function queryMember(
     }
   }
 }
+
+const hasErrorResponse = ({ error }: EndpointView): boolean =>
+  error instanceof EtcdError || error instanceof LoginTimeoutError || isLoginRejected(error)
+
+export const lacksLeader = ({ error }: EndpointView): boolean =>
+  error instanceof LoginTimeoutError && !error.hasLeader
+
+/** Returns whether the endpoint is down or has no leader, either of which prevents any login. */
+export const isOutOfService = (view: EndpointView): boolean =>
+  lacksLeader(view) || (view.result === undefined && !hasErrorResponse(view))
+
+/** Returns a placeholder for the member at `endpoint`, while the member list cannot be read. */
+export const placeholderAt = (endpoint: string): Member => ({
+  ID: '',
+  name: endpoint,
+  peerURLs: [],
+  clientURLs: [endpoint],
+  isLearner: false,
+})
+
+export const isPlaceholder = ({ ID }: Member): boolean => ID === ''
+
+/** Returns whether the views are those of endpoints whose members are not known. */
+export const hasPlaceholders = (views: readonly MemberView[]): boolean =>
+  views.some(({ member }) => isPlaceholder(member))
 
 const isLoginRejected = (error: unknown): boolean =>
   error instanceof ConnectionError && error.cause instanceof EtcdError

@@ -2,7 +2,7 @@
 import { formatCount } from '../../platform/plural.js'
 import { isKineHeader } from '../known-server.js'
 import type { ClusterHealth } from './cluster-health.js'
-import { isUnlisted } from './cluster-view.js'
+import { hasPlaceholders, isUnlisted } from './cluster-view.js'
 import { diagnose } from './diagnosis.js'
 import { memberLabel } from './member-status.js'
 
@@ -11,13 +11,23 @@ export function summarizeCluster(health: ClusterHealth): string {
   const { members } = health
   if (members.length === 0) return noMembersText
   const count = `${members.filter(({ state }) => state === 'healthy').length} of ${members.length}`
+  if (hasPlaceholders(members))
+    return `${describeEndpointOutage(health)}; ${count} endpoints healthy`
+  const summary = isUnlisted(members)
+    ? `${count} endpoints healthy (${describeUnlisted(health)})`
+    : `${count} members healthy, ${describeQuorum(health)}`
+  return [describeRefusedWrites(health), summary].filter(Boolean).join('; ')
+}
+
+/** Members that are not among the endpoints may have a quorum, so this claims nothing about it. */
+const describeEndpointOutage = (health: ClusterHealth): string =>
+  describeSilence(health) ?? 'no leader: the endpoints cannot accept writes or logins'
+
+/** Returns why even healthy members refuse writes, or an empty string if they do not. */
+function describeRefusedWrites(health: ClusterHealth): string {
   const alarms = listAlarms(health)
-  const suffix = [alarms && `alarm: ${alarms}`, describeFullDatabases(health)]
-    .map((text) => text && `; ${text}`)
-    .join('')
-  if (isUnlisted(members))
-    return `${count} endpoints healthy (${describeUnlisted(health)})${suffix}`
-  return `${count} members healthy, ${describeQuorum(health)}${suffix}`
+  const causes = [alarms && `alarm: ${alarms}`, describeFullDatabases(health)].filter(Boolean)
+  return causes.length === 0 ? '' : `writes are refused (${causes.join('; ')})`
 }
 
 function describeQuorum(health: ClusterHealth): string {
@@ -41,7 +51,7 @@ export const describeUnlisted = (health: ClusterHealth): string =>
 /** Returns why the verdict is not `healthy`, for an error message. */
 export function describeProblems(health: ClusterHealth): string {
   const { members, hasQuorum } = health
-  const alarms = listAlarms(health)
+  if (hasPlaceholders(members)) return describeEndpointOutage(health)
   const unchecked = members.filter(({ state }) => state === 'unknown')
   const unhealthy = members.filter(({ state }) => state !== 'healthy' && state !== 'unknown')
   const describe = (subset: typeof members, adjective: string) =>
@@ -51,8 +61,7 @@ export function describeProblems(health: ClusterHealth): string {
   const problems = [
     members.length === 0 && noMembersText,
     !hasQuorum && (describeSilence(health) ?? 'the cluster has no quorum and cannot accept writes'),
-    alarms !== '' && `the cluster has an active alarm: ${alarms}`,
-    describeFullDatabases(health),
+    describeRefusedWrites(health),
     describe(unhealthy, 'unhealthy'),
     describe(unchecked, 'not checked'),
   ]

@@ -27,11 +27,11 @@ test('lock, elect and put --while name the jump before they report the loss', as
   proxy.stall()
   step(3_600_000)
   expect([await lock.code, await elect.code]).toEqual([1, 1])
-  await put.waitForOutput(/was deleted/)
+  await put.waitForOutput(/writing it again/)
   proxy.cut()
   put.interrupt('SIGTERM')
   await put.code
   expect(lock.stderr()).toMatch(new RegExp(`${explanation}.*\nError: session expired\n$`))
   expect(elect.stderr()).toMatch(new RegExp(`${explanation}.*\nError: elect: session expired\n$`))
-  expect(put.stderr()).toMatch(new RegExp(`${explanation}.*\n.*c was deleted`))
+  expect(put.stderr()).toMatch(new RegExp(`${explanation}.*\n.*c could not be renewed`))
 })

@@ -267,7 +267,9 @@ function lockTests(
     const pid = await waitForPid(readyFile)
     await tsctl('lease', 'revoke', leaseIdOf(await keys()))
     expect(await lock.code).toBe(1)
-    expect(lock.stderr()).toBe('Error: session expired\n')
+    expect(lock.stderr()).toBe(
+      'the lock was lost, so the command was terminated\nError: session expired\n',
+    )
     expect(isAlive(pid)).toBe(false)
   })
 
@@ -286,7 +288,9 @@ function lockTests(
     clock.runDueTimers()
     expect(await lock.code).toBe(1)
     // The notice of the outage is due at about the time when the lease expires.
-    expect(lock.stderr()).toMatch(/^(the cluster is unavailable.*\n)?Error: session expired\n$/)
+    expect(lock.stderr()).toMatch(
+      /^(the cluster is unavailable.*\n)?the lock .* was terminated\nError: session expired\n$/,
+    )
     expect(isAlive(pid)).toBe(false)
   })
 

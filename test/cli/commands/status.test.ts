@@ -193,13 +193,13 @@ test.each([
     { '2': { leader: '0', errors: ['etcdserver: no leader'] } },
   ],
   [
-    '3 of 3 members healthy, tolerates 1 failure; quota reached: m2',
-    'quota reached: m2',
+    'writes are refused (quota reached: m2); 3 of 3 members healthy, tolerates 1 failure',
+    'writes are refused (quota reached: m2)',
     { '2': { dbSizeQuota: '20480' } },
   ],
   [
-    '3 of 3 members healthy, tolerates 1 failure; alarm: NOSPACE',
-    'the cluster has an active alarm: NOSPACE',
+    'writes are refused (alarm: NOSPACE); 3 of 3 members healthy, tolerates 1 failure',
+    'writes are refused (alarm: NOSPACE)',
     { '2': { errors: ['memberID:3  alarm:NOSPACE '] } },
   ],
 ] as const)(

@@ -30,6 +30,8 @@ export interface CommandOptions {
   readonly stdin?: string
   readonly env?: Record<string, string>
   readonly clock?: Clock
+  /** Makes all streams a terminal of this width. */
+  readonly terminal?: { columns: number }
   /** The expected exit code. The default is 0. */
   readonly code?: number
   /** Matches the parts of the output that differ between runs, such as durations. */
@@ -177,9 +179,15 @@ export class Trial implements AsyncDisposable {
 
   /** Runs a command to its end, without checking or recording anything. */
   async attempt(line: string, options: CommandOptions = {}): Promise<Output> {
-    const { stdin = '', clock = systemClock } = options
+    const { stdin = '', clock = systemClock, terminal } = options
     const { argv, env } = this.#invocation(line, options)
-    const { code, stdout, stderr } = await run(argv, { stdin, env, clock, connection: 'real' })
+    const { code, stdout, stderr } = await run(argv, {
+      stdin,
+      env,
+      clock,
+      terminal,
+      connection: 'real',
+    })
     return { code, stdout: `${stdout}`, stderr }
   }
 

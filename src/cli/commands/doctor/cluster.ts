@@ -199,7 +199,7 @@ async function checkWithRequests(
     await checkOtherMembers(ctx, { reports, members }, { quotas, remedies, probeDeps }),
   ].flat(2)
   return Promise.all(
-    withOneRemedyForSpace(findings).map(async (finding) =>
+    withOneRemedyForSpace(withRefusedWrite(findings)).map(async (finding) =>
       finding.observation !== undefined && maintenanceSteps.includes(finding.step)
         ? { ...finding, observation: await remedies.withCommands(finding.observation) }
         : finding,
@@ -220,6 +220,13 @@ function createRepeatingRunner(facts: Observation['facts']) {
     isSlow ||= repeated.some(isTimeout)
     return repeated
   }
+}
+
+/** The test write stores nothing, so it succeeds even while an alarm makes real writes fail. */
+function withRefusedWrite(findings: readonly Finding[]): readonly Finding[] {
+  if (!findings.some(({ step, result }) => step === 'alarms' && result === 'failure'))
+    return findings
+  return findings.filter(({ step, result }) => step !== 'write' || result !== 'ok')
 }
 
 /** The remedy for a full database also ends these problems, whose own would leave the alarm on. */

@@ -1,7 +1,7 @@
 // `tsctl put KEY VALUE --while -- command` keeps a key in the cluster for as long as a command
 // runs. This lets a service register itself without any code changes.
 
-import { register } from '../../../connection/concurrency/registration.js'
+import { type KeyLoss, register } from '../../../connection/concurrency/registration.js'
 import { argToBytes, type CommandContext } from '../../framework/command.js'
 import {
   createSessionErrorReporter,
@@ -18,6 +18,13 @@ export interface PutWhileOptions {
   /** The lease TTL, which is how long the key remains if this machine fails. */
   readonly ttlSeconds: number
   readonly command: readonly string[]
+}
+
+const lossTexts: Readonly<Record<KeyLoss, string>> = {
+  deleted: 'was deleted; writing it again',
+  overwritten: 'was overwritten by another client; it will be written again if it is deleted',
+  notRenewed: 'could not be renewed, and may have expired; writing it again',
+  notChecked: 'could not be checked; retrying',
 }
 
 /**
@@ -49,10 +56,10 @@ export async function putWhile(ctx: CommandContext, options: PutWhileOptions): P
       terminate({ graceMs: defaultGraceMs })
     },
     onLostAfterJump: () => warnOfClockJump(ctx),
-    onChange: (exists) =>
-      exists
+    onChange: (_isThere, loss) =>
+      loss === undefined
         ? ctx.hint(`${name} was restored`)
-        : ctx.warning(`${name} was deleted; writing it again`),
+        : ctx.warning(`${name} ${lossTexts[loss]}`),
   })
   try {
     const exit = await supervise(ctx, command, ctx.env, { stdin: 'inherit', termination })

@@ -6,7 +6,7 @@ import type {
   ClusterHealth,
   MemberState,
 } from '../../../connection/diagnosis/cluster-health.js'
-import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
+import { isPlaceholder, type MemberView } from '../../../connection/diagnosis/cluster-view.js'
 import { spaceOf } from '../../../connection/diagnosis/database-space.js'
 import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
 import { hasNoId } from '../../../connection/diagnosis/endpoint-query.js'
@@ -116,7 +116,7 @@ export const statusColumns: readonly Column<StatusRow>[] = [
     kind: idKind,
     isLeftAligned: true,
     fit: { minorRank: 4 },
-    value: ({ member }) => hexId(member.ID),
+    value: ({ member }) => (isPlaceholder(member) ? undefined : hexId(member.ID)),
   },
   {
     name: 'role',

@@ -35,7 +35,11 @@ export async function waitForHealth(
       const isLast = remainingMs() === 0
       const listTimeoutMs = Math.min(remainingMs(), ctx.globals.commandTimeoutMs)
       try {
-        const health = await surveyHealth(ctx, { ...timeout, listTimeoutMs })
+        const health = await surveyHealth(ctx, {
+          ...timeout,
+          listTimeoutMs,
+          acceptsPlaceholders: true,
+        })
         const hasRow = !waitsForRow || (await hasMatchingRow(ctx, health))
         if ((health.verdict === 'healthy' && hasRow) || isLast) return health
       } catch (error) {

@@ -5,7 +5,11 @@ import { assessCluster, type ClusterHealth } from '../../../connection/diagnosis
 import {
   detectMixedClusters,
   type EndpointViews,
+  isOutOfService,
+  isPlaceholder,
+  lacksLeader,
   type MemberView,
+  placeholderAt,
   queryEndpoints,
   queryMembers,
 } from '../../../connection/diagnosis/cluster-view.js'
@@ -24,6 +28,8 @@ export interface SurveyOptions extends MemberTimeout {
   fallbackMembers?: readonly Member[] | undefined
   /** The time to wait for the member list, if it is not --command-timeout. */
   listTimeoutMs?: number
+  /** Reports on the endpoints if the member list needs a login, and they have no leader. */
+  acceptsPlaceholders?: boolean
 }
 
 /** Returns the confirmed health of the cluster. It throws what `surveyMembers` throws. */
@@ -64,13 +70,32 @@ export async function surveyMembers(
   const { readCheck = 'brief' } = options
   const probeDeps = Object.assign(createQueryDeps(ctx, options), { readCheck })
   const endpointProbes = queryEndpoints(await ctx.endpoints(), probeDeps)
-  const members = await listMembers(ctx, options, endpointProbes)
+  const members = await listMembersOrPlaceholders(ctx, options, endpointProbes)
   const views = await queryMembers(members, endpointProbes, probeDeps)
   const given = await Promise.all(endpointProbes.values())
   const clusterMismatch = detectMixedClusters(given)
   if (clusterMismatch !== undefined) throw new CommandError(diagnose(clusterMismatch).cause)
   const listedBy = given.find(({ members }) => members.length > 0)?.endpoint
   return listedBy === undefined ? views : views.map((view) => ({ ...view, listedBy }))
+}
+
+async function listMembersOrPlaceholders(
+  ctx: CommandContext,
+  options: SurveyOptions,
+  queries: EndpointViews,
+): Promise<readonly Member[]> {
+  // Earlier placeholders are no fallback, which would hide a wrong password after an election.
+  const hadPlaceholders = options.fallbackMembers?.some(isPlaceholder) === true
+  const overrides = hadPlaceholders && { fallbackMembers: undefined, listTimeoutMs: 0 }
+  try {
+    return await listMembers(ctx, { ...options, ...overrides }, queries)
+  } catch (error) {
+    if (!options.acceptsPlaceholders && !hadPlaceholders) throw error
+    const views = await Promise.all(queries.values())
+    const isOutage = views.every(isOutOfService) && (hadPlaceholders || views.some(lacksLeader))
+    if (!isOutage) throw error
+    return views.map(({ endpoint }) => placeholderAt(endpoint))
+  }
 }
 
 /** Returns why a member was not checked, if the route is to blame and not the member. */

@@ -10,6 +10,7 @@ import {
   explainTimeout,
 } from '../../../connection/diagnosis/cluster-health.js'
 import {
+  lacksLeader,
   type MemberView,
   queryEndpoints,
   queryKnownMembers,
@@ -295,7 +296,9 @@ async function diagnoseMembers(
   }
   const views = await Promise.all(endpointProbes.values())
   if (members.length === 0) {
-    const symptoms = [...diagnoseUnformedCluster(views), ...endpointSymptoms(views, facts)]
+    // A member without a leader shows the state of the cluster, so it precedes those that are down.
+    const sorted = views.toSorted((a, b) => Number(lacksLeader(b)) - Number(lacksLeader(a)))
+    const symptoms = [...diagnoseUnformedCluster(views), ...endpointSymptoms(sorted, facts)]
     if (symptoms.length === 0) return errorSymptoms
     return symptoms.map((it) => (it.symptom === 'loginTimeout' ? slowness : it))
   }

@@ -23,6 +23,8 @@ $ tsctl status --where role=leader --columns name
 * The exit code is 1 if a member is unhealthy or cannot be checked, or if an alarm is active. With
 --wait, it is 7 instead. --where does not change it. With --exit-code, --wait also waits until a
 member matches --where.
+* A login needs a leader. If the members that respond have none, each row is named after an
+endpoint, and the exit code is 1. Any other failed login gives 2.
 * With --columns in \`simple\`, and in \`json\`, \`jsonl\`, \`yaml\` and \`csv\`, standard output
 contains only the members, and the summary line is reported as the error.
 

@@ -126,8 +126,9 @@ $ tsctl get a --rev 2
 
 # watch
 Prints changes to a key, a range or, with --prefix, all keys that begin with KEY, until it is
-interrupted. After a cluster restart or a lost connection, it resumes without losing or repeating
-events.
+interrupted. After a lost connection or a quick restart, it resumes without losing or repeating
+events. As in etcdctl, it exits with 5 if its member has no leader for some seconds. With --state,
+it reports that outage and waits, up to --timeout.
 
 If a command follows \`--\`, it is run for each event, with ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY,
 ETCD_WATCH_VALUE and ETCD_WATCH_REVISION set. As in etcdctl, the first three include quotes. With
@@ -137,7 +138,8 @@ variable that is too large for the system (128 KiB on Linux) is left unset.
 With --state, the watch resumes where its previous run stopped; give each watch its own file. After
 a kill, the last events may be repeated. If the changes since the previous run are compacted, it
 exits with 1, or with --initial continues and warns that it may miss deletions. The same
-happens if it finds that the cluster was restored. A missing or empty file means a first run.
+happens if it finds that the cluster was restored. A missing or empty file means a first run. To
+wait for a cluster that is unavailable from the start, add --timeout.
 
 With -i, each line of standard input is \`progress\` or \`watch KEY\`. A line takes only --prefix,
 --rev, --prev-kv and --progress-notify. --decode and --where go on the command line.

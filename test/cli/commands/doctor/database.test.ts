@@ -63,6 +63,7 @@ test('a full database has one remedy, which says what the context and the user l
   const rows = parseRows(await contexts.run([...doctor, '--context=ro'], real))
   const remedyOf = (name: string) =>
     rows.filter(({ problem }) => problem === name).map(({ remedy }) => remedy ?? '')
+  expect(rows.filter(({ step }) => step === 'write')).toEqual([])
   expect(remedyOf('quotaNearlyFull')).toEqual([''])
   expect(remedyOf('noSpace')).toEqual([
     expect.stringMatching(

@@ -34,7 +34,15 @@ test('rewrites a lost key while the command keeps running', async () => {
   await tsctl('wait', 'w/2')
   const [lease = ''] = /[0-9a-f]{16}/.exec(await tsctl('lease', 'list')) ?? []
   await tsctl('lease', 'revoke', lease)
-  await registered.waitForOutput(/w\/2 was deleted; writing it again\nw\/2 was restored\n/)
+  await registered.waitForOutput(/writing it again\nw\/2 was restored\n$/)
+  await tsctl('del', 'w/2')
+  await registered.waitForOutput(
+    /restored\nw\/2 was deleted; writing it again\nw\/2 was restored\n$/,
+  )
+  await tsctl('put', 'w/2', 'theirs')
+  await registered.waitForOutput(/w\/2 was overwritten by another client/)
+  await tsctl('del', 'w/2')
+  await registered.waitForOutput(/overwritten.*\nw\/2 was restored\n$/)
   expect(await tsctl('get', 'w/2', '--print-value-only')).toBe('0 | here')
   registered.interrupt('SIGTERM')
   expect(await registered.code).toBe(128 + 15)
