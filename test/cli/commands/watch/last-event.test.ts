@@ -81,7 +81,12 @@ async function check(start: StartServer, { before, after, ...expected }: Case): 
 const startBundled = () => startEmbedded({ storage: 'memory' })
 
 describe('the bundled server', () => {
-  test.each(cases)('with $name', (it) => check(startBundled, it))
+  const sample = cases.filter(({ name }) =>
+    /^another key|no deletion|compaction|listing|file/.test(name),
+  )
+  test.each(repetitions({ always: sample, all: cases }))('with $name', (it) =>
+    check(startBundled, it),
+  )
 
   test('a run without events keeps the record, and a compacted one is not checked', async () => {
     await using dir = await temporaryDir()
