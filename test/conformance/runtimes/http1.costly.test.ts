@@ -13,7 +13,8 @@ test(
     const server = startScript(
       'executable',
       `tsctl server --data-dir data --listen-client-urls $CLIENT --advertise-client-urls $CLIENT \\
-       --listen-peer-urls $PEER --initial-advertise-peer-urls $PEER --initial-cluster default=$PEER &
+       --listen-peer-urls $PEER --initial-advertise-peer-urls $PEER \\
+       --initial-cluster default=$PEER &
      tsctl --endpoints $CLIENT status --wait 1m; wait`,
       { CLIENT: `http://127.0.0.1:${clientPort}`, PEER: `http://127.0.0.1:${peerPort}` },
     )

@@ -6,7 +6,7 @@ import type { Address } from '../../../src/protocol/grpc/address.js'
 import type { ProbeRequest, ProbeResult } from '../../../src/protocol/grpc/client/server-probe.js'
 import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
 
-/** A member that is `cutOff` still names a leader, so it holds the probe instead of rejecting it. */
+/** A `cutOff` member still names a leader, so it holds the probe instead of rejecting it. */
 export const memberStates = ['healthy', 'leaderless', 'cutOff'] as const
 
 export interface MemberSetting {

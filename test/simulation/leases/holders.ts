@@ -94,7 +94,7 @@ export const holders: readonly Holder[] = [
   },
   {
     name: 'put --while',
-    run: command('put key value --ttl TTL --while -- job 1e12', { lost: /was deleted/ }),
+    run: command('put key value --ttl TTL --while -- job 1e12', { lost: /writing it again/ }),
   },
   { name: 'Etcd.lease', run: withSignal((link, ttl) => openLease(link, ttl, {})) },
   {
