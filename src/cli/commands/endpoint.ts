@@ -170,6 +170,13 @@ interface EndpointQuery<T> {
 const isLoginUnavailable = (error: unknown): boolean =>
   error instanceof ConnectionError && error.code === 'notConnected' && !isAccessRefused(error.cause)
 
+/** Prefers a failure without an evident cause, because its explanation examines the cluster. */
+async function findLoginFailure(failures: readonly unknown[]): Promise<unknown> {
+  const { diagnoseError } = await import('../../connection/diagnosis/diagnose-failure.js')
+  const logins = failures.filter(isFatalError)
+  return logins.find((error) => diagnoseError(error, {}).length === 0) ?? logins[0]
+}
+
 /**
  * Sends a request to each endpoint in turn. A failure is reported immediately and does not stop the
  * loop, unless `isFatalError` classifies it as fatal. As in etcdctl, that includes a login at a
@@ -250,7 +257,7 @@ export const endpointCommand = defineGroup(
         await ctx.print({ kind: 'endpointStatus', rows, hasLegacyColumns })
         if (failures.length === 0) return
         const cause = new AggregateError(failures)
-        throw failures.find(isFatalError) ?? new CommandExit(ExitCode.failure, { cause })
+        throw (await findLoginFailure(failures)) ?? new CommandExit(ExitCode.failure, { cause })
       },
     }),
     hashkv: subcommand('Prints the hash of the key-value history of each endpoint', {
@@ -265,7 +272,7 @@ export const endpointCommand = defineGroup(
           send: ({ maintenance }, budget) => maintenance.hashKV(request, budget()),
         })
         await ctx.print({ kind: 'endpointHashKv', rows })
-        if (failures.length > 0) throw failures.find(isFatalError) ?? failures.at(-1)
+        if (failures.length > 0) throw (await findLoginFailure(failures)) ?? failures.at(-1)
       },
     }),
   },

@@ -54,10 +54,10 @@ async function checkStatus(trial: Trial, health: readonly string[]): Promise<voi
 }
 
 /** The error of any other command begins with the state of the cluster. */
-async function checkExplanation(trial: Trial): Promise<void> {
-  const { code, stderr } = await trial.attempt('get k', { env, terminal })
+async function checkExplanation(trial: Trial, line: string): Promise<void> {
+  const { code, stderr } = await trial.attempt(line, { env, terminal })
   const verdict = /has no leader|too few for a quorum/
-  expect([code, stderr.split('\n')[0]]).toEqual([2, expect.stringMatching(verdict)])
+  expect([code, /^Error: .*/m.exec(stderr)?.[0]]).toEqual([2, expect.stringMatching(verdict)])
 }
 
 function testOutages(server: Program): void {
@@ -78,7 +78,9 @@ function testOutages(server: Program): void {
       })
       await Promise.all([
         checkStatus(trial, ['no answer', 'no answer', 'no leader']),
-        checkExplanation(trial),
+        ...repetitions({ always: ['get k'], all: ['get k', 'endpoint status'] }).map((line) =>
+          checkExplanation(trial, line),
+        ),
       ])
       for (const row of repetitions({ always: [], all: withTwoDown })) await checkRow(trial, row)
     },
