@@ -2,10 +2,10 @@
 import { expect, onTestFinished } from 'vitest'
 import { systemFiles } from '../../src/platform/files.js'
 import { findProgram } from './find-program.js'
-import { needsLinux, skipWhen } from './skipping.js'
+import { needsInstalled, needsLinux } from './skipping.js'
 
 export const needsFlock = {
-  ...skipWhen(findProgram('flock') === undefined, 'flock is not installed'),
+  ...needsInstalled(findProgram('flock') !== undefined, 'flock'),
   ...needsLinux,
 }
 
