@@ -519,6 +519,11 @@ export const clusterDiagnoses = {
         'refuses writes',
       'disarm the alarm: {tsctl} alarm disarm',
     ),
+    dataDirLost: permanent(
+      '{member} has lost its data directory (its log has the cause), and refuses writes',
+      'if it is the only member, save its data before you stop it: {tsctl} snapshot save last.db\n' +
+        'then move the directory back, restore that snapshot, or replace the member',
+    ),
     diskFull: permanent(
       'the disk of {member} is full, and it refuses writes',
       'free up space on that disk (see df -h); the member then resumes automatically',

@@ -1,7 +1,7 @@
 // `assessCluster` decides whether a running cluster is healthy, for every command and both UIs. It
 // does no I/O. These invariants must hold for what the members report:
 //
-//   1. Every listed member has started, responds, and has the disk space and memory to write.
+//   1. Every listed member has started, responds, and has its directory, disk space and memory.
 //   2. All members have one cluster ID, and each member ID belongs to one server.
 //   3. There is one leader, and every member knows it.
 //   4. All members list the same members.
@@ -51,6 +51,7 @@ export type MemberState =
   | 'stalled'
   | 'notServing'
   | 'inconsistent'
+  | 'dataDirLost'
   | 'diskFull'
   | 'memoryFull'
 
@@ -117,13 +118,13 @@ export function assessCluster(reports: ClusterReports): ClusterHealth {
   const spareCount = countIn(voters, ['healthy']) - quorumSize(voters.length)
   const hasQuorum =
     outage === undefined &&
-    voters.length - countIn(voters, ['diskFull']) >= quorumSize(voters.length)
+    voters.length - countIn(voters, ['dataDirLost', 'diskFull']) >= quorumSize(voters.length)
   // An outage explains why members are in `outageStates`, and no fault is tolerated in it.
   const memberViolations = [...faults.values()].flatMap((fault) => {
     if (fault?.violation === undefined) return []
     const { state, violation } = fault
     if (outage !== undefined && outageStates.includes(state)) return []
-    // Full disks that have cost the quorum explain why the other members have no leader.
+    // If members that cannot write have cost the quorum, that is why the others have no leader.
     if (!hasQuorum && state === 'noLeader') return []
     const isTolerated = hasQuorum && tolerableStates.includes(state)
     return isTolerated ? { ...violation, isTolerated } : violation
@@ -179,6 +180,7 @@ const tolerableStates: readonly MemberState[] = [
   'noLeader',
   'stalled',
   'notServing',
+  'dataDirLost',
   'diskFull',
 ]
 
@@ -377,7 +379,7 @@ function lagOf({ raftAppliedIndex }: StatusResponse, { reporters, leaderId }: Re
   return Number(leader?.result.status.raftAppliedIndex ?? 0) - Number(raftAppliedIndex)
 }
 
-/** Returns why the cluster cannot commit writes, unless full disks are the only reason. */
+/** Returns why the cluster cannot commit writes, unless disks are the only reason. */
 function findOutage(
   voters: readonly AssessedMember[],
   { leaderId, isLeaderNamed }: Reference,
@@ -551,7 +553,7 @@ function unlistedStateOf({ result }: MemberView): MemberState {
 const blockingSymptoms: readonly Symptom[] = [
   ...(['noMajority', 'noMajorityFromHere', 'noMemberResponds'] as const),
   ...(['noLeader', 'notServing', 'noClusterBehind'] as const),
-  ...(['memberCutOff', 'memberStalled', 'memberNotServing', 'diskFull'] as const),
+  ...(['memberCutOff', 'memberStalled', 'memberNotServing', 'dataDirLost', 'diskFull'] as const),
 ]
 
 /**

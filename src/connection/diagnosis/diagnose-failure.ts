@@ -348,6 +348,7 @@ const symptomsByErrorCode: Readonly<Partial<Record<EtcdErrorCode, Symptom>>> = {
   notSupportedForLearner: 'learnerOnly',
   noSpace: 'noSpace',
   corrupt: 'corrupt',
+  dataDirLost: 'dataDirLost',
   diskFull: 'diskFull',
   memoryFull: 'memoryFull',
 }

@@ -16,7 +16,7 @@ export const nameOrId = ({ name, ID }: Member): string => name || hexId(ID)
 
 /** Returns the resource that a member lacks. Only the bundled server reports that. */
 export const shortageOf = (status: StatusResponse | undefined) =>
-  (['diskFull', 'memoryFull'] as const).find((code) =>
+  (['dataDirLost', 'diskFull', 'memoryFull'] as const).find((code) =>
     status?.errors.includes(new EtcdError(code).message),
   )
 

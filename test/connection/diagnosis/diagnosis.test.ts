@@ -148,6 +148,7 @@ describe('the diagnosis table', () => {
       'otherClusterAtUrl',
       'loginWithoutLeader',
       'checkFailed',
+      'dataDirLost', // See test/server/lost-directory.test.ts.
     ])
   })
 })

@@ -90,6 +90,7 @@ const healthLabels: Readonly<Record<MemberState, string>> = {
   stalled: 'stalled',
   notServing: 'not serving',
   inconsistent: 'inconsistent',
+  dataDirLost: 'directory lost',
   diskFull: 'disk full',
   memoryFull: 'memory full',
 }

@@ -5,7 +5,7 @@ import { listAlarms } from '../../../connection/diagnosis/list-alarms.js'
 import { alarmsIn, shortageOf } from '../../../connection/diagnosis/member-status.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 
-/** NOSPACE and CORRUPT, and `diskFull` or `memoryFull` if the queried member reports that. */
+/** NOSPACE and CORRUPT, and the shortage that the queried member reports, such as `diskFull`. */
 export type Alarms = readonly string[]
 
 /**

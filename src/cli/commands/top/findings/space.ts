@@ -23,7 +23,7 @@ export function assessSpace(alarms: Alarms, members: readonly MemberPeriod[]): O
     const { sizeBytes, inUseBytes = 0, quotaBytes, leases = 0 } = sample?.metrics ?? {}
     return sizeBytes === undefined ? [] : [{ name, sizeBytes, inUseBytes, quotaBytes, leases }]
   })
-  const observations = (['CORRUPT', 'diskFull', 'memoryFull'] as const)
+  const observations = (['CORRUPT', 'dataDirLost', 'diskFull', 'memoryFull'] as const)
     .filter((alarm) => alarms.includes(alarm))
     .map((alarm): Observation => ({ symptom: alarm === 'CORRUPT' ? 'corrupt' : alarm, facts: {} }))
   // The remedy of a full database includes that of a nearly full one.
