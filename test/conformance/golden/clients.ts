@@ -9,6 +9,7 @@ import { type Clock, systemClock } from '../../../src/platform/clock.js'
 import { systemFiles } from '../../../src/platform/files.js'
 import { systemRandom } from '../../../src/platform/random.js'
 import { binary, programArgv } from '../../support/program.js'
+import { needsBash, needsScript } from '../../support/system-programs.js'
 import type { Outcome } from './recording.js'
 
 export interface LaunchOptions {
@@ -39,6 +40,9 @@ export interface GoldenClient {
   readonly name: 'tsctl' | 'etcdctl'
   start(launch: LaunchOptions): RunningClient
 }
+
+/** Without these programs, a case for a terminal runs in a pipe, only for its effect. */
+export const needsTerminal = { ...needsBash, ...needsScript }
 
 export const etcdctl: GoldenClient = {
   name: 'etcdctl',
@@ -118,7 +122,8 @@ function startInProcess({ argv, env }: LaunchOptions): RunningClient {
 }
 
 function startProcess(program: readonly string[], launch: LaunchOptions): RunningClient {
-  const { argv, env, cwd, isTerminal } = launch
+  const { argv, env, cwd } = launch
+  const isTerminal = launch.isTerminal && !needsTerminal.skip
   const commandLine = [...program, ...argv]
   const [file = '', ...args] = isTerminal
     ? onTerminal(commandLine)

@@ -12,8 +12,7 @@ import { needsEtcdBefore } from '../../support/etcd-version.js'
 import { binary } from '../../support/program.js'
 import { needsEtcd } from '../../support/real-etcd.js'
 import type { SkipOptions } from '../../support/skipping.js'
-import { needsBash, needsScript } from '../../support/system-programs.js'
-import { type GoldenClient, tsctl } from './clients.js'
+import { type GoldenClient, needsTerminal, tsctl } from './clients.js'
 import { type Comparable, expectedComparable, toComparable } from './comparison.js'
 import { type ClientServerPair, deviations } from './deviations.js'
 import { isCommand } from './difference-rule.js'
@@ -71,10 +70,12 @@ export function describeGolden(client: GoldenClient, server: ServerKind): void {
 
     for (const { name: group, scenes, results } of groupRuns) {
       describe(group, requirementsOf(scenes, client), () => {
-        scenes.forEach(({ expecting: { name } }, at) => {
+        scenes.forEach(({ expecting: { name, tty } }, at) => {
           const reason = deviations[pair][`${group}: ${name}`]
           const title = reason === undefined ? name : `${name}: ${reason}`
-          test(title, async () => check(await results[at], reason !== undefined))
+          test(title, tty ? needsTerminal : {}, async () =>
+            check(await results[at], reason !== undefined),
+          )
         })
       })
     }
@@ -89,7 +90,6 @@ export function describeGolden(client: GoldenClient, server: ServerKind): void {
 /** A group is skipped as a whole, because its later cases need the effects of the earlier ones. */
 function requirementsOf(scenes: readonly CaseWithSetup[], client: GoldenClient): SkipOptions {
   const cases = scenes.flatMap(({ before, expecting }) => [...before, expecting])
-  if (cases.some(({ tty }) => tty)) return { ...needsBash, ...needsScript }
   if (client.name === 'etcdctl' && cases.some(isCommand('snapshot', 'restore')))
     return needsEtcdBefore('3.5', 'deprecated `etcdctl snapshot restore`, and 3.6 removed it')
   return {}
