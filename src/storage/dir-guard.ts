@@ -2,8 +2,9 @@
 // keeps an operator from deleting or moving a directory, and only the single executable can keep
 // etcd out. The directory is lost if one of these mismatches is seen twice in a row:
 //
-//     - DATA/member or the open WAL segment is missing
-//     - one of those paths names another file
+//     - DATA/member or the open WAL segment is missing, or its path names another file
+//     - DATA/member/snap is missing
+//     - the records that ended the WAL at the last poll have changed, as `cp` of a backup does
 //     - another process has a write lock on the WAL
 //
 // From then on, every change through `files` fails. A false alarm would stop a healthy server, so
@@ -33,6 +34,19 @@ interface OpenedPath {
   readonly descriptor: number | undefined
 }
 
+interface OpenedSegment extends OpenedPath {
+  readonly handle: FileHandle
+  readonly isLocked: boolean
+  endOffset: number
+  /** The end of the records at the last poll. */
+  sample: Sample | undefined
+}
+
+interface Sample {
+  readonly endOffset: number
+  readonly bytes: Buffer
+}
+
 interface Mismatch {
   readonly cause: string
   /** The ID of the file that is now at the path. */
@@ -45,12 +59,14 @@ const confirmationDelayMs = 50
 /** Reading the kernel's list of locks takes about 10 ms, so a run of operations shares a result. */
 const lockListMaxAgeMs = 250
 
+const sampleBytes = 256
+
 export class DirGuard {
   /** The only `Files` through which the server may use its data directory. */
   readonly files: Files
   readonly #deps: DirGuardDeps
   readonly #memberDir: OpenedPath
-  #segment: (OpenedPath & { readonly isLocked: boolean }) | undefined
+  #segment: OpenedSegment | undefined
   #unlockedAtMs = systemClock.now()
   #lostError: DataDirLostError | undefined
   #onLost: (error: Error) => void = () => {}
@@ -89,7 +105,13 @@ export class DirGuard {
       const problem = `data-dir "${dir}" is in use by another process, which locks ${file}`
       throw new DirInUseError(problem, undefined)
     }
-    this.#segment = { ...(await identify(file, handle, files)), isLocked: state === 'held' }
+    const opened = await identify(file, handle, files)
+    const isLocked = state === 'held'
+    this.#segment = { ...opened, handle, isLocked, endOffset: 0, sample: undefined }
+  }
+
+  onAppended(endOffset: number): void {
+    if (this.#segment !== undefined) this.#segment.endOffset = endOffset
   }
 
   /** Runs the periodic check, and writes a missing lock file again. It never rejects. */
@@ -110,7 +132,11 @@ export class DirGuard {
 
   async #pollOnce(): Promise<void> {
     this.#unlockedAtMs = Number.NEGATIVE_INFINITY
+    // The new sample is read before the old one is compared, so no change falls between them.
+    const segment = this.#segment
+    const sample = segment && (await readSample(segment, segment.endOffset).catch(() => undefined))
     await this.#check()
+    if (segment && sample) segment.sample = sample
     // If this fails, as on a full disk, the next poll tries again.
     if (this.#lostError === undefined) await this.#deps.lock.restoreFile().catch(() => undefined)
   }
@@ -135,11 +161,14 @@ export class DirGuard {
   }
 
   async #findMismatch(): Promise<Mismatch | undefined> {
-    const { files } = this.#deps
+    const { files, dbFile } = this.#deps
+    const snapDir = { file: path.dirname(dbFile), id: undefined, descriptor: undefined }
     const results = await Promise.all(
       [
         compareWithPath(this.#memberDir, files),
+        compareWithPath(snapDir, files),
         this.#segment && compareWithPath(this.#segment, files),
+        this.#segment && compareWithSample(this.#segment),
         this.#findForeignLock(),
       ].map((result) => result?.catch(() => undefined)),
     )
@@ -179,4 +208,17 @@ async function compareWithPath(opened: OpenedPath, files: Files): Promise<Mismat
   const openStat = descriptor === undefined ? undefined : await files.statOpen?.(descriptor)
   if (openStat !== undefined && fileId(openStat) !== opened.id) return undefined
   return { cause: `${file} was replaced`, id }
+}
+
+async function readSample({ handle }: OpenedSegment, endOffset: number): Promise<Sample> {
+  const bytes = Buffer.alloc(Math.min(sampleBytes, endOffset))
+  await handle.read(bytes, endOffset - bytes.length)
+  return { endOffset, bytes }
+}
+
+async function compareWithSample(segment: OpenedSegment): Promise<Mismatch | undefined> {
+  const { file, sample } = segment
+  if (sample === undefined) return undefined
+  const { bytes } = await readSample(segment, sample.endOffset)
+  return bytes.equals(sample.bytes) ? undefined : { cause: `${file} was overwritten` }
 }

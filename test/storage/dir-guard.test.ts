@@ -11,8 +11,8 @@ import { holdLock, needsFlock } from '../support/kernel-locks.js'
 import { needsLinux } from '../support/skipping.js'
 import { temporaryDir } from './bbolt/databases.js'
 
-/** Opens a directory with a separate WAL, which starts a new segment after each save. */
-async function setUp() {
+/** Opens a directory with a separate WAL, by default with a new segment after each save. */
+async function setUp({ segmentBytes = 1 } = {}) {
   const { dir: root } = await temporaryDir()
   const files: Files = { ...systemFiles }
   const lines: string[] = []
@@ -21,7 +21,8 @@ async function setUp() {
   const { guard, walDir, dbFile } = dataDir
   await fs.writeFile(dbFile, '')
   const onSegmentOpened = guard.onSegmentOpened.bind(guard)
-  const options = { files: guard.files, log, onSegmentOpened, segmentBytes: 1 }
+  const onAppended = guard.onAppended.bind(guard)
+  const options = { files: guard.files, log, onSegmentOpened, onAppended, segmentBytes }
   const wal = await createWal(walDir, { nodeId: 1n, clusterId: 1n }, options)
   onTestFinished(async () => {
     await wal.close()
@@ -65,6 +66,7 @@ type Cases = Record<string, (fixture: Fixture) => unknown>
 const mismatches: Cases = {
   'a deleted directory': ({ dir }) => fs.rm(dir, { recursive: true }),
   'a replaced directory': ({ dir }) => replaceWithCopy(dir),
+  'a deleted database directory': ({ snapDir }) => fs.rm(snapDir, { recursive: true }),
   'a deleted WAL': ({ segment }) => fs.rm(segment),
   'a replaced WAL': ({ segment }) => replaceWithCopy(segment),
   "etcd's lock on the WAL": (fixture) => listLock(fixture, 'ext4'),
@@ -109,6 +111,17 @@ describe('on Linux', needsLinux, () => {
     await fixture.guard.poll()
     await fixture.append()
     expect(fixture.lines).toEqual([])
+  })
+
+  test('an older copy that overwrites the WAL is noticed, despite later writes', async () => {
+    const { guard, segment, append, lines } = await setUp({ segmentBytes: 65_536 })
+    const backup = await fs.readFile(segment)
+    for (let count = 0; count < 3; count++) await append().then(() => guard.poll())
+    expect(lines).toEqual([])
+    await fs.writeFile(segment, backup)
+    for (let count = 0; count < 10; count++) await append()
+    await guard.poll()
+    await expect(append()).rejects.toThrow('was overwritten')
   })
 
   test('each use of a path is checked, and the lock file of a copy stays', async () => {

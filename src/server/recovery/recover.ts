@@ -98,6 +98,7 @@ export async function recoverMember(
     ...options,
     files: guard.files,
     onSegmentOpened: (file, handle) => guard.onSegmentOpened(file, handle),
+    onAppended: (endOffset) => guard.onAppended(endOffset),
   })
   return { ...member, guard }
 }

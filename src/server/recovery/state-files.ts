@@ -92,7 +92,7 @@ export class StateFiles {
   #savedIndexes: SavedIndexes
   /** What the database file contains, or undefined if that must be read from the file. */
   #savedFile: SavedFile | undefined
-  /** True if the file appears to be damaged, in which case it is not appended to. */
+  /** True if the file appears to be damaged or replaced, in which case it is not appended to. */
   #isDamaged = false
 
   constructor(deps: StateFilesDeps, index: SavedIndexes) {
@@ -153,13 +153,13 @@ export class StateFiles {
     const { state, clock, logger } = this.#deps
     const startedMs = clock.now()
     await this.#checkNoOtherWriter()
-    if (!this.#isDamaged) this.#savedFile ??= await this.#readSavedFile()
+    if (!this.#isDamaged) await this.#inspectFile()
     // Capture the position, the members and (in `#saveDatabase`) the buckets without an `await` in
     // between, so that they describe the same state.
     const position = this.#deps.position()
     const confState = state.membership.confState()
     const tree = toSnapTree(state.membership)
-    if (position.index > this.#savedIndexes.database) {
+    if (position.index > this.#savedIndexes.database || this.#isDamaged) {
       await this.#saveDatabase(position, options)
       this.#savedIndexes = { ...this.#savedIndexes, database: position.index }
     }
@@ -179,17 +179,19 @@ export class StateFiles {
   async #checkNoOtherWriter(): Promise<void> {
     const file = `${this.#deps.snapDir}/db`
     if (!(await isDatabaseVisiblyLocked(file, this.#deps.files).catch(() => false))) return
-    this.#savedFile = undefined
     throw new DirInUseError(`${file} is locked by another process`, undefined)
   }
 
-  async #readSavedFile(): Promise<SavedFile | undefined> {
+  /** Appending to a file that another program has replaced would leave a gap in its records. */
+  async #inspectFile(): Promise<void> {
     try {
-      return await readSavedFile(`${this.#deps.snapDir}/db`, this.#deps.files)
+      const found = await readSavedFile(`${this.#deps.snapDir}/db`, this.#deps.files)
+      this.#savedFile ??= found
+      const { revision, sizeBytes } = this.#savedFile ?? {}
+      this.#isDamaged = found?.revision !== revision || found?.sizeBytes !== sizeBytes
     } catch (error) {
       this.#isDamaged = isDamageError(error)
       if (!this.#isDamaged) throw error
-      return undefined
     }
   }
 

@@ -274,6 +274,7 @@ export class LogWriter implements Wal {
     }
     this.#hasUnsyncedWrites = !sync
     this.#endOffset += frames.length
+    this.#options.onAppended?.(this.#endOffset)
     this.#bytesWritten += frames.length
     frames.clear()
     this.#state =

@@ -26,6 +26,8 @@ export interface WalOptions {
   segmentBytes?: number
   /** Is awaited whenever a segment has been opened for appending under its final name. */
   onSegmentOpened?(file: string, handle: FileHandle): Promise<void>
+  /** Is called after each write. The open segment never changes again before `endOffset`. */
+  onAppended?(endOffset: number): void
 }
 
 export interface Segment {

@@ -130,6 +130,21 @@ test('the database contains all writes after one idle second', async () => {
   expect(fixture.snapshots).toEqual([])
 })
 
+test('a database that was overwritten with an older copy is written in full', async () => {
+  const fixture = await createFixture()
+  async function save(key: number): Promise<void> {
+    fixture.put(1, Buffer.from('v'), key)
+    await fixture.idleOneSecond()
+  }
+  await save(1)
+  const backup = Buffer.from(await fixture.files.readFile(db))
+  await save(2)
+  await using handle = await fixture.files.open(db, 'write')
+  await handle.write([backup], 0)
+  await save(3)
+  await fixture.expectSaved()
+})
+
 test('a disk that stays full is logged every ten minutes, and so is the recovery', async () => {
   const fixture = await createFixture()
   fixture.put(1)
