@@ -32,6 +32,7 @@ import type { SeenRevision } from './seen-revision.js'
 import type { StreamedOptions } from './server-stream.js'
 import type { Environment } from './system-authorities.js'
 import type { ChangeStream, ChangeStreamOptions } from './watch/change-stream.js'
+import type { ReadRange } from './watch/event-check.js'
 import type { PastOptions, PastSpan } from './watch/past-events.js'
 import type { ServerBugs } from './watch/server-bugs.js'
 import type { Baseline } from './watch/watch-history.js'
@@ -165,6 +166,8 @@ export interface WatchOptions {
    * revision up to which it has delivered all events.
    */
   onResume?: ((revision: bigint) => void) | undefined
+  /** The consumer's own check after a reconnect. It returns false if the cluster was restored. */
+  confirmHistory?: ((read: ReadRange) => Promise<boolean>) | undefined
   /** Called when a stream has ended and the watch is about to open another one. */
   onInterrupt?: ((cause: unknown) => void) | undefined
   /** Called for each response of the running watch, including those that are not delivered. */

@@ -21,6 +21,7 @@ import { classifyFailure, statusOf } from '../failure-rules.js'
 import { isKineHeader } from '../known-server.js'
 import { attemptTimeoutMs, pause, waitAtMost } from '../retry.js'
 import { throwIfCompacted } from './compaction-check.js'
+import type { ReadRange } from './event-check.js'
 import { correctKineEvents } from './kine-events.js'
 import { MergeGuard, revisionsPerBatch } from './merge-guard.js'
 import { ProxyTokenCheck } from './proxy-token-check.js'
@@ -224,10 +225,11 @@ export class WatchSession implements Watch {
     const isUninterrupted = isFirst && pool.getDisconnectCount() === disconnectCount
     if (!isUninterrupted || isSuspect) {
       const options = { signal, deadlineMs: this.#timeoutMs }
-      const check = pool.runCheck(() =>
-        this.#history.hasChanged(this.#position.nextRevision - 1n, header, (request) =>
-          kv.range(request, options),
-        ),
+      const read: ReadRange = (request) => kv.range(request, options)
+      const check = pool.runCheck(
+        async () =>
+          (await this.#history.hasChanged(this.#position.nextRevision - 1n, header, read)) ||
+          (await this.#options.confirmHistory?.(read)) === false,
       )
       if (await this.#unlessAborted(check, signal)) throw new EtcdError('historyChanged')
     }

@@ -1,7 +1,12 @@
-// `watch --state` records the last event that it has handled, so that its next run can confirm that
-// the cluster still has it. The counters of a cluster do not show every restore.
+// `watch --state` records the last event that it has handled, and confirms that the cluster still
+// has it in the next run and after a reconnect. A cluster's counters do not show every restore.
 import { createHash } from 'node:crypto'
-import type { KnownEvent } from '../../../connection/watch/event-check.js'
+import { isKineHeader } from '../../../connection/known-server.js'
+import {
+  isEventMissing,
+  type KnownEvent,
+  type ReadRange,
+} from '../../../connection/watch/event-check.js'
 import { type Event, Event_EventType } from '../../../protocol/etcd/gen/kv.js'
 
 /** Persisted format: the field `lastEvent` of an origin file. */
@@ -38,8 +43,22 @@ export function recordNewest(
 export const isEventRecord = (record: Partial<EventRecord> | undefined): boolean =>
   typeof record?.key === 'string' && /^\d{1,19}$/.test(record.revision ?? '')
 
-export const toKnownEvent = ({ revision, digest, key }: EventRecord): KnownEvent => ({
-  key: Buffer.from(key, 'base64'),
-  revision: BigInt(revision),
-  hasValue: digest === undefined ? undefined : (value) => digestOf(value) === digest,
-})
+/** Returns whether the cluster contradicts the record. Throws if the cluster is unavailable. */
+export async function isRecordMissing(
+  { revision, digest, key }: EventRecord,
+  read: ReadRange,
+): Promise<boolean> {
+  const event: KnownEvent = {
+    key: Buffer.from(key, 'base64'),
+    revision: BigInt(revision),
+    hasValue: digest === undefined ? undefined : (value) => digestOf(value) === digest,
+  }
+  // Some versions of kine report a key as missing at a revision that is merely compacted.
+  let isKine = false
+  const isMissing = await isEventMissing(event, async (request) => {
+    const response = await read(request)
+    isKine = isKineHeader(response.header)
+    return response
+  })
+  return isMissing && !isKine
+}

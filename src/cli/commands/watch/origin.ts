@@ -4,10 +4,8 @@
 import { findDiscontinuity, type KnownPosition } from '../../../connection/cluster-position.js'
 import type { Connection, WatchCreate } from '../../../connection/connect.js'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
-import { isKineHeader } from '../../../connection/known-server.js'
-import { isEventMissing } from '../../../connection/watch/event-check.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
-import { type EventRecord, isEventRecord, toKnownEvent } from './last-event.js'
+import { type EventRecord, isEventRecord, isRecordMissing } from './last-event.js'
 
 export interface Origin {
   /** The cluster when the watch began. `appliedIndexOffset` is at most the true one. */
@@ -107,12 +105,10 @@ export async function readOrigin(
   }
   if (discontinuity !== undefined) return { origin, evidence: evidence[discontinuity] }
   const { lastEvent } = saved
-  // Some versions of kine report a key as missing at a revision that is merely compacted.
-  if (lastEvent === undefined || isKineHeader(header)) return { origin, evidence: undefined }
-  const event = toKnownEvent(lastEvent)
+  if (lastEvent === undefined) return { origin, evidence: undefined }
   const isMissing =
-    event.revision > position.revision ||
-    (await isEventMissing(event, (request) => connection.kv.range(request, call)))
+    BigInt(lastEvent.revision) > position.revision ||
+    (await isRecordMissing(lastEvent, (request) => connection.kv.range(request, call)))
   if (!isMissing) return { origin: { ...origin, lastEvent }, evidence: undefined }
-  return { origin, evidence: `it no longer has the event of revision ${event.revision}` }
+  return { origin, evidence: `it no longer has the event of revision ${lastEvent.revision}` }
 }

@@ -8,7 +8,9 @@
 // a process that is killed in between handles that response again, but never misses one.
 
 import type { Connection, WatchCreate } from '../../../connection/connect.js'
+import type { WatchOptions } from '../../../connection/connection.js'
 import { ContextError } from '../../../connection/errors.js'
+import { classifyFailure } from '../../../connection/failure-rules.js'
 import { LinkedAbortController } from '../../../connection/linked-abort.js'
 import type { Event } from '../../../protocol/etcd/gen/kv.js'
 import { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
@@ -41,12 +43,24 @@ export async function* startResumableWatch(
   const { signal } = new LinkedAbortController(ctx.signal, timeoutController.signal)
   let remainingCount = eventCount ?? Number.POSITIVE_INFINITY
   let hasResponse = false
+  let noLeaderError: unknown
   try {
     await using state = stateFile === undefined ? undefined : await openState(ctx, stateFile)
     await state?.resume(ctx, createRequest)
+    const watchOptions: WatchOptions | undefined = state && {
+      waitsForLeader: true,
+      confirmHistory: (read) => state.confirmLastEvent(read),
+      onInterrupt(cause) {
+        if (classifyFailure(cause) === 'noLeader') noLeaderError = cause
+      },
+      onResponse() {
+        noLeaderError = undefined
+      },
+    }
+    const params = { connection, createRequest, signal, watchOptions }
     const startSteps = () => {
       const { checkpoint, origin } = state?.saved ?? {}
-      return watchSteps(ctx, { connection, createRequest, checkpoint, origin, signal }, options)
+      return watchSteps(ctx, { ...params, checkpoint, origin }, options)
     }
     const retryOptions = { connection, signal, waitsAtStart: timeoutMs !== undefined }
     const steps = state ? retryAfterOutages(ctx, startSteps, retryOptions) : startSteps()
@@ -75,6 +89,11 @@ export async function* startResumableWatch(
     if (hasResponse) throw new CommandError('timed out while reading the keys', { cause: error })
   } finally {
     timer?.cancel()
+  }
+  // The other members may have committed events, so this ends as a watch without --state does.
+  if (timeoutController.signal.aborted && noLeaderError !== undefined) {
+    const problem = 'timed out while waiting for a leader'
+    throw new CommandError(problem, { code: 'interrupted', cause: noLeaderError })
   }
   if (timeoutController.signal.aborted && eventCount !== undefined) {
     const eventNoun = only === undefined ? 'changes' : only === 'put' ? 'puts' : 'deletions'

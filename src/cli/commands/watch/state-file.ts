@@ -8,6 +8,7 @@
 
 import path from 'node:path'
 import type { WatchCreate } from '../../../connection/connect.js'
+import type { ReadRange } from '../../../connection/watch/event-check.js'
 import {
   type Checkpoint,
   formatCheckpoint,
@@ -20,7 +21,7 @@ import { hasErrorCode, OperatingError } from '../../../platform/operating-error.
 import { systemErrorText } from '../../../platform/system-error.js'
 import type { Event } from '../../../protocol/etcd/gen/kv.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
-import { recordNewest } from './last-event.js'
+import { isRecordMissing, recordNewest } from './last-event.js'
 import { formatOrigin, formatRange, type Origin, parseOrigin } from './origin.js'
 
 /** A disk writes one sector completely or not at all. */
@@ -74,6 +75,12 @@ export class StateFile implements AsyncDisposable {
   /** The last checkpoint of this or an earlier run, with its origin. */
   get saved(): SavedState {
     return this.#saved
+  }
+
+  /** Returns false if the cluster no longer has the last event that was handled. */
+  async confirmLastEvent(read: ReadRange): Promise<boolean> {
+    const record = this.#saved.origin?.lastEvent
+    return record === undefined || !(await isRecordMissing(record, read))
   }
 
   async #read(): Promise<SavedState> {

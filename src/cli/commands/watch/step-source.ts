@@ -3,6 +3,7 @@
 
 import { hasStartedFromSnapshot } from '../../../connection/cluster-position.js'
 import type { Connection, WatchCreate } from '../../../connection/connect.js'
+import type { WatchOptions } from '../../../connection/connection.js'
 import { isHistoryChanged } from '../../../connection/errors.js'
 import type { Checkpoint } from '../../../connection/watch/watch-checkpoint.js'
 import { revisionOf } from '../../../connection/watch/watch-position.js'
@@ -33,6 +34,7 @@ interface WatchParams {
   /** The origin of that checkpoint, if it is known. */
   origin: Origin | undefined
   signal: AbortSignal
+  watchOptions: WatchOptions | undefined
 }
 
 export async function* watchSteps(
@@ -49,13 +51,12 @@ export async function* watchSteps(
   }
   const { connection, signal, checkpoint } = params
   const call = { deadlineMs: ctx.globals.commandTimeoutMs, signal }
-  const waitsForLeader = stateFile !== undefined
   const findOrigin = async (saved?: Origin) =>
     stateFile === undefined
       ? undefined
       : (await import('./origin.js')).readOrigin({ ...params, call }, saved)
   if (checkpoint === undefined && !initial) {
-    for await (const response of connection.watch(request, { signal, waitsForLeader })) {
+    for await (const response of connection.watch(request, { ...params.watchOptions, signal })) {
       yield { kind: 'response', response }
       if (!response.created) continue
       // The first checkpoint is the revision at which the watch was created. Every later change
@@ -101,7 +102,6 @@ export async function* watchSteps(
       ...params,
       createRequest: request,
       checkpoint: position,
-      waitsForLeader,
     })
     if (resumeFailure === undefined) return
     position = restartAfter(resumeFailure)
@@ -139,9 +139,9 @@ interface ResumeFailure {
  */
 async function* resumeWatch(
   ctx: CommandContext,
-  params: WatchParams & { checkpoint: Checkpoint; waitsForLeader: boolean },
+  params: WatchParams & { checkpoint: Checkpoint },
 ): AsyncGenerator<WatchStep, ResumeFailure | undefined, undefined> {
-  const { connection, createRequest, checkpoint, signal, waitsForLeader } = params
+  const { connection, createRequest, checkpoint, signal, watchOptions } = params
   const { revision } = checkpoint
   const startRevision = revision + 1n
   const clusterRevision = await fetchCurrentRevision(ctx, params)
@@ -154,7 +154,7 @@ async function* resumeWatch(
   let deliveredRevision = String(revision)
   for await (const response of connection.watch(
     { ...createRequest, start_revision: String(startRevision) },
-    { signal, waitsForLeader, baseline: { revision } },
+    { ...watchOptions, signal, baseline: { revision } },
   )) {
     if (isHistoryChanged(response)) return { reason: 'the cluster was restored', isRestored: true }
     if (response.canceled && response.compact_revision !== '0') {

@@ -128,7 +128,7 @@ $ tsctl get a --rev 2
 Prints changes to a key, a range or, with --prefix, all keys that begin with KEY, until it is
 interrupted. After a lost connection or a quick restart, it resumes without losing or repeating
 events. As in etcdctl, it exits with 5 if its member has no leader for some seconds. With --state,
-it reports that outage and waits, up to --timeout.
+it reports that outage and waits, and exits with 5 only if --timeout ends the wait.
 
 If a command follows \`--\`, it is run for each event, with ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY,
 ETCD_WATCH_VALUE and ETCD_WATCH_REVISION set. As in etcdctl, the first three include quotes. With

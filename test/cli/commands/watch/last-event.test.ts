@@ -3,9 +3,11 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
 import { temporaryDir } from '../../../storage/bbolt/databases.js'
+import { startCuttingProxy } from '../../../support/cutting-proxy.js'
 import { startEmbedded } from '../../../support/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/real-etcd.js'
 import { repetitions } from '../../../support/repetitions.js'
+import { liveRun } from '../../framework/live-run.js'
 import { run } from '../../framework/run.js'
 
 type StartServer = () => Promise<AsyncDisposable & { endpoint: string }>
@@ -87,6 +89,26 @@ describe('the bundled server', () => {
   test.each(repetitions({ always: sample, all: cases }))('with $name', (it) =>
     check(startBundled, it),
   )
+
+  test('a running watch confirms the event after a reconnect, also with a filter', async () => {
+    await using dir = await temporaryDir()
+    await using original = await startBundled()
+    await using copy = await startBundled()
+    const put = ({ endpoint }: typeof copy, value: string) =>
+      run([`--endpoints=${endpoint}`, 'put', 'a', value], { connection: 'real' })
+    await put(original, 'lost')
+    for (const value of ['skipped', 'later']) await put(copy, value)
+    const target = { host: '127.0.0.1', port: original.port }
+    await using proxy = await startCuttingProxy({ target })
+    await writeFile(dir.file('state'), '1\n')
+    const flags = ['--only=put', '--count=2', '--state', dir.file('state')]
+    const watch = liveRun([`--endpoints=127.0.0.1:${proxy.port}`, 'watch', 'a', ...flags])
+    await watch.waitForOutput(/lost/)
+    target.port = copy.port
+    proxy.cut()
+    expect([await watch.code, watch.stdout()]).toEqual([1, 'PUT\na\nlost\n'])
+    expect(watch.stderr()).toContain('the cluster was restored')
+  })
 
   test('a run without events keeps the record, and a compacted one is not checked', async () => {
     await using dir = await temporaryDir()
