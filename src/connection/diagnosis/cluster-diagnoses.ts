@@ -521,8 +521,8 @@ export const clusterDiagnoses = {
     ),
     dataDirLost: permanent(
       '{member} has lost its data directory (its log has the cause), and refuses writes',
-      'if it is the only member, save its data before you stop it: {tsctl} snapshot save last.db\n' +
-        'then move the directory back, restore that snapshot, or replace the member',
+      'if the other members have a quorum, use `member replace`; otherwise, run ' +
+        '`snapshot save` at its endpoint before you stop it, and restore that snapshot',
     ),
     diskFull: permanent(
       'the disk of {member} is full, and it refuses writes',

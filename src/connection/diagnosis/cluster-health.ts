@@ -21,7 +21,7 @@ import { hexId } from '../../protocol/etcd/ids.js'
 import { quorumSize } from '../../protocol/etcd/quorum-size.js'
 import { isKineHeader } from '../known-server.js'
 import { isSameAddress, routeAdvice } from '../reach-member.js'
-import { hasPlaceholders, isUnlisted, type MemberView } from './cluster-view.js'
+import { hasPlaceholders, isUnlisted, lacksLeader, type MemberView } from './cluster-view.js'
 import { type MemberQuotas, spaceOf } from './database-space.js'
 import { diagnosisTable, type Observation, type Symptom } from './diagnosis.js'
 import { type EndpointView, hasNoId, type StatusResult } from './endpoint-query.js'
@@ -85,6 +85,9 @@ export interface ClusterHealth {
 
 /** An election begins within two election timeouts, which are 1 s by default. */
 const electionMs = 3000
+
+/** This causes one more query. Two logins without a leader take as long as an election. */
+const oneQueryMs = 1
 
 /** A member that has started publishes its name through the log, which takes one commit. */
 const publishMs = 500
@@ -491,11 +494,11 @@ function assessPlaceholders(reports: ClusterReports): ClusterHealth {
   const members = reports.members.map((view): AssessedMember => {
     return { ...view, state: view.lacksLeader ? 'noLeader' : 'down', isLeader: false }
   })
-  const where = members.find(({ lacksLeader }) => lacksLeader)?.member.name
+  const where = members.find((view) => view.lacksLeader)?.member.name
   const outage: Violation =
     where === undefined
       ? { symptom: 'noMemberResponds', facts: {}, memberIds: [] }
-      : { symptom: 'loginWithoutLeader', facts: { where }, memberIds: [], confirmMs: electionMs }
+      : { symptom: 'loginWithoutLeader', facts: { where }, memberIds: [], confirmMs: oneQueryMs }
   return {
     reports,
     verdict: 'unhealthy',
@@ -561,10 +564,17 @@ const blockingSymptoms: readonly Symptom[] = [
  * among them if an endpoint leads to it, even if the rest of the cluster tolerates it.
  */
 export function explainTimeout(
-  { violations }: ClusterHealth,
+  { violations, members }: ClusterHealth,
   endpoints: readonly EndpointView[],
 ): readonly Violation[] {
-  const reachedIds = endpoints.flatMap(({ result }) => result?.status.header?.member_id ?? [])
+  // If the status needs a login, a member without a leader cannot report its ID.
+  const idsAt = ({ endpoint }: EndpointView): string[] =>
+    members
+      .filter(({ member }) => member.clientURLs.some((url) => isSameAddress(url, endpoint)))
+      .map(({ member }) => member.ID)
+  const reachedIds = endpoints.flatMap((view) =>
+    lacksLeader(view) ? idsAt(view) : (view.result?.status.header?.member_id ?? []),
+  )
   return violations
     .filter(({ symptom }) => blockingSymptoms.includes(symptom))
     .filter((it) => !it.isTolerated || it.memberIds.some((id) => reachedIds.includes(id)))

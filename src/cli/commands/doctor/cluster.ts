@@ -6,7 +6,11 @@ import {
   diagnoseUnformedCluster,
   explainTimeout,
 } from '../../../connection/diagnosis/cluster-health.js'
-import { isUnlisted, type MemberView } from '../../../connection/diagnosis/cluster-view.js'
+import {
+  isUnlisted,
+  lacksLeader,
+  type MemberView,
+} from '../../../connection/diagnosis/cluster-view.js'
 import {
   diagnoseNoSpaceAlarm,
   type MemberQuotas,
@@ -51,7 +55,11 @@ export async function checkCluster(
   const { probeDeps } = options
   const checkMembersAlone = (): Promise<Finding[]> =>
     checkGivenMembers(reports, { quotas: new Map() })
-  const [rejection] = reports.flatMap(({ rejections }) => rejections)
+  // If another member has returned its status, the assessment explains the one without a leader.
+  const hasStatus = reports.some(({ view }) => view.result !== undefined)
+  const [rejection] = reports.flatMap(({ view, rejections }) =>
+    hasStatus && lacksLeader(view) ? [] : rejections,
+  )
   if (rejection !== undefined) return [problemFinding(rejection), ...(await checkMembersAlone())]
   const views = reports.map(({ view }) => view)
   const transport = transportFromFlags(ctx.globals)
@@ -224,8 +232,9 @@ function createRepeatingRunner(facts: Observation['facts']) {
 
 /** The test write stores nothing, so it succeeds even while an alarm makes real writes fail. */
 function withRefusedWrite(findings: readonly Finding[]): readonly Finding[] {
-  if (!findings.some(({ step, result }) => step === 'alarms' && result === 'failure'))
-    return findings
+  const isAlarm = ({ step, result, problem }: Finding): boolean =>
+    step === 'alarms' && result === 'failure' && problem !== 'checkFailed'
+  if (!findings.some(isAlarm)) return findings
   return findings.filter(({ step, result }) => step !== 'write' || result !== 'ok')
 }
 
