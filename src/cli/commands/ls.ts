@@ -45,6 +45,8 @@ export const lsCommand = defineCommand({
         }
       }
       const columns = listingColumns(withCounts)
+      // Scripts pass the names to other commands, so FORCE_COLOR must not change them in a pipe.
+      const isStyled = ctx.isTerminal || ctx.globals.color === 'always'
       await printRowsWithHeader(
         ctx,
         { columns, header: withCounts ? '    KEYS NAME' : undefined },
@@ -52,7 +54,7 @@ export const lsCommand = defineCommand({
         (out, { path, nameOffset, depth, keyCount, isDirectory }) => {
           if (keyCount !== undefined) out.text(`${String(keyCount).padStart(8)} `)
           out.text('  '.repeat(depth - 1))
-          if (isDirectory) out.styledLine('heading', path.subarray(nameOffset))
+          if (isDirectory && isStyled) out.styledLine('heading', path.subarray(nameOffset))
           else out.line(path.subarray(nameOffset))
         },
       )

@@ -89,3 +89,11 @@ test.each([
   }
   expect(colored).toEqual(expected)
 })
+
+test('FORCE_COLOR leaves the names of `ls` unchanged in a pipe, unlike --color', async () => {
+  const env = { ETCDCTL_ENDPOINTS: server.endpoint, FORCE_COLOR: '1' }
+  const list = async (...flags: string[]) =>
+    `${(await run(['ls', '/app', ...flags], { env, connection: 'real' })).stdout}`
+  expect(await list()).toBe('db/\nmode\n')
+  expect(await list('--color=always')).toContain('\x1b[1mdb/')
+})
