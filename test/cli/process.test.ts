@@ -44,7 +44,7 @@ async function waitForExit(child: ChildProcess): Promise<ProcessResult> {
 
 const runShell = (
   script: string,
-  endpoint = '',
+  endpoint = '127.0.0.1:1',
   [shell = 'sh', ...flags]: string[] = [],
 ): Promise<ProcessResult> =>
   waitForExit(
@@ -53,7 +53,8 @@ const runShell = (
     }),
   )
 
-const runBash = (script: string, endpoint = '') => runShell(script, endpoint, ['bash', '--norc'])
+const runBash = (script: string, endpoint?: string) =>
+  runShell(script, endpoint, ['bash', '--norc'])
 
 const put = (server: { endpoint: string }, key: string, value: string) =>
   withMember(server, ({ kv }) => kv.put({ key: Buffer.from(key), value: Buffer.from(value) }))
