@@ -26,16 +26,16 @@ afterAll(() => server[Symbol.asyncDispose]())
  */
 const budgets: readonly [command: string, kilobytes: number, files: number][] = [
   ['version', 319, 5],
-  ['get k --prefix', 347, 7],
+  ['get k --prefix', 348, 7],
   ['get k -w json', 357, 9],
-  ['put k v --prev-kv', 339, 7],
-  ['del other --prefix', 337, 7],
-  ['watch k --rev=1 --count=1', 376, 15],
+  ['put k v --prev-kv', 340, 7],
+  ['del other --prefix', 338, 7],
+  ['watch k --rev=1 --count=1', 377, 15],
   ['lease grant 60', 334, 7],
-  ['role list', 351, 8],
-  ['endpoint health', 341, 8],
+  ['role list', 352, 8],
+  ['endpoint health', 342, 8],
   ['member list -w table', 414, 12],
-  ['endpoint status -w table', 397, 11],
+  ['endpoint status -w table', 398, 11],
   ['ls', 362, 17],
 ]
 

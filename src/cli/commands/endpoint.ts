@@ -4,7 +4,6 @@
 import type { Connection } from '../../connection/connect.js'
 import { shortageOf } from '../../connection/diagnosis/member-status.js'
 import { ConnectionError, UnsupportedError } from '../../connection/errors.js'
-import { isAccessRefused } from '../../connection/login.js'
 import type { ReachedMember } from '../../connection/reach-member.js'
 import { errorMessage } from '../../platform/error-message.js'
 import { ExitCode } from '../../platform/exit-codes.js'
@@ -166,16 +165,10 @@ interface EndpointQuery<T> {
   send(connection: Connection, budget: Budget): Promise<T>
 }
 
-/** Returns whether a login has failed because of its member, so that another may accept it. */
-const isLoginUnavailable = (error: unknown): boolean =>
-  error instanceof ConnectionError && error.code === 'notConnected' && !isAccessRefused(error.cause)
+const loadLoginFailures = () => import('./endpoint/login-failures.js')
 
-/** Prefers a failure without an evident cause, because its explanation examines the cluster. */
-async function findLoginFailure(failures: readonly unknown[]): Promise<unknown> {
-  const { diagnoseError } = await import('../../connection/diagnosis/diagnose-failure.js')
-  const logins = failures.filter(isFatalError)
-  return logins.find((error) => diagnoseError(error, {}).length === 0) ?? logins[0]
-}
+const findLoginFailure = async (failures: readonly unknown[]): Promise<unknown> =>
+  (await loadLoginFailures()).chooseLoginFailure(failures.filter(isFatalError))
 
 /**
  * Sends a request to each endpoint in turn. A failure is reported immediately and does not stop the
@@ -195,6 +188,7 @@ async function queryEachEndpoint<T extends { header?: ResponseHeader | undefined
         rows.push({ endpoint, response: await send(connection, ctx.startCommandTimeout()) }),
       )
     } catch (error) {
+      const { isLoginUnavailable } = await loadLoginFailures()
       if (isFatalError(error) && !(showsHints(ctx) && isLoginUnavailable(error))) throw error
       ctx.writeStderr(
         `Failed to get the ${subject} of endpoint ${target.endpoint} (${errorMessage(error)})\n`,

@@ -15,7 +15,6 @@ import { LinkedAbortController } from '../../../connection/linked-abort.js'
 import type { Event } from '../../../protocol/etcd/gen/kv.js'
 import { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
-import { retryAfterOutages } from './outage.js'
 import type { EventFilter } from './rows.js'
 import type { StateFile } from './state-file.js'
 import { checkpointAfter, type WatchStep } from './step.js'
@@ -63,7 +62,9 @@ export async function* startResumableWatch(
       return watchSteps(ctx, { ...params, checkpoint, origin }, options)
     }
     const retryOptions = { connection, signal, waitsAtStart: timeoutMs !== undefined }
-    const steps = state ? retryAfterOutages(ctx, startSteps, retryOptions) : startSteps()
+    const steps = state
+      ? (await import('./outage.js')).retryAfterOutages(ctx, startSteps, retryOptions)
+      : startSteps()
     let previous = state?.saved.checkpoint ?? { revision: 0n, extraEvents: 0 }
     for await (const step of steps) {
       if (step.kind === 'origin') state?.setOrigin(step.origin)
