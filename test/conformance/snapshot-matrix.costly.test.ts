@@ -12,10 +12,10 @@ import { systemFiles as files } from '../../src/platform/files.js'
 import { openDatabase } from '../../src/storage/bbolt/reader.js'
 import { connected } from '../connection/connecting.js'
 import { startEmbedded } from '../support/embedded.js'
-import { isEtcdSince, needsSnapshotTool } from '../support/etcd-version.js'
+import { isEtcdSince, needsSnapshotTool, snapshotTool } from '../support/etcd-version.js'
 import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
 import { repetitions } from '../support/repetitions.js'
-import { etcdctl, etcdSnapshotTool, type Tool, tsctl } from './tools.js'
+import { etcdctl, externalTool, type Tool, tsctl } from './tools.js'
 import { credentials, fillEverything, readWholeState, type WholeState } from './whole-state.js'
 
 /** Enough keys for the database's B+tree to have three levels. */
@@ -23,7 +23,11 @@ const keyCount = 8_000
 /** Each revision is read in full, and the hash of the newest one covers the older ones. */
 const revisionsMax = repetitions({ always: 2, all: Number.POSITIVE_INFINITY })
 const readState = (connection: Connection) => readWholeState(connection, { revisionsMax })
-const tools: Readonly<Record<string, Tool>> = { tsctl, etcdctl, "etcd's tool": etcdSnapshotTool }
+const tools: Readonly<Record<string, Tool>> = {
+  tsctl,
+  etcdctl,
+  "etcd's tool": externalTool(snapshotTool),
+}
 const savers = ['tsctl', 'etcdctl'] as const
 const restorers = ['tsctl', "etcd's tool"] as const
 const hosts = ['etcd', 'bundled'] as const

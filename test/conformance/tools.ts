@@ -9,7 +9,6 @@ import { systemClock } from '../../src/platform/clock.js'
 import { systemFiles } from '../../src/platform/files.js'
 import { systemRandom } from '../../src/platform/random.js'
 import { longTimeoutEnv, run } from '../cli/framework/run.js'
-import { snapshotTool } from '../support/etcd-version.js'
 import { binary } from '../support/program.js'
 
 export interface CommandResult {
@@ -69,7 +68,7 @@ const inProcessTool: Tool = {
 /** This limit stops a command that waits for an unresponsive server. */
 const timeoutMs = 60_000
 
-const externalTool = (file: string): Tool => ({
+export const externalTool = (file: string): Tool => ({
   run(args, env, stdin = '') {
     return new Promise((resolve, reject) => {
       const options = { env: programEnv(env), timeout: timeoutMs, encoding: 'latin1' } as const
@@ -112,7 +111,6 @@ export const tsctl: Tool = {
   start: (args, env) => tsctlFor(args).start(args, env),
 }
 export const etcdctl = externalTool('etcdctl')
-export const etcdSnapshotTool = externalTool(snapshotTool)
 
 const programEnv = (env: Env) => {
   return { PATH: process.env.PATH, ...longTimeoutEnv, ...env }

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { planTestRun } from '../support/test-arguments.mjs'
 import { listTestFiles, suffixes, suffixOf } from '../support/tiers.js'
 
-const modes = ['unit', 'core', 'costly', 'test', 'scheduled']
+const modes = ['unit', 'core', 'costly', 'remaining', 'test', 'scheduled']
 const filesByMode = new Map(modes.map((mode) => [mode, listTestFiles({ mode })]))
 
 test.each([
@@ -13,7 +13,10 @@ test.each([
   ['scripts/scheduled.test.ts', 'core test scheduled'],
   ['server/rpc/kv.test.ts', 'core test scheduled'],
   ['cli/output/golden.test.ts', 'core test scheduled'],
-  ['cli/ui/web/page.costly.test.ts', 'costly test scheduled'],
+  ['cli/ui/web/page.costly.test.ts', 'costly remaining test scheduled'],
+  // These skip tests without GNU's `date` and without root.
+  ['platform/time-zone.test.ts', 'core remaining test scheduled'],
+  ['data/claim/claim.test.ts', 'core remaining test scheduled'],
   ['server/load.scheduled.test.ts', 'scheduled'],
 ])('%s runs in the modes: %s', (file, expected) => {
   expect(modes.filter((mode) => filesByMode.get(mode).includes(file)).join(' ')).toBe(expected)

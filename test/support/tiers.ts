@@ -19,6 +19,9 @@ const modes: Readonly<Record<string, Selector>> = {
   core: (name) => ['', 'slow'].includes(suffixOf(name)),
   costly: (name) => suffixOf(name) === 'costly',
   scheduled: () => true,
+  // This is what CI has yet to run after the core tier has run on a bare machine.
+  remaining: (name) =>
+    suffixOf(name) === 'costly' || (suffixOf(name) !== 'scheduled' && someModule(name, maySkip)),
   // This is vitest's default. It lets a path select the costly files of a folder too.
   test: (name) => suffixOf(name) !== 'scheduled',
 }
@@ -55,6 +58,10 @@ const importsOf = (text: string): string[] =>
 
 const imports = (text: string, pattern: RegExp): boolean =>
   importsOf(text).some((id) => pattern.test(id))
+
+/** Returns whether a module skips tests on a machine that lacks something. */
+const maySkip = (text: string): boolean =>
+  imports(text, /\/skipping\.js$/) || /\b(skip|skipIf|runIf)[(:]/.test(text)
 
 const outsideImports = [
   /^node:(child_process|https?|http2|net|tls|worker_threads)$/,
