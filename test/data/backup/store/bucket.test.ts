@@ -20,6 +20,7 @@ import { silentLog } from '../../../../src/platform/log.js'
 import { captureLog } from '../../../support/capture-log.js'
 import { FakeBucket } from '../../../support/fake-bucket.js'
 import { seededRandom } from '../../../support/fake-files.js'
+import { createManualClock } from '../../../support/manual-clock.js'
 import { changesFrom } from '../changes.js'
 
 const [history, cluster] = ['h1', 'c1']
@@ -62,7 +63,9 @@ test.each(['sync', 'begin'] as const)(
   'a backup agent that was superseded while suspended fails at its next %s',
   async (next) => {
     const bucket = createBucket()
-    const suspended = await writerOf(storeIn(bucket))
+    // The timer of a suspended agent must not upload its changes.
+    const stopped = { ...uploadOptions, clock: createManualClock() }
+    const suspended = await writerOf(new BucketStore(bucket.newClient(), 'prod', stopped))
     await suspended.startSegment({ history, clusterId: cluster, after: 1 })
     await suspended.append(changesFrom(2, 'k=2'), { isComplete: true })
     await suspended.sync()
