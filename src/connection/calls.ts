@@ -2,7 +2,10 @@
 // deadlines and retries, and converts errors. Its callers deal only in method paths and encoded
 // messages.
 
+import { toCallSignal } from '../platform/call-signal.js'
 import type { Clock } from '../platform/clock.js'
+import { ContextError } from '../platform/context-error.js'
+import { waitAtMost } from '../platform/pause.js'
 import type { Random } from '../platform/random.js'
 import type { Secret } from '../platform/secret.js'
 import { apiVersion } from '../protocol/etcd/version.js'
@@ -14,7 +17,6 @@ import type {
 import { closingError, RpcError } from '../protocol/grpc/status.js'
 import type { CallEffect } from './codecs/method-codec.js'
 import {
-  ContextError,
   convertCallError,
   isAuthOldRevision,
   isUnavailable,
@@ -23,10 +25,10 @@ import {
   withUnknownOutcome,
 } from './errors.js'
 import { chooseRecovery, classifyFailure, mayHaveBeenApplied, statusOf } from './failure-rules.js'
-import { pendingConfirmation, toCallSignal } from './lease-signal.js'
+import { pendingConfirmation } from './lease-signal.js'
 import { LinkedAbortController } from './linked-abort.js'
 import type { AttemptOptions, Login, LoginDeps, LoginOptions, Token } from './login.js'
-import { waitAtMost, withRetry } from './retry.js'
+import { withRetry } from './retry.js'
 
 /** Options for one RPC on a `Connection`. */
 export interface CallOptions {

@@ -3,6 +3,7 @@
 // for the two in `codesUnknownToGo`. A call that timed out or was canceled locally becomes a
 // ContextError with Go's wording, which scripts match on. Anything else stays an RpcError.
 
+import { ContextError } from '../platform/context-error.js'
 import { ExitCode } from '../platform/exit-codes.js'
 import { OperatingError } from '../platform/operating-error.js'
 import type { WatchResponse } from '../protocol/etcd/gen/rpc.js'
@@ -37,25 +38,6 @@ export class ConnectionError extends OperatingError {
     this.exitCode = options?.exitCode ?? ExitCode.noConnection
   }
 }
-
-/**
- * Thrown when the caller's deadline passes or the caller cancels. `cause` holds the underlying
- * failure.
- */
-export class ContextError extends OperatingError {
-  override readonly name = 'ContextError'
-  readonly code: 'deadlineExceeded' | 'canceled'
-  /** True if the call was a write that etcd may have applied despite this error. */
-  readonly isOutcomeUnknown: boolean = false
-
-  constructor(code: 'deadlineExceeded' | 'canceled', options?: ErrorOptions) {
-    super(code === 'canceled' ? 'context canceled' : 'context deadline exceeded', options)
-    this.code = code
-  }
-}
-
-export const isTimeout = (error: unknown): boolean =>
-  error instanceof ContextError && error.code === 'deadlineExceeded'
 
 /**
  * Returns the server's text from an RpcError, or undefined for any other error. After

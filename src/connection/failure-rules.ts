@@ -13,9 +13,10 @@
 //
 // A rejected token is not covered here, because only the login knows whether it can be renewed.
 
+import { ContextError } from '../platform/context-error.js'
 import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
-import { ContextError, isDeadlineExceeded, NoAddressError } from './errors.js'
+import { isDeadlineExceeded, NoAddressError } from './errors.js'
 import { unnamedErrorCode } from './unnamed-errors.js'
 
 export type FailureKind =

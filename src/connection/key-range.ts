@@ -9,8 +9,6 @@
 
 import { openEnd, prefixEnd } from '../protocol/etcd/key-order.js'
 
-export { openEnd, prefixEnd }
-
 export interface KeyRange {
   key: Buffer
   range_end: Buffer

@@ -15,10 +15,11 @@ import {
   TxnResponse,
 } from '../protocol/etcd/gen/rpc_kv.js'
 import { WatchRequest } from '../protocol/etcd/gen/rpc_watch.js'
+import { openEnd, prefixEnd } from '../protocol/etcd/key-order.js'
 import { encodeRangeRequest } from './codecs/kv.js'
 import { UnsupportedError } from './errors.js'
 import { isUnnamedRejection } from './failure-rules.js'
-import { type KeyRange, openEnd, prefixEnd, prefixRange } from './key-range.js'
+import { type KeyRange, prefixRange } from './key-range.js'
 
 const useEtcd = 'this needs etcd, into which `copy --from` can copy the keys'
 

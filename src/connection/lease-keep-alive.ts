@@ -10,19 +10,20 @@
 //   40 s   a renewal fails and is retried
 //   80 s   the lease counts as lost, unless a retry has succeeded
 
+import { toCallSignal } from '../platform/call-signal.js'
+import { ContextError, isTimeout } from '../platform/context-error.js'
+import { pause } from '../platform/pause.js'
 import type { LeaseKeepAliveResponse } from '../protocol/etcd/gen/rpc.js'
 import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
 import type { CallOptions, Calls } from './calls.js'
 import { ClockJumps, type ClockReading } from './clock-jumps.js'
 import type { KeepAliveOptions } from './connection.js'
-import { ContextError, isTimeout, UnsupportedError } from './errors.js'
+import { UnsupportedError } from './errors.js'
 import { LeaseExpiry } from './lease-expiry.js'
-import { toCallSignal } from './lease-signal.js'
 import { LinkedAbortController } from './linked-abort.js'
 import { isAccessRefused, isCertificateRefused } from './login.js'
 import { isRenewalDenied, RenewalQueue } from './renewal-queue.js'
-import { pause } from './retry.js'
 
 /** The minimum time between two retries for a lease. */
 const retryDelayMs = 500

@@ -1,6 +1,7 @@
 // This module recognizes the `lost` signal of a lease when a program passes it to a call. Reading
 // that signal gives up a lease that is unconfirmed after a jump of the clock. A call can wait for
 // the confirmation instead, so it uses a form of the signal that is safe to read.
+import { registerCallSignal } from '../platform/call-signal.js'
 
 export interface SignaledLease {
   /** Aborted when the lease has been given up. Reading it does not give the lease up. */
@@ -12,11 +13,7 @@ const leasesBySignal = new WeakMap<AbortSignal, SignaledLease>()
 
 export function registerLeaseSignal(publicLost: AbortSignal, lease: SignaledLease): void {
   leasesBySignal.set(publicLost, lease).set(lease.lost, lease)
-}
-
-/** Returns the signal that a call may read in place of the one that its caller has passed. */
-export function toCallSignal(signal: AbortSignal | undefined): AbortSignal | undefined {
-  return signal && (leasesBySignal.get(signal)?.lost ?? signal)
+  registerCallSignal(publicLost, { substitute: lease.lost })
 }
 
 /**

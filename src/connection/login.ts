@@ -23,6 +23,7 @@
 // treats a failure as a failed attempt of its own. A login therefore has the deadline and the
 // retries of the call that needs it.
 import type { Clock } from '../platform/clock.js'
+import { waitAtMost } from '../platform/pause.js'
 import { Secret } from '../platform/secret.js'
 import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import { DialError, type DialFault } from '../protocol/grpc/client/dial-error.js'
@@ -30,7 +31,7 @@ import { RpcError, Status } from '../protocol/grpc/status.js'
 import type { Observation, Symptom } from './diagnosis/diagnosis.js'
 import { isTokenRejected, isUnavailable, UnsupportedError } from './errors.js'
 import { classifyFailure, statusOf } from './failure-rules.js'
-import { attemptTimeoutMs, waitAtMost } from './retry.js'
+import { attemptTimeoutMs } from './retry.js'
 import { unnamedErrorCode } from './unnamed-errors.js'
 
 export interface User {

@@ -3,8 +3,8 @@
 // other timeout is a failure, because a smaller page would not help with a cluster that is down.
 
 import type { Clock } from '../platform/clock.js'
+import { isTimeout } from '../platform/context-error.js'
 import type { CallOptions } from './calls.js'
-import { isTimeout } from './errors.js'
 
 /**
  * How many times the deadline of a page the link may take to deliver the rest of an abandoned

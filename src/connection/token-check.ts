@@ -4,12 +4,12 @@
 // applied that index. With a token from another cluster, or from before a restore, a call that has
 // no deadline may therefore wait forever.
 import type { Clock } from '../platform/clock.js'
+import { waitAtMost } from '../platform/pause.js'
 import type { Secret } from '../platform/secret.js'
 import { RangeRequest } from '../protocol/etcd/gen/rpc.js'
 import { etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import type { Channel } from '../protocol/grpc/client/channel.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
-import { waitAtMost } from './retry.js'
 
 interface TokenCheckDeps {
   readonly channel: Channel

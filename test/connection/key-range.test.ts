@@ -2,7 +2,8 @@
 import { endRangeForPrefix } from 'etcd3/lib/util.js'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { fromKeyRange, openEnd, prefixEnd, prefixRange } from '../../src/connection/key-range.js'
+import { fromKeyRange, prefixRange } from '../../src/connection/key-range.js'
+import { openEnd, prefixEnd } from '../../src/protocol/etcd/key-order.js'
 
 test.each([
   ['61', '62'],

@@ -2,16 +2,16 @@
 // The link is simulated on a manual clock, with the data that an abandoned response leaves in it.
 import { expect, test } from 'vitest'
 import type { CallOptions } from '../../src/connection/calls.js'
-import { ContextError } from '../../src/connection/errors.js'
-import { openEnd } from '../../src/connection/key-range.js'
 import { PagePacer } from '../../src/connection/page-pacer.js'
 import { readRangePages, readWholeRange } from '../../src/connection/whole-range.js'
 import { ClusterKeyLookup } from '../../src/data/keyspace/sources/key-lookup.js'
+import { ContextError } from '../../src/platform/context-error.js'
 import {
   type DeepPartial,
   type RangeRequest,
   RangeResponse,
 } from '../../src/protocol/etcd/gen/rpc.js'
+import { openEnd } from '../../src/protocol/etcd/key-order.js'
 import { createManualClock } from '../support/manual-clock.js'
 
 const everything = { key: openEnd, range_end: openEnd }

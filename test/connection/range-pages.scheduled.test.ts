@@ -1,9 +1,9 @@
 // Tests reading a range in pages. The whole range must arrive in few pages, and no page may be much
 // larger than planned, even when large values follow small ones.
 import { expect, test } from 'vitest'
-import { openEnd } from '../../src/connection/key-range.js'
 import { readRangePages } from '../../src/connection/whole-range.js'
 import { systemClock as clock } from '../../src/platform/clock.js'
+import { openEnd } from '../../src/protocol/etcd/key-order.js'
 import { open } from '../data/keyspace/sample-history.js'
 import { startEmbedded } from '../support/embedded.js'
 

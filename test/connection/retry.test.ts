@@ -1,9 +1,10 @@
 // Tests which failed calls are retried, how often, and after what delay.
 
 import { expect, test } from 'vitest'
-import { ContextError } from '../../src/connection/errors.js'
-import { pause, withRetry } from '../../src/connection/retry.js'
+import { withRetry } from '../../src/connection/retry.js'
 import { withJitter } from '../../src/platform/backoff.js'
+import { ContextError } from '../../src/platform/context-error.js'
+import { pause } from '../../src/platform/pause.js'
 import type { Random } from '../../src/platform/random.js'
 import { RpcError, Status } from '../../src/protocol/grpc/status.js'
 import { createManualClock } from '../support/manual-clock.js'

@@ -1,15 +1,15 @@
 // Tests that `readWholeRange` returns every key-value of a range once and in order: with and
 // without server support for RangeStream, and when streams fail or time out.
 import { expect, test } from 'vitest'
-import { ContextError } from '../../src/connection/errors.js'
-import { openEnd } from '../../src/connection/key-range.js'
 import { readWholeRange } from '../../src/connection/whole-range.js'
 import { systemClock as clock } from '../../src/platform/clock.js'
+import { ContextError } from '../../src/platform/context-error.js'
 import {
   type DeepPartial,
   type RangeRequest,
   RangeResponse,
 } from '../../src/protocol/etcd/gen/rpc.js'
+import { openEnd } from '../../src/protocol/etcd/key-order.js'
 import { RpcError, Status } from '../../src/protocol/grpc/status.js'
 
 const everything = { key: openEnd, range_end: openEnd }

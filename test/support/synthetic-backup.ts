@@ -1,7 +1,6 @@
 // This module writes a backup of a running server as the backup agent would, but with timestamps
 // chosen by a test or a screenshot script.
 
-import { openEnd } from '../../src/connection/key-range.js'
 import { ChainWriter } from '../../src/data/backup/agent/chain-writer.js'
 import { takeSnapshot } from '../../src/data/backup/agent/take-snapshot.js'
 import { readChain } from '../../src/data/backup/chain/chain.js'
@@ -10,6 +9,7 @@ import { createFolderStore } from '../../src/data/backup/store/store.js'
 import { createClusterSource } from '../../src/data/keyspace/sources/cluster-source.js'
 import { systemClock } from '../../src/platform/clock.js'
 import { systemFiles } from '../../src/platform/files.js'
+import { openEnd } from '../../src/protocol/etcd/key-order.js'
 import { open } from '../data/keyspace/sample-history.js'
 
 export interface SyntheticBackup {

@@ -15,9 +15,9 @@ import {
   type TimedSession,
 } from '../../connection/concurrency/session.js'
 import type { Connection } from '../../connection/connect.js'
-import { ContextError } from '../../connection/errors.js'
 import { waitForLogin } from '../../connection/login.js'
 import type { ChildExit } from '../../platform/child-process.js'
+import { ContextError } from '../../platform/context-error.js'
 import { ExitCode } from '../../platform/exit-codes.js'
 import { describeEmpty } from '../framework/arguments/declaration.js'
 import { anyText, parseSafeInt, parseShortDurationMs } from '../framework/arguments/flag-values.js'

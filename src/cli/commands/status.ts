@@ -9,8 +9,8 @@ import {
   summarizeCluster,
 } from '../../connection/diagnosis/health-summary.js'
 import { nameOrId } from '../../connection/diagnosis/member-status.js'
-import { pause } from '../../connection/retry.js'
 import type { BackupHealth } from '../../data/keyspace/backups/backup-health.js'
+import { pause } from '../../platform/pause.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { parseShortDurationMs } from '../framework/arguments/flag-values.js'
 import { surveyHealth } from '../framework/cluster/member-survey.js'

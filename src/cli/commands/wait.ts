@@ -2,11 +2,12 @@
 // has a number of such keys. It is meant for scripts that start services in order.
 
 import type { Connection } from '../../connection/connection.js'
-import { ConnectionError, ContextError, needsReread } from '../../connection/errors.js'
+import { ConnectionError, needsReread } from '../../connection/errors.js'
 import { prefixRange } from '../../connection/key-range.js'
 import { LinkedAbortController } from '../../connection/linked-abort.js'
 import { waitForLogin } from '../../connection/login.js'
 import type { Timer } from '../../platform/clock.js'
+import { ContextError } from '../../platform/context-error.js'
 import { Event_EventType } from '../../protocol/etcd/gen/kv.js'
 import {
   anyText,

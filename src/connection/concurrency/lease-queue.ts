@@ -10,6 +10,7 @@
 // these. Each client watches only the key directly before its own, so that a release wakes one
 // client instead of all.
 import { OperatingError } from '../../platform/operating-error.js'
+import { pause, waitAtMost } from '../../platform/pause.js'
 import { ifAbsent } from '../../protocol/etcd/comparisons.js'
 import { Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { PutRequest, RangeRequest, ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
@@ -23,7 +24,6 @@ import type { CallOptions } from '../calls.js'
 import type { Connection } from '../connection.js'
 import { type KeyRange, prefixRange } from '../key-range.js'
 import { LinkedAbortController } from '../linked-abort.js'
-import { pause, waitAtMost } from '../retry.js'
 import { eventsAfter } from './key-events.js'
 import type { Session } from './session.js'
 

@@ -2,6 +2,7 @@
 // lease are deleted when the session is lost, so a lock or leadership that they represent passes to
 // the next client automatically.
 
+import { waitAtMost } from '../../platform/pause.js'
 import { unsignedHexId } from '../../protocol/etcd/ids.js'
 import { EtcdError, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { CallOptions } from '../calls.js'
@@ -9,7 +10,6 @@ import { readClocks } from '../clock-jumps.js'
 import type { Connection } from '../connection.js'
 import { LeaseExpiry, withUpdateOnRead } from '../lease-expiry.js'
 import { registerLeaseSignal } from '../lease-signal.js'
-import { waitAtMost } from '../retry.js'
 
 export interface Session {
   readonly leaseId: string

@@ -3,12 +3,14 @@
 // optional read, none of the requests needs a leader, so this also works without a quorum.
 // `assessCluster` interprets the results.
 
+import { isTimeout } from '../../platform/context-error.js'
 import { errorMessage } from '../../platform/error-message.js'
 import { GeneralError } from '../../platform/operating-error.js'
+import { waitAtMost } from '../../platform/pause.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../protocol/etcd/ids.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
-import { ConnectionError, isTimeout } from '../errors.js'
+import { ConnectionError } from '../errors.js'
 import {
   isSameAddress,
   type MemberTarget,
@@ -19,7 +21,6 @@ import {
   routeAdvice,
   withoutScheme,
 } from '../reach-member.js'
-import { waitAtMost } from '../retry.js'
 import type { EndpointCluster } from '../single-cluster-channel.js'
 import { diagnose, type Observation } from './diagnosis.js'
 import {

@@ -2,7 +2,7 @@
 // that is being applied, or a change of the membership. It queries the members again only while
 // `assessCluster` suspects a violation, so a healthy cluster costs no further request.
 import type { Clock } from '../../platform/clock.js'
-import { pause } from '../retry.js'
+import { pause } from '../../platform/pause.js'
 import { assessCluster, type ClusterHealth } from './cluster-health.js'
 import type { MemberView } from './cluster-view.js'
 import type { ReadCheck } from './read-check.js'

@@ -13,6 +13,7 @@ import {
   TxnRequest,
   WatchCreateRequest,
 } from '../../protocol/etcd/gen/rpc.js'
+import { openEnd } from '../../protocol/etcd/key-order.js'
 import { EtcdError, type EtcdErrorCode, etcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
 import {
   type Address,
@@ -39,7 +40,6 @@ import {
   isTokenInvalid,
   NoAddressError,
 } from '../errors.js'
-import { openEnd } from '../key-range.js'
 import { ProxyError } from '../proxy/proxy-error.js'
 import { unnamedErrorCode } from '../unnamed-errors.js'
 import { diagnose, type Observation, type Symptom } from './diagnosis.js'

@@ -3,14 +3,15 @@
 
 import { setMaxListeners } from 'node:events'
 import type { Clock } from '../../platform/clock.js'
+import { ContextError, isTimeout } from '../../platform/context-error.js'
 import { OperatingError } from '../../platform/operating-error.js'
+import { waitAtMost } from '../../platform/pause.js'
 import type { Member, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
 import { etcdErrorCode, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { Connection, ConnectOptions } from '../connection.js'
-import { ConnectionError, ContextError, isTimeout, serverMessageOf } from '../errors.js'
+import { ConnectionError, serverMessageOf } from '../errors.js'
 import { isAccessRefused } from '../login.js'
 import { abortOnClosedPort, type OpenConnection } from '../reach-member.js'
-import { waitAtMost } from '../retry.js'
 import type { EndpointCluster } from '../single-cluster-channel.js'
 import { checkRead, type ReadCheck } from './read-check.js'
 

@@ -2,9 +2,9 @@
 // between the member's last compaction and the requested revision, so both must be the same.
 import { errorMessage } from '../../platform/error-message.js'
 import { GeneralError } from '../../platform/operating-error.js'
+import { pause } from '../../platform/pause.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { type MemberTarget, reachMember } from '../reach-member.js'
-import { pause } from '../retry.js'
 import { unnamedErrorCode } from '../unnamed-errors.js'
 import { type MemberView, targetOf } from './cluster-view.js'
 import type { StatusQueryDeps } from './endpoint-query.js'

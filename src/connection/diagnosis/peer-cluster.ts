@@ -1,8 +1,9 @@
 // This module finds out which cluster runs at the peer URL of a member. That can be the only sign
 // of an incomplete restore: etcd serves no client until its cluster has a quorum, and a restored
 // cluster does not know the client URLs of a member that has not joined it.
+
+import { waitAtMost } from '../../platform/pause.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
-import { waitAtMost } from '../retry.js'
 import type { UrlOwner } from './cluster-view.js'
 import { type HttpGetOptions, httpGet } from './http-get.js'
 

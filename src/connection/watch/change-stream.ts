@@ -3,11 +3,11 @@
 // next connection may reach a cluster with a different history, which only the caller can detect.
 import { OperatingError } from '../../platform/operating-error.js'
 import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
+import { openEnd } from '../../protocol/etcd/key-order.js'
 import { type ParsedWatchResponse, parseWatchResponse } from '../../protocol/etcd/watch-response.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
 import type { CallOptions, CallStream, Calls } from '../calls.js'
 import { CompactedError, cancellationStatus } from '../errors.js'
-import { openEnd } from '../key-range.js'
 import { throwIfCompacted } from './compaction-check.js'
 import { MergeGuard } from './merge-guard.js'
 import { fetchServerBugs, type ServerBugs } from './server-bugs.js'

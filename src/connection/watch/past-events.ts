@@ -30,16 +30,18 @@
 // Fragments are therefore requested only after a response has exceeded the size limit, and only
 // until one of them stalls.
 
+import { ContextError } from '../../platform/context-error.js'
+import { pause, waitAtMost } from '../../platform/pause.js'
 import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
+import { openEnd } from '../../protocol/etcd/key-order.js'
 import type { Change } from '../../protocol/etcd/key-value-view.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { type ParsedWatchResponse, parseWatchResponse } from '../../protocol/etcd/watch-response.js'
 import type { ClientStream } from '../../protocol/grpc/client/channel.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
 import type { CallStream, Calls } from '../calls.js'
-import { CompactedError, ContextError, cancellationError, cancellationStatus } from '../errors.js'
-import { type KeyRange, openEnd } from '../key-range.js'
-import { pause, waitAtMost } from '../retry.js'
+import { CompactedError, cancellationError, cancellationStatus } from '../errors.js'
+import type { KeyRange } from '../key-range.js'
 import { throwIfCompacted } from './compaction-check.js'
 import { MergeGuard } from './merge-guard.js'
 import { fetchServerBugs, type ServerBugs } from './server-bugs.js'

@@ -10,6 +10,7 @@
 // events. If the next revision has been compacted, the server then reports the compaction.
 
 import { backoffMs, withJitter } from '../../platform/backoff.js'
+import { pause, waitAtMost } from '../../platform/pause.js'
 import { type ResponseHeader, WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { LazyEvent } from '../../protocol/etcd/watch-response.js'
@@ -19,7 +20,7 @@ import type { Watch, WatchCreate, WatchOptions } from '../connection.js'
 import { CompactedError, UnsupportedError, withFailedLogin } from '../errors.js'
 import { classifyFailure, statusOf } from '../failure-rules.js'
 import { isKineHeader } from '../known-server.js'
-import { attemptTimeoutMs, pause, waitAtMost } from '../retry.js'
+import { attemptTimeoutMs } from '../retry.js'
 import { throwIfCompacted } from './compaction-check.js'
 import type { ReadRange } from './event-check.js'
 import { correctKineEvents } from './kine-events.js'

@@ -5,7 +5,7 @@
 
 import { appliedIndexOffsetOf } from '../../connection/cluster-position.js'
 import { rangesOverlap } from '../../connection/key-range.js'
-import { pause } from '../../connection/retry.js'
+import { pause } from '../../platform/pause.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { fetchHeader } from './comparison.js'
 import { ignoreDenial, listPositions, readSourcePositions } from './lookup.js'

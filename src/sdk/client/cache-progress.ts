@@ -9,8 +9,8 @@
 import type { CallOptions } from '../../connection/calls.js'
 import { readClocks } from '../../connection/clock-jumps.js'
 import type { Connection, Watch } from '../../connection/connection.js'
-import { waitAtMost } from '../../connection/retry.js'
 import type { Clock } from '../../platform/clock.js'
+import { waitAtMost } from '../../platform/pause.js'
 
 /** The interval at which the cache expects a response from etcd. */
 export const heartbeatIntervalMs = 1000

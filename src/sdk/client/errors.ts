@@ -10,9 +10,10 @@
 // to one of the three, with a message that starts with the call (`put "a"`) and ends with advice
 // where there is any. `isOutcomeUnknown` says whether a write may have been applied nevertheless.
 
-import { ConnectionError, ContextError, withUnknownOutcome } from '../../connection/errors.js'
+import { ConnectionError, withUnknownOutcome } from '../../connection/errors.js'
 import { classifyFailure, isTransientFailure } from '../../connection/failure-rules.js'
 import { SourceError } from '../../data/keyspace/sources/source.js'
+import { ContextError } from '../../platform/context-error.js'
 import { OperatingError } from '../../platform/operating-error.js'
 import { EtcdError, type EtcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
 import { DialError } from '../../protocol/grpc/client/channel.js'

@@ -1,9 +1,9 @@
 // This module implements the client's reads of many keys: a prefix or a range, either streamed
 // completely or as one page.
 
-import { fromKeyRange, type KeyRange, openEnd, prefixRange } from '../../connection/key-range.js'
-import { toCallSignal } from '../../connection/lease-signal.js'
+import { fromKeyRange, type KeyRange, prefixRange } from '../../connection/key-range.js'
 import { createClusterSource } from '../../data/keyspace/sources/cluster-source.js'
+import { toCallSignal } from '../../platform/call-signal.js'
 import { systemClock } from '../../platform/clock.js'
 import {
   type DeepPartial,
@@ -11,7 +11,7 @@ import {
   type RangeRequest,
   RangeRequest_SortTarget as SortTarget,
 } from '../../protocol/etcd/gen/rpc.js'
-import { keyAfter } from '../../protocol/etcd/key-order.js'
+import { keyAfter, openEnd } from '../../protocol/etcd/key-order.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { type Data, Entry, type StoredKey, toBuffer, toStoredKey } from './entry.js'
 import type { CallSettings, ClientLink } from './link.js'

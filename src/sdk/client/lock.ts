@@ -12,11 +12,13 @@ import {
   type QueueEntry,
   queuePrefix,
 } from '../../connection/concurrency/lease-queue.js'
-import { ConnectionError, ContextError } from '../../connection/errors.js'
-import { pendingConfirmation, toCallSignal } from '../../connection/lease-signal.js'
+import { ConnectionError } from '../../connection/errors.js'
+import { pendingConfirmation } from '../../connection/lease-signal.js'
 import { LinkedAbortController } from '../../connection/linked-abort.js'
-import { pause } from '../../connection/retry.js'
+import { toCallSignal } from '../../platform/call-signal.js'
 import { systemClock } from '../../platform/clock.js'
+import { ContextError } from '../../platform/context-error.js'
+import { pause } from '../../platform/pause.js'
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'

@@ -7,9 +7,10 @@ import {
   UsageError,
 } from '../../../src/cli/framework/errors.js'
 import { UnsupportedFormatError } from '../../../src/cli/output/result.js'
-import { ConnectionError, ContextError } from '../../../src/connection/errors.js'
+import { ConnectionError } from '../../../src/connection/errors.js'
 import { GuardError } from '../../../src/connection/guard.js'
 import { MirrorError, ResetRequiredError } from '../../../src/data/mirror/mirror.js'
+import { ContextError } from '../../../src/platform/context-error.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
 

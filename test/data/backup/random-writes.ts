@@ -1,6 +1,6 @@
 // Test helpers that make random changes to a cluster and read its change history back.
 import type { Connection } from '../../../src/connection/connect.js'
-import { openEnd } from '../../../src/connection/key-range.js'
+import { openEnd } from '../../../src/protocol/etcd/key-order.js'
 
 export const put = (key: string, value: string) => ({
   request_put: { key: Buffer.from(key), value: Buffer.from(value) },

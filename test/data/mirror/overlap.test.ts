@@ -1,8 +1,8 @@
 // Tests that a check for overlapping mirrors is never skipped silently.
 import { expect, test } from 'vitest'
-import { ContextError } from '../../../src/connection/errors.js'
 import type { Mirror } from '../../../src/data/mirror/mirror.js'
 import { requireNoOverlap } from '../../../src/data/mirror/overlap.js'
+import { ContextError } from '../../../src/platform/context-error.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 
 test.each([

@@ -1,7 +1,6 @@
 // This module reads a simulated backup as the commands do, and compares each result with the model.
 // A read must return the model's state, or be refused with a cause.
 import assert from 'node:assert'
-import { openEnd } from '../../../src/connection/key-range.js'
 import { changeAt } from '../../../src/data/backup/format/records.js'
 import { openMomentRecords } from '../../../src/data/backup/read/moment.js'
 import {
@@ -12,6 +11,7 @@ import {
 import { openBackupSource } from '../../../src/data/keyspace/backups/backup-source.js'
 import type { Records } from '../../../src/data/snapshot/keys/records.js'
 import type { Clock } from '../../../src/platform/clock.js'
+import { openEnd } from '../../../src/protocol/etcd/key-order.js'
 import type { Change } from '../../../src/protocol/etcd/key-value-view.js'
 import type { ModelCluster, ModelPosition, Write } from './model-cluster.js'
 

@@ -4,8 +4,8 @@
 
 import type { CallOptions } from '../../../src/connection/calls.js'
 import type { WatchCreate, WatchOptions } from '../../../src/connection/connection.js'
-import { ContextError } from '../../../src/connection/errors.js'
 import type { MirrorConnection } from '../../../src/data/mirror/mirror.js'
+import { ContextError } from '../../../src/platform/context-error.js'
 import {
   RangeRequest,
   RangeResponse,

@@ -1,7 +1,6 @@
 // `World` holds the two clusters of one simulated run, and runs the real agent, promotion and reset
 // as simulated processes.
 import assert from 'node:assert'
-import { ContextError } from '../../../src/connection/errors.js'
 import { isSkipped } from '../../../src/data/keyspace/plans/plan.js'
 import { runMirrorAgent } from '../../../src/data/mirror/agent/mirror-agent.js'
 import {
@@ -14,6 +13,7 @@ import {
 import { readPosition } from '../../../src/data/mirror/position-store.js'
 import { promoteMirror } from '../../../src/data/mirror/promote.js'
 import { planReset } from '../../../src/data/mirror/reset.js'
+import { ContextError } from '../../../src/platform/context-error.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import { seededRandom } from '../../server/raft/seeded-random.js'
 import { SimulatedProcess } from '../backup/process.js'

@@ -2,9 +2,9 @@
 // that provide it. It reads all roles, which requires the root role.
 
 import { isAuthEnabled } from '../../../connection/auth-status.js'
-import { type KeyRange, openEnd } from '../../../connection/key-range.js'
+import type { KeyRange } from '../../../connection/key-range.js'
 import { type Permission, Permission_Type } from '../../../protocol/etcd/gen/auth.js'
-import { keyAfter } from '../../../protocol/etcd/key-order.js'
+import { keyAfter, openEnd } from '../../../protocol/etcd/key-order.js'
 import { type CommandContext, defineCommand } from '../../framework/command.js'
 import type { Column } from '../../output/column.js'
 import { displayText } from '../../output/display-text.js'

@@ -1,12 +1,12 @@
 // `backup verify [folder]` reads a whole backup, and checks each snapshot by rebuilding it from the
 // previous one and the recorded changes. With --live, it also compares the backup with the cluster.
 
-import { pause } from '../../../connection/retry.js'
 import { findUnnamedSnapshots } from '../../../data/backup/chain/unnamed-snapshots.js'
 import { writeVerification } from '../../../data/backup/format/verification-record.js'
 import { compareWithCluster, verifyBackup } from '../../../data/backup/maintenance/verify.js'
 import type { Store } from '../../../data/backup/store/store.js'
 import { errorMessage } from '../../../platform/error-message.js'
+import { pause } from '../../../platform/pause.js'
 import { formatCount } from '../../../platform/plural.js'
 import {
   type CommandContext,

@@ -30,8 +30,8 @@ import {
   PeriodTracker,
 } from '../../../connection/metrics/member-period.js'
 import type { MemberReading } from '../../../connection/metrics/metrics-reader.js'
-import { waitAtMost } from '../../../connection/retry.js'
 import { formatRoughDuration } from '../../../platform/durations.js'
+import { waitAtMost } from '../../../platform/pause.js'
 import { formatCount } from '../../../platform/plural.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../../protocol/etcd/ids.js'

@@ -6,7 +6,6 @@ import { isTransientFailure } from '../../../connection/failure-rules.js'
 import { GuardError } from '../../../connection/guard.js'
 import { LinkedAbortController } from '../../../connection/linked-abort.js'
 import { waitForLogin } from '../../../connection/login.js'
-import { pause } from '../../../connection/retry.js'
 import {
   maxTimeoutMs,
   retryBackoff,
@@ -17,6 +16,7 @@ import type { Position } from '../../../data/mirror/position.js'
 import { backoffMs } from '../../../platform/backoff.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import type { Log } from '../../../platform/log.js'
+import { pause } from '../../../platform/pause.js'
 import { optionalText } from '../../framework/arguments/flag-values.js'
 import { type CommandContext, defineCommand } from '../../framework/command.js'
 import { logOutages } from '../../framework/hints/waiting-notice.js'

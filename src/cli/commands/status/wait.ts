@@ -2,7 +2,7 @@
 
 import type { ClusterHealth } from '../../../connection/diagnosis/cluster-health.js'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
-import { pause } from '../../../connection/retry.js'
+import { pause } from '../../../platform/pause.js'
 import { surveyHealth } from '../../framework/cluster/member-survey.js'
 import type { MemberTimeout } from '../../framework/cluster/member-timeout.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'

@@ -12,7 +12,6 @@ import {
   PeriodTracker,
 } from '../../../connection/metrics/member-period.js'
 import type { MemberReading, MetricsReader } from '../../../connection/metrics/metrics-reader.js'
-import { waitAtMost } from '../../../connection/retry.js'
 import { directoryRanges } from '../../../data/keyspace/key-directory.js'
 import type { WriteGrouping } from '../../../data/keyspace/writes/write-counter.js'
 import { WriteTally } from '../../../data/keyspace/writes/write-tally.js'
@@ -21,6 +20,7 @@ import {
   type WritePeriod,
   WriteWatch,
 } from '../../../data/keyspace/writes/write-watch.js'
+import { waitAtMost } from '../../../platform/pause.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'

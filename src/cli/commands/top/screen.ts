@@ -1,9 +1,9 @@
 // This module runs the live screen of `top`: it samples the cluster every second, handles keys, and
 // draws. The terminal is restored however it ends.
 
-import { pause } from '../../../connection/retry.js'
 import type { WriteOrder } from '../../../data/keyspace/writes/write-tally.js'
 import { WriteTally } from '../../../data/keyspace/writes/write-tally.js'
+import { pause } from '../../../platform/pause.js'
 import type { CommandContext } from '../../framework/command.js'
 import { displayText } from '../../output/display-text.js'
 import { createInputDecoder } from '../../ui/terminal/input-decoder.js'

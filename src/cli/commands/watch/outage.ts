@@ -2,8 +2,8 @@
 // stream time out. This module then starts the steps again from the saved checkpoint.
 import type { Connection } from '../../../connection/connect.js'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
-import { pause } from '../../../connection/retry.js'
 import { errorMessage } from '../../../platform/error-message.js'
+import { pause } from '../../../platform/pause.js'
 import type { CommandContext } from '../../framework/command.js'
 import type { WatchStep } from './step.js'
 

@@ -9,7 +9,6 @@
 //
 // The caller releases its lock, key or server only after `supervise` has returned.
 import { isatty } from 'node:tty'
-import { pause } from '../../../connection/retry.js'
 import {
   type Child,
   type ChildExit,
@@ -23,6 +22,7 @@ import {
   terminalSignals,
 } from '../../../platform/group-signals.js'
 import { inheritance } from '../../../platform/inheritance.js'
+import { pause } from '../../../platform/pause.js'
 import { ProcessTree } from '../../../platform/process-tree.js'
 import type { CommandContext, Environment } from '../command.js'
 

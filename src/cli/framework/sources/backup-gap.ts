@@ -4,10 +4,10 @@
 // A running agent is always a little behind, and the files do not show that it has stopped until a
 // minute later. A backup that seems current is therefore given time to catch up.
 
-import { openEnd } from '../../../connection/key-range.js'
-import { pause, waitAtMost } from '../../../connection/retry.js'
 import type { BackupHealth } from '../../../data/keyspace/backups/backup-health.js'
 import { parseS3Location } from '../../../data/s3/location.js'
+import { pause, waitAtMost } from '../../../platform/pause.js'
+import { openEnd } from '../../../protocol/etcd/key-order.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import type { CommandContext } from '../command.js'
 import { readContextBackupHealth } from './context-backup.js'

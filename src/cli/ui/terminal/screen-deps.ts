@@ -1,7 +1,8 @@
 // This module gives a command that takes over the terminal, such as `browse` or `top`, its keyboard
 // and screen.
-import { pause } from '../../../connection/retry.js'
+
 import type { Clock } from '../../../platform/clock.js'
+import { pause } from '../../../platform/pause.js'
 import { screenSize } from '../../../platform/terminal-size.js'
 import type { CommandContext } from '../../framework/command.js'
 import type { Paint } from '../../output/colors.js'

@@ -10,10 +10,10 @@ import {
   isAwaitingPassword,
   isRenewable,
 } from '../../../connection/login.js'
-import { pause } from '../../../connection/retry.js'
 import { LargeAnswerError } from '../../../connection/watch/change-stream.js'
 import { backoffMs } from '../../../platform/backoff.js'
 import { errorMessage } from '../../../platform/error-message.js'
+import { pause } from '../../../platform/pause.js'
 import { requestTimeoutMs } from '../cluster/cluster-queries.js'
 import { mayBeFatal, throwIfFatal } from './agent-errors.js'
 import { BackupSession, RestartSession, type SessionDeps } from './backup-session.js'

@@ -3,10 +3,10 @@
 // belong to one history.
 
 import { LinkedAbortController } from '../../../connection/linked-abort.js'
-import { waitAtMost } from '../../../connection/retry.js'
 import type { ChangeStream } from '../../../connection/watch/change-stream.js'
 import type { Clock } from '../../../platform/clock.js'
 import { GeneralError } from '../../../platform/operating-error.js'
+import { waitAtMost } from '../../../platform/pause.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
 import type { BackupConnection } from '../cluster/cluster-queries.js'
 import { type ChangeBatch, WatchLanes } from './watch-lanes.js'

@@ -4,9 +4,10 @@
 //
 // The comparison transfers no keys from the cluster. It costs one HashKV request, and two reads of
 // the newest snapshot and the changes since then.
-import { openEnd } from '../../../connection/key-range.js'
-import { pause } from '../../../connection/retry.js'
+
 import { GeneralError } from '../../../platform/operating-error.js'
+import { pause } from '../../../platform/pause.js'
+import { openEnd } from '../../../protocol/etcd/key-order.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
 import { encodeRevision } from '../../../storage/schema.js'
 import { hashRecords } from '../../snapshot/checks/hashkv.js'

@@ -6,10 +6,10 @@
 // a new run in the same history. A sample records the cluster's revision at a point in time.
 
 import type { ClusterPosition } from '../../../connection/cluster-position.js'
-import { pause } from '../../../connection/retry.js'
 import type { Clock } from '../../../platform/clock.js'
 import type { Log } from '../../../platform/log.js'
 import { GeneralError } from '../../../platform/operating-error.js'
+import { pause } from '../../../platform/pause.js'
 import type { Random } from '../../../platform/random.js'
 import { isDiskFullError } from '../../../platform/system-error.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'

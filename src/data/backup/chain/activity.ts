@@ -1,8 +1,9 @@
 // This module observes a running agent by waiting for its next sample. That shows whether the
 // backup is still being written, and what time it is on the agent's clock. A recent sample shows
 // neither: a cluster can be lost and restored within seconds, and the reader's clock may differ.
-import { pause } from '../../../connection/retry.js'
+
 import type { Clock } from '../../../platform/clock.js'
+import { pause } from '../../../platform/pause.js'
 import { maxClockSkewMs } from '../read/timeline.js'
 import type { Store } from '../store/store.js'
 import { type Chain, lastSegment, readChain } from './chain.js'

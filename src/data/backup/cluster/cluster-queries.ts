@@ -4,8 +4,8 @@
 
 import type { Connection } from '../../../connection/connection.js'
 import { cancellationError } from '../../../connection/errors.js'
-import { openEnd } from '../../../connection/key-range.js'
 import { GeneralError } from '../../../platform/operating-error.js'
+import { openEnd } from '../../../protocol/etcd/key-order.js'
 import { summarizeRange } from '../../../protocol/etcd/range-summary.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import type { AuthState } from '../format/segment-header.js'

@@ -17,9 +17,9 @@
 
 import type { ClusterPosition } from '../../../connection/cluster-position.js'
 import type { Connection } from '../../../connection/connection.js'
-import { ContextError } from '../../../connection/errors.js'
-import { openEnd } from '../../../connection/key-range.js'
 import type { Clock } from '../../../platform/clock.js'
+import { ContextError } from '../../../platform/context-error.js'
+import { openEnd } from '../../../protocol/etcd/key-order.js'
 import { isBeingWritten } from '../../backup/chain/activity.js'
 import { type Chain, lastSegment, toChain } from '../../backup/chain/chain.js'
 import {

@@ -10,9 +10,9 @@
 // changes of that revision. If they disagree, the cluster has a different history (for example, it
 // was restored), and the result is discarded.
 
-import { openEnd } from '../../../connection/key-range.js'
 import type { PastSpan } from '../../../connection/watch/past-events.js'
 import type { Clock } from '../../../platform/clock.js'
+import { openEnd } from '../../../protocol/etcd/key-order.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
 import { type Chain, lastSegment } from '../../backup/chain/chain.js'
 import {

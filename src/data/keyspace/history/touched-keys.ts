@@ -3,9 +3,11 @@
 // For example, if a watch from revision 91 to 93 reports a put of `c` and a deletion of `x`, only
 // those two keys are read at revisions 90 and 93, even if the store has 400,000 keys.
 
-import { CompactedError, ContextError } from '../../../connection/errors.js'
-import { type KeyRange, openEnd } from '../../../connection/key-range.js'
+import { CompactedError } from '../../../connection/errors.js'
+import type { KeyRange } from '../../../connection/key-range.js'
 import type { PastSpan } from '../../../connection/watch/past-events.js'
+import { ContextError } from '../../../platform/context-error.js'
+import { openEnd } from '../../../protocol/etcd/key-order.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { lookUpKeys } from '../sources/key-lookup.js'

@@ -9,10 +9,9 @@
 //     a · · · · · · · b · · · c            three single-key ranges
 
 import type { CallOptions } from '../../../connection/calls.js'
-import { openEnd } from '../../../connection/key-range.js'
 import type { PagePacer } from '../../../connection/page-pacer.js'
 import type { DeepPartial, RangeRequest } from '../../../protocol/etcd/gen/rpc.js'
-import { keyAfter } from '../../../protocol/etcd/key-order.js'
+import { keyAfter, openEnd } from '../../../protocol/etcd/key-order.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { summarizeRange } from '../../../protocol/etcd/range-summary.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'

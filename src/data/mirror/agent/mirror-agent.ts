@@ -2,13 +2,14 @@
 // and then runs sessions until it is stopped or the mirror ends. Ownership only keeps two agents
 // from interrupting each other: the safety of the copy does not depend on it, or on any clock.
 
-import { ContextError, UnsupportedError } from '../../../connection/errors.js'
+import { UnsupportedError } from '../../../connection/errors.js'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
 import { GuardError } from '../../../connection/guard.js'
 import { awaitingPasswordMessage, isAwaitingPassword } from '../../../connection/login.js'
-import { pause } from '../../../connection/retry.js'
 import { backoffMs } from '../../../platform/backoff.js'
+import { ContextError } from '../../../platform/context-error.js'
 import { errorMessage } from '../../../platform/error-message.js'
+import { pause } from '../../../platform/pause.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { fetchHeader, isCopyEmpty } from '../comparison.js'

@@ -3,8 +3,8 @@
 import type { Watch, WatchCreate } from '../../../connection/connection.js'
 import { cancellationError, needsReread } from '../../../connection/errors.js'
 import { LinkedAbortController } from '../../../connection/linked-abort.js'
-import { waitAtMost } from '../../../connection/retry.js'
 import { errorMessage } from '../../../platform/error-message.js'
+import { waitAtMost } from '../../../platform/pause.js'
 import type { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { InterruptedError, type Mirror } from '../mirror.js'
 

@@ -2,8 +2,8 @@
 // the copy, writes the differences if changes were missed, and then follows the source. A watch of
 // each cluster is open from its start, so a restore of either cluster ends the session.
 import { ClockJumps } from '../../../connection/clock-jumps.js'
-import { pause } from '../../../connection/retry.js'
 import type { Log } from '../../../platform/log.js'
+import { pause } from '../../../platform/pause.js'
 import { WatchCreateRequest_FilterType as Filter } from '../../../protocol/etcd/gen/rpc.js'
 import {
   type ComparedRevisions,

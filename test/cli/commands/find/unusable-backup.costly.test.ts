@@ -4,8 +4,8 @@
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { ContextError } from '../../../../src/connection/errors.js'
 import { systemClock } from '../../../../src/platform/clock.js'
+import { ContextError } from '../../../../src/platform/context-error.js'
 import { systemFiles } from '../../../../src/platform/files.js'
 import {
   type BackedUpCluster,

@@ -4,8 +4,8 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
-import { openEnd } from '../../../../src/connection/key-range.js'
 import { TxnRequest } from '../../../../src/protocol/etcd/gen/rpc.js'
+import { openEnd } from '../../../../src/protocol/etcd/key-order.js'
 import { withMember } from '../../../support/cluster.js'
 import {
   type Drop,

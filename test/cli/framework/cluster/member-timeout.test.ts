@@ -2,7 +2,8 @@
 // is simulated without waiting: a call fails if its deadline is shorter than its round trips.
 import { describe, expect, test } from 'vitest'
 import { type ConnectOptions, connect } from '../../../../src/connection/connect.js'
-import { ConnectionError, ContextError } from '../../../../src/connection/errors.js'
+import { ConnectionError } from '../../../../src/connection/errors.js'
+import { ContextError } from '../../../../src/platform/context-error.js'
 import { MemberListResponse, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
 import { startEmbedded } from '../../../support/embedded.js'

@@ -6,7 +6,6 @@ import path from 'node:path'
 import fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { formatYaml } from '../../../../src/cli/output/yaml.js'
-import { openEnd } from '../../../../src/connection/key-range.js'
 import {
   createExportSource,
   type ExportSource,
@@ -16,6 +15,7 @@ import {
   openExportFromBuffer,
 } from '../../../../src/data/keyspace/export/open-export.js'
 import { systemFiles as files } from '../../../../src/platform/files.js'
+import { openEnd } from '../../../../src/protocol/etcd/key-order.js'
 import { repetitions } from '../../../support/repetitions.js'
 
 /** A file must be longer than the chunks of 256 KiB in which it is read. */

@@ -2,10 +2,10 @@
 // maps.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { openEnd } from '../../../../src/connection/key-range.js'
 import { compareSources } from '../../../../src/data/keyspace/plans/compare.js'
 import type { Source } from '../../../../src/data/keyspace/sources/source.js'
 import { KeyValue } from '../../../../src/protocol/etcd/gen/kv.js'
+import { openEnd } from '../../../../src/protocol/etcd/key-order.js'
 import { KeyValueView } from '../../../../src/protocol/etcd/key-value-view.js'
 
 /** Maps each key to its value and its mod revision. */

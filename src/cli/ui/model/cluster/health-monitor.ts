@@ -1,7 +1,8 @@
 // `HealthMonitor` polls the status of the cluster's members every few seconds while the UI runs,
 // and keeps the last `maxSamples` results for the charts.
-import { pause } from '../../../../connection/retry.js'
+
 import type { Clock } from '../../../../platform/clock.js'
+import { pause } from '../../../../platform/pause.js'
 import type { ClusterHealth, HealthSample } from '../protocol.js'
 
 /** The result of one poll. `revision` is null if no member responded. */

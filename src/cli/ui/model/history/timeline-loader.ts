@@ -3,7 +3,6 @@
 // growing.
 
 import { CompactedError } from '../../../../connection/errors.js'
-import { openEnd } from '../../../../connection/key-range.js'
 import {
   type BackupRange,
   formatRevisions,
@@ -13,6 +12,7 @@ import type { BackupTimes } from '../../../../data/keyspace/backups/backup-times
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import { errorMessage } from '../../../../platform/error-message.js'
 import { GeneralError } from '../../../../platform/operating-error.js'
+import { openEnd } from '../../../../protocol/etcd/key-order.js'
 import { isEtcdError } from '../../../../protocol/etcd/rpc-errors.js'
 import { argToBytes } from '../../../framework/arguments/argument.js'
 import type { CommandContext } from '../../../framework/command.js'

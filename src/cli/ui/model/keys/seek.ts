@@ -6,9 +6,9 @@
 //     range              offset     subranges      key count
 //     /a/0000 … /a/9999  7,250      /a/0 … /a/6    7,000
 //                                   /a/7           1,000 (contains the offset)
-import { type KeyRange, openEnd, prefixEnd } from '../../../../connection/key-range.js'
+import type { KeyRange } from '../../../../connection/key-range.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
-import { keyAfter } from '../../../../protocol/etcd/key-order.js'
+import { keyAfter, openEnd, prefixEnd } from '../../../../protocol/etcd/key-order.js'
 
 type CountableSource = Pick<Source, 'keyValues' | 'countKeys'>
 

@@ -2,7 +2,7 @@
 // exists needs another kubectl command than one that does not. A source that is a file names no
 // cluster, so none is contacted for it.
 
-import { ConnectionError, ContextError } from '../../../../../connection/errors.js'
+import { ConnectionError } from '../../../../../connection/errors.js'
 import { valuesPerRead } from '../../../../../data/keyspace/kubernetes/object-reader.js'
 import type { ExportScope } from '../../../../../data/keyspace/kubernetes/scope.js'
 import { type Source, SourceError } from '../../../../../data/keyspace/sources/source.js'
@@ -20,6 +20,7 @@ import {
 } from '../../../../../data/kubernetes/manifest/undo.js'
 import { wellKnownRoots } from '../../../../../data/kubernetes/recognize.js'
 import { parseStoredObject, tryParseObject } from '../../../../../data/kubernetes/stored-object.js'
+import { ContextError } from '../../../../../platform/context-error.js'
 import { EtcdError } from '../../../../../protocol/etcd/rpc-errors.js'
 import type { CommandContext } from '../../../../framework/command.js'
 import type { Location } from '../../../../framework/sources/location.js'
