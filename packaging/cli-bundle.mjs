@@ -15,7 +15,7 @@ import { embeddedPage } from './page.mjs'
 const commonModules = [
   'src/cli/main.ts',
   'src/connection/connect.ts',
-  'src/cli/output/simple.ts',
+  'src/cli/output/formats/simple.ts',
   // Many commands load these small modules, and each separate file takes as long as 10 kB of code.
   'src/cli/framework/flags/decode-flags.ts',
   'src/cli/framework/flags/range-flags.ts',
@@ -47,7 +47,10 @@ export function cliGroups(moreModules = []) {
     ...['auth', 'cluster', 'lease', 'maintenance'].map((service) =>
       chunkGroup(`${service}-codecs`, [`src/connection/codecs/${service}.ts`]),
     ),
-    chunkGroup('cells', ['src/cli/output/result-tables.ts', 'src/cli/output/table-cells.ts']),
+    chunkGroup('cells', [
+      'src/cli/output/columns/result-columns.ts',
+      'src/cli/output/tables/table-cells.ts',
+    ]),
     chunkGroup('watch-checks', [
       'src/connection/watch/watch-checkpoint.ts',
       'src/connection/watch/watch-history.ts',

@@ -44,7 +44,7 @@ import {
   processIo,
 } from './host/process-io.js'
 import { interruptSignal } from './host/signals.js'
-import { escapeForTerminal } from './output/display-text.js'
+import { escapeForTerminal } from './output/text/display-text.js'
 
 export type { Io } from './framework/command-run/io.js'
 // The golden tests of the formats also run on the build, where only this module's names are kept.

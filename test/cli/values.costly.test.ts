@@ -1,7 +1,7 @@
 // These tests take realistic values through every command that shows a value or its change.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parse as parseYaml } from 'yaml'
-import { textWidth } from '../../src/cli/output/text-width.js'
+import { textWidth } from '../../src/cli/output/text/text-width.js'
 import { startEmbedded } from '../support/embedded.js'
 import { realisticValues } from '../support/realistic-values.js'
 import { isScheduledTier } from '../support/repetitions.js'

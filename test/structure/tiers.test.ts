@@ -7,7 +7,7 @@ const modes = ['unit', 'core', 'costly', 'remaining', 'test', 'scheduled']
 const filesByMode = new Map(modes.map((mode) => [mode, listTestFiles({ mode })]))
 
 test.each([
-  ['cli/output/box.test.ts', 'unit core test scheduled'],
+  ['cli/output/tables/box.test.ts', 'unit core test scheduled'],
   ['storage/wal/crash.slow.test.ts', 'core test scheduled'],
   // These start a process directly, start a server through a support module, and read the build.
   ['scripts/scheduled.test.ts', 'core test scheduled'],

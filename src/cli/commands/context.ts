@@ -22,7 +22,7 @@ import type { Settings } from '../framework/flags/global-flags.js'
 import { describeOrigin, formatSetting } from '../framework/flags/settings.js'
 import { formatSuggestedCommand } from '../framework/hints/suggested-command.js'
 import { printRowsWithHeader } from '../framework/terminal/header-line.js'
-import { booleanKind, type Column, listKind } from '../output/column.js'
+import { booleanKind, type Column, listKind } from '../output/columns/column.js'
 import { fieldsFromEnv, fieldsFromFlags } from './context/fields.js'
 import { kubeadmFolder, readKubeadmFields } from './context/kubeadm.js'
 

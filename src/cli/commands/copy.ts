@@ -41,7 +41,7 @@ import {
 import { type Destination, openDestination } from '../framework/sources/destination.js'
 import { type Location, resolveLocation } from '../framework/sources/location.js'
 import { fromFlag, parseSeparator, withSource } from '../framework/sources/sources.js'
-import { displayText } from '../output/display-text.js'
+import { displayText } from '../output/text/display-text.js'
 
 export interface CopyOptions extends PlanFlags {
   /** The prefix whose keys are copied. */

@@ -29,7 +29,7 @@ import { checkHasKeys, parseSeparator, parseSourceFlag } from '../framework/sour
 import { changeColumns, createChangeWriter, noChanges } from '../output/changes/change-rows.js'
 import { loadValueComparer } from '../output/changes/load-comparer.js'
 import type { ValueChange } from '../output/changes/value-change.js'
-import { displayText } from '../output/display-text.js'
+import { displayText } from '../output/text/display-text.js'
 
 export interface DiffOptions extends Pick<Side, 'format' | 'lists' | 'force'> {
   /** The prefix on the new side, and also on the old side unless `before` is set. */

@@ -12,8 +12,8 @@ import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
 import { separatorFlag } from '../framework/flags/source-flag.js'
 import { fromFlag, parseSeparator, reportNoKeys, withSource } from '../framework/sources/sources.js'
 import { printRowsWithHeader } from '../framework/terminal/header-line.js'
-import type { Column } from '../output/column.js'
-import { humanSize } from '../output/numbers.js'
+import type { Column } from '../output/columns/column.js'
+import { humanSize } from '../output/text/numbers.js'
 
 export const duCommand = defineCommand({
   declareArgs: (command) =>

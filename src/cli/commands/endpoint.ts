@@ -39,7 +39,7 @@ import {
 } from '../framework/command.js'
 import { parseEnvVariable } from '../framework/flags/settings.js'
 import { looksForMistakes, showsHints } from '../framework/hints/shows-hints.js'
-import { alarmName } from '../output/response-text.js'
+import { alarmName } from '../output/formats/response-text.js'
 import type { EndpointHealth, EndpointResponse } from '../output/result.js'
 
 export interface EndpointOptions {

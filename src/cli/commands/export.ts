@@ -23,8 +23,8 @@ import type { SupportedFormats } from '../framework/flags/supported-formats.js'
 import { resolveLocation } from '../framework/sources/location.js'
 import { checkHasKeys, fromFlag, parseSeparator, withSource } from '../framework/sources/sources.js'
 import { besideOutput, startProgressBar } from '../framework/terminal/progress-line.js'
-import { displayText, escapeForTerminal } from '../output/display-text.js'
-import { formatJson, type Value } from '../output/value.js'
+import { formatJson, type Value } from '../output/columns/value.js'
+import { displayText, escapeForTerminal } from '../output/text/display-text.js'
 
 const formats = ['jsonl', 'yaml', 'env'] as const
 type ExportFormat = (typeof formats)[number]
@@ -290,7 +290,7 @@ const encoders: Readonly<Record<Exclude<ExportFormat, 'env'>, () => Promise<Expo
     end: (end) => toJsonLine({ end } satisfies StoredExportEnd),
   }),
   async yaml() {
-    const { formatYaml } = await import('../output/yaml.js')
+    const { formatYaml } = await import('../output/formats/yaml.js')
     return {
       header: (header) => `${formatYaml({ ...header })}keys:\n`,
       row: (row) => formatYaml([{ ...row }]),

@@ -36,10 +36,10 @@ import {
 } from '../output/changes/history-lines.js'
 import { loadValueComparer } from '../output/changes/load-comparer.js'
 import { previewBytes } from '../output/changes/value-change.js'
-import type { Column } from '../output/column.js'
-import { displayText } from '../output/display-text.js'
-import { type EventRow, eventColumns } from '../output/key-value-columns.js'
+import type { Column } from '../output/columns/column.js'
+import { type EventRow, eventColumns } from '../output/columns/key-value-columns.js'
 import { loadTerminal } from '../output/terminal.js'
+import { displayText } from '../output/text/display-text.js'
 import {
   type PreviousValues,
   rememberAllValues,

@@ -32,7 +32,7 @@ import {
 } from '../framework/plans/execute-plan.js'
 import { openDestination } from '../framework/sources/destination.js'
 import { parseSeparator, reportInputMistakes, withSource } from '../framework/sources/sources.js'
-import { displayText } from '../output/display-text.js'
+import { displayText } from '../output/text/display-text.js'
 
 export interface ImportOptions extends PlanFlags, Pick<InputOptions, 'format' | 'lists' | 'force'> {
   file: string

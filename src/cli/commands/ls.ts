@@ -9,8 +9,8 @@ import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
 import { separatorFlag } from '../framework/flags/source-flag.js'
 import { fromFlag, parseSeparator, reportNoKeys, withSource } from '../framework/sources/sources.js'
 import { printRowsWithHeader } from '../framework/terminal/header-line.js'
-import type { Column } from '../output/column.js'
-import { displayText } from '../output/display-text.js'
+import type { Column } from '../output/columns/column.js'
+import { displayText } from '../output/text/display-text.js'
 
 interface ListingRow extends DirectoryEntry {
   keyCount?: number

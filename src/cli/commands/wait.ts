@@ -24,7 +24,7 @@ import {
   UsageError,
 } from '../framework/command.js'
 import { reportOutages, scheduleNoKeysHint } from '../framework/hints/waiting-notice.js'
-import { keyValueColumns, toKeyValueRow } from '../output/key-value-columns.js'
+import { keyValueColumns, toKeyValueRow } from '../output/columns/key-value-columns.js'
 import { describeTimeout, describeValue, isReached, type WaitGoal } from './wait/goal.js'
 import { type DescribeMismatch, KeyTally } from './wait/key-tally.js'
 

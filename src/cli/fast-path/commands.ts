@@ -11,7 +11,7 @@
 import { encodeBytesField, encodeNumberField } from '../../protocol/etcd/field-writer.js'
 import { readVarint, writeVarint64 } from '../../protocol/etcd/varint.js'
 import { type FieldSpan, locateField } from '../../protocol/etcd/wire.js'
-import { formatSmallRange } from '../output/raw-range.js'
+import { formatSmallRange } from '../output/formats/raw-range-simple.js'
 import {
   connectionFlags,
   type FlagName,

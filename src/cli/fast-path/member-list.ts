@@ -4,8 +4,8 @@
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { readVarint64 } from '../../protocol/etcd/varint.js'
 import { type FieldSpan, locateField } from '../../protocol/etcd/wire.js'
-import { formatRowLine } from '../output/column.js'
-import { memberColumns } from '../output/member-columns.js'
+import { formatRowLine } from '../output/columns/column.js'
+import { memberColumns } from '../output/columns/member-columns.js'
 
 /** The protobuf tag of MemberListResponse.members. */
 const membersTag = 0x12

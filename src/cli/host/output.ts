@@ -5,9 +5,9 @@ import { argToBytes } from '../framework/command.js'
 import { isTsctl } from '../framework/command-run/appearance.js'
 import type { Io, OutputState } from '../framework/command-run/io.js'
 import { createOutputWriter, type OutputWriter } from '../framework/terminal/output-writer.js'
-import { noPaint, type Paint, renderSpans, type StyledText } from '../output/colors.js'
-import { escapeForTerminal } from '../output/display-text.js'
 import { formatPlainNotice, formatTerminalNotice, type Notice } from '../output/notice.js'
+import { noPaint, type Paint, renderSpans, type StyledText } from '../output/text/colors.js'
+import { escapeForTerminal } from '../output/text/display-text.js'
 import { interruptSignal } from './signals.js'
 
 /**

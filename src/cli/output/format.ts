@@ -22,22 +22,22 @@ export async function loadFormat(name: string, settings: FormatSettings): Promis
     case 'simple':
       return loadSimpleFormat(settings)
     case 'json':
-      return (await import('./json.js')).createJsonFormat(settings)
+      return (await import('./formats/json.js')).createJsonFormat(settings)
     case 'fields':
-      return (await import('./fields.js')).createFieldsFormat(settings)
+      return (await import('./formats/fields.js')).createFieldsFormat(settings)
     case 'protobuf':
-      return (await import('./protobuf.js')).createProtobufFormat()
+      return (await import('./formats/protobuf.js')).createProtobufFormat()
     case 'table':
-      return (await import('./table.js')).createTableFormat(settings)
+      return (await import('./formats/table.js')).createTableFormat(settings)
     default:
       throw UnsupportedFormatError.unknownName(name)
   }
 }
 
 async function loadSimpleFormat(settings: FormatSettings): Promise<Format> {
-  const format = (await import('./simple.js')).createSimpleFormat(settings)
+  const format = (await import('./formats/simple.js')).createSimpleFormat(settings)
   if (!settings.query?.hasConditions) return format
-  const { withMatchingRows } = await import('./result-tables.js')
+  const { withMatchingRows } = await import('./columns/result-columns.js')
   return {
     print(result) {
       const matching = withMatchingRows(result, settings)

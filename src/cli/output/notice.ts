@@ -3,7 +3,7 @@
 // A notice is printed only if it changes what the user gets or should do, and it is one sentence.
 // On a terminal it is labeled and wrapped. Scripts may match the start of a line, so a pipe gets
 // the text unchanged, on one line.
-import { escapeForTerminal } from './display-text.js'
+import { escapeForTerminal } from './text/display-text.js'
 
 export interface Notice {
   /**

@@ -6,9 +6,9 @@
 // Text is escaped for a terminal where it is written, here and in `ctx.writeStderr()`, so that no
 // command has to remember it. etcdctl's own commands print keys and values unchanged, as etcdctl
 // does.
-import { noPaint, type Paint, renderSpans, type StyledText, type TextStyle } from './colors.js'
-import { displayText, escapeForTerminal } from './display-text.js'
-import { writeHex } from './hex.js'
+import { noPaint, type Paint, renderSpans, type StyledText, type TextStyle } from './text/colors.js'
+import { displayText, escapeForTerminal } from './text/display-text.js'
+import { writeHex } from './text/hex.js'
 
 const initialBytes = 512
 const lineFeed = 0x0a

@@ -1,10 +1,10 @@
 // This module prints the results of etcdctl's commands in the row formats: jsonl, yaml, csv,
 // markdown, and simple with --columns. If a command prints several results, as `watch` does, their
 // rows form one continuous list.
-import type { Column } from './column.js'
+import type { Column } from './columns/column.js'
+import { buildResultTable } from './columns/result-columns.js'
 import { OutputBuffer } from './output-buffer.js'
 import type { Format, FormatSettings, RowWriter } from './result.js'
-import { buildResultTable } from './result-tables.js'
 import { loadRowFormat } from './row-list.js'
 
 /** Returns the `Format` for the row format called `name`. */

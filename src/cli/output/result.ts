@@ -13,11 +13,11 @@ import { OperatingError } from '../../platform/operating-error.js'
 import type * as rpc from '../../protocol/etcd/gen/rpc.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
 import type { ValueComparer } from './changes/value-change.js'
-import type { Paint, StyledText } from './colors.js'
-import type { Column, RowQuery } from './column.js'
+import type { Column, RowQuery } from './columns/column.js'
+import type { Decode } from './columns/value.js'
 import type { Notice } from './notice.js'
 import type { OutputBuffer, ValueRenderer } from './output-buffer.js'
-import type { Decode } from './value.js'
+import type { Paint, StyledText } from './text/colors.js'
 
 /**
  * Everything that a command can print through a format. IDs are decimal strings, as in the protobuf

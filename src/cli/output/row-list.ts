@@ -2,7 +2,7 @@
 // as it arrives and then discarded, so that output starts immediately and memory use stays
 // constant. Only the table format has to wait for the last row.
 
-import type { Column } from './column.js'
+import type { Column } from './columns/column.js'
 import { OutputBuffer } from './output-buffer.js'
 import {
   type FormatSettings,
@@ -107,19 +107,19 @@ export function filterBatches<Row>(
 export async function loadRowFormat(name: string, settings: FormatSettings): Promise<RowFormat> {
   switch (name) {
     case 'simple':
-      return (await import('./tab-separated.js')).createTabSeparatedFormat(settings)
+      return (await import('./formats/tab-separated.js')).createTabSeparatedFormat(settings)
     case 'jsonl':
-      return (await import('./json-rows.js')).createJsonLinesFormat()
+      return (await import('./formats/json-rows.js')).createJsonLinesFormat()
     case 'yaml':
-      return (await import('./yaml.js')).createYamlFormat()
+      return (await import('./formats/yaml.js')).createYamlFormat()
     case 'csv':
-      return (await import('./csv.js')).createCsvFormat(settings)
+      return (await import('./formats/csv.js')).createCsvFormat(settings)
     case 'markdown':
-      return (await import('./markdown.js')).createMarkdownFormat(settings)
+      return (await import('./formats/markdown.js')).createMarkdownFormat(settings)
     case 'json':
-      return (await import('./json-rows.js')).createJsonArrayFormat()
+      return (await import('./formats/json-rows.js')).createJsonArrayFormat()
     case 'table':
-      return (await import('./table.js')).createTableRowFormat(settings)
+      return (await import('./formats/table.js')).createTableRowFormat(settings)
     default:
       throw UnsupportedFormatError.unsupportedResult(name)
   }

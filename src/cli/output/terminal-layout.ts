@@ -1,5 +1,5 @@
 // This module collects the functions that `loadTerminal()` loads, so that they are one lazy import.
-export * from './fitting.js'
-export * from './record-list.js'
-export * from './table-fitting.js'
-export * from './text-width.js'
+export * from './tables/fitting.js'
+export * from './tables/record-list.js'
+export * from './tables/table-fitting.js'
+export * from './text/text-width.js'

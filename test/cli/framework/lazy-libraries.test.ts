@@ -37,11 +37,13 @@ const drawingLibraries = (files: readonly string[]): string[] =>
 test('no command except browse imports a rendering library statically', () => {
   const commands = filesMatching(/^src\/cli\/commands\/(?!browse)[^/]+$/)
   expect(commands.length).toBeGreaterThan(30)
-  expect(drawingLibraries(['src/cli/main.ts', 'src/cli/output/simple.ts', ...commands])).toEqual([])
+  expect(
+    drawingLibraries(['src/cli/main.ts', 'src/cli/output/formats/simple.ts', ...commands]),
+  ).toEqual([])
 })
 
 test('the table format statically imports only cli-table3', () => {
-  expect(drawingLibraries(['src/cli/output/table.ts'])).toEqual(['cli-table3'])
+  expect(drawingLibraries(['src/cli/output/formats/table.ts'])).toEqual(['cli-table3'])
 })
 
 test('the fast path does not import commander', () => {

@@ -1,7 +1,7 @@
 // These tests check how each format prints a list of rows, the output model of the commands that
 // etcdctl lacks, and that rows are streamed.
 import { expect, test } from 'vitest'
-import type { Column } from '../../../src/cli/output/column.js'
+import type { Column } from '../../../src/cli/output/columns/column.js'
 import type { FormatSettings } from '../../../src/cli/output/result.js'
 import { type Batches, formatRowList, type RowList } from '../../../src/cli/output/row-list.js'
 

@@ -1,9 +1,9 @@
 // This helper prints values as single-column rows in a given output format.
 
+import type { Value } from '../../../src/cli/output/columns/value.js'
 import { loadFormat } from '../../../src/cli/output/format.js'
 import type { FormatSettings } from '../../../src/cli/output/result.js'
 import { formatRowList } from '../../../src/cli/output/row-list.js'
-import type { Value } from '../../../src/cli/output/value.js'
 
 export const settings: FormatSettings = { hex: false, tableStyle: 'ascii', color: false }
 

@@ -8,10 +8,10 @@ import type { AccessChange } from '../../../data/access/access-plan.js'
 import type { Grant } from '../../../data/access/access-state.js'
 import type { CommandContext } from '../../framework/command.js'
 import { type ChangeMark, noChanges } from '../../output/changes/change-rows.js'
-import { diffLineSpan } from '../../output/colors.js'
-import type { Column } from '../../output/column.js'
-import { displayText } from '../../output/display-text.js'
+import type { Column } from '../../output/columns/column.js'
 import { loadRowFormat } from '../../output/row-list.js'
+import { diffLineSpan } from '../../output/text/colors.js'
+import { displayText } from '../../output/text/display-text.js'
 
 /** Public format: a row of `auth export` in the formats that have columns. */
 export interface AccessRow {

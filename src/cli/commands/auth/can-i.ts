@@ -21,7 +21,7 @@ import {
   keyRangeFromArgs,
   type RangeFlags,
 } from '../../framework/flags/range-flags.js'
-import { booleanKind, type Column } from '../../output/column.js'
+import { booleanKind, type Column } from '../../output/columns/column.js'
 
 export interface PermissionQuery {
   operation: 'read' | 'write'

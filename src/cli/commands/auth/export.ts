@@ -14,8 +14,8 @@ import { formatMoment, type SourceSpec } from '../../../data/keyspace/sources/so
 import type { CommandContext } from '../../framework/command.js'
 import { resolveStoredLocation } from '../../framework/sources/location.js'
 import { printNotices } from '../../framework/sources/sources.js'
-import { formatJson } from '../../output/value.js'
-import { formatYaml } from '../../output/yaml.js'
+import { formatJson } from '../../output/columns/value.js'
+import { formatYaml } from '../../output/formats/yaml.js'
 import { type AccessRow, accessColumns, displayName, formatGrant } from './access-rows.js'
 
 export async function exportAccess(

@@ -6,9 +6,13 @@ import type { KeyRange } from '../../../connection/key-range.js'
 import { type Permission, Permission_Type } from '../../../protocol/etcd/gen/auth.js'
 import { keyAfter, openEnd } from '../../../protocol/etcd/key-order.js'
 import { type CommandContext, defineCommand } from '../../framework/command.js'
-import type { Column } from '../../output/column.js'
-import { displayText } from '../../output/display-text.js'
-import { isPrefixPermission, permissionName, rolePermissions } from '../../output/response-text.js'
+import type { Column } from '../../output/columns/column.js'
+import {
+  isPrefixPermission,
+  permissionName,
+  rolePermissions,
+} from '../../output/formats/response-text.js'
+import { displayText } from '../../output/text/display-text.js'
 import {
   createPermissionQueryParser,
   declarePermissionArgs,

@@ -18,8 +18,8 @@ import {
   explicitFormat,
   UsageError,
 } from '../../framework/command.js'
-import type { Column } from '../../output/column.js'
-import { humanSize } from '../../output/numbers.js'
+import type { Column } from '../../output/columns/column.js'
+import { humanSize } from '../../output/text/numbers.js'
 import { openFolder, optionalFolderArg } from './folder.js'
 
 export const pruneCommand = defineCommand({

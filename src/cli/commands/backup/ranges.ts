@@ -8,8 +8,8 @@ import { isOnlyClockJump } from '../../../data/backup/chain/runs.js'
 import { maxClockSkewMs } from '../../../data/backup/read/timeline.js'
 import { formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
 import type { CommandContext } from '../../framework/command.js'
-import { alignColumns } from '../../output/aligned-columns.js'
-import type { Column } from '../../output/column.js'
+import type { Column } from '../../output/columns/column.js'
+import { alignColumns } from '../../output/tables/aligned-columns.js'
 import { loadTerminal, type Terminal } from '../../output/terminal.js'
 
 interface RangeRow extends Omit<BackupRange, 'state'> {

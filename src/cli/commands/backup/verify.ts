@@ -15,7 +15,7 @@ import {
   explicitFormat,
 } from '../../framework/command.js'
 import { startProgressLine } from '../../framework/terminal/progress-line.js'
-import { booleanKind, type Column, listKind } from '../../output/column.js'
+import { booleanKind, type Column, listKind } from '../../output/columns/column.js'
 import { openFolder, optionalFolderArg } from './folder.js'
 import { formatRangesTable } from './ranges.js'
 

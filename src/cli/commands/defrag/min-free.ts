@@ -14,7 +14,7 @@ import {
 import { memberTimeoutMs } from '../../framework/cluster/member-timeout.js'
 import type { CommandContext } from '../../framework/command.js'
 import { parseSizeBytes } from '../../framework/flags/size-flag.js'
-import { humanSize } from '../../output/numbers.js'
+import { humanSize } from '../../output/text/numbers.js'
 
 /** The free space that a database file must have. `text` is the value as the user wrote it. */
 export type MinFree = { readonly text: string } & (

@@ -18,7 +18,7 @@ import {
   defineCommand,
 } from '../../framework/command.js'
 import { withSpinner } from '../../framework/terminal/progress-line.js'
-import { humanSize } from '../../output/numbers.js'
+import { humanSize } from '../../output/text/numbers.js'
 
 export interface OfflineOptions {
   dataDir: string

@@ -8,7 +8,7 @@ import { shortTimeoutMs } from '../../framework/cluster/connect-options.js'
 import type { EndpointTarget } from '../../framework/cluster/endpoints.js'
 import { surveyMembers } from '../../framework/cluster/member-survey.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
-import { escapeControlCharacters } from '../../output/display-text.js'
+import { escapeControlCharacters } from '../../output/text/display-text.js'
 
 /** Returns one endpoint of each member that is not down, and names the others as skipped. */
 export async function listReachableEndpoints(

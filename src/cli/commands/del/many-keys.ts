@@ -7,8 +7,8 @@ import { openEnd } from '../../../protocol/etcd/key-order.js'
 import type { CommandContext } from '../../framework/command.js'
 import { createUndoRecorder } from '../../framework/plans/undo.js'
 import { openCommandSource, withSource } from '../../framework/sources/sources.js'
-import type { Column } from '../../output/column.js'
-import { displayText } from '../../output/display-text.js'
+import type { Column } from '../../output/columns/column.js'
+import { displayText } from '../../output/text/display-text.js'
 
 /** Deleting more keys than this requires confirmation. */
 const unconfirmedKeysMax = 100

@@ -9,8 +9,8 @@ import type {
 } from '../../../data/snapshot/checks/examine.js'
 import { formatCount } from '../../../platform/plural.js'
 import { splitVersion } from '../../../protocol/etcd/version-numbers.js'
-import { displayText } from '../../output/display-text.js'
-import { humanSize } from '../../output/numbers.js'
+import { displayText } from '../../output/text/display-text.js'
+import { humanSize } from '../../output/text/numbers.js'
 import { formatRanges } from '../snapshot/revision-ranges.js'
 import { type FileFinding, okFileFinding, unmeasuredFileFinding } from './finding.js'
 

@@ -17,7 +17,7 @@ import { quotaWarningPercent } from '../../../connection/metrics/assess-metrics.
 import { formatRoughDuration } from '../../../platform/durations.js'
 import type { CommandContext } from '../../framework/command.js'
 import type { DatabaseRemedies } from '../../framework/hints/database-remedies.js'
-import { humanSize } from '../../output/numbers.js'
+import { humanSize } from '../../output/text/numbers.js'
 import { checkAdvertisedEndpoint, type EndpointReport } from './endpoint.js'
 import { type Finding, okFinding, problemFinding, unmeasuredFinding } from './finding.js'
 

@@ -22,7 +22,7 @@ import {
   formatSuggestedCommand,
   type SuggestedArg,
 } from '../../framework/hints/suggested-command.js'
-import { displayText } from '../../output/display-text.js'
+import { displayText } from '../../output/text/display-text.js'
 import { dirArgs, formatRestores, hasSeparateWal } from '../snapshot/restore-steps.js'
 import { formatRanges } from '../snapshot/revision-ranges.js'
 import type { CheckedPaths } from './checked-paths.js'

@@ -3,7 +3,7 @@
 import { withoutScheme } from '../../../connection/reach-member.js'
 import { formatCount } from '../../../platform/plural.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
-import type { Column } from '../../output/column.js'
+import type { Column } from '../../output/columns/column.js'
 import { condenseFindings, withConsistencyRow } from './brief-report.js'
 import type { FindingRow } from './finding.js'
 import { metricSteps } from './metrics.js'

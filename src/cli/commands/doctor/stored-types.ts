@@ -8,7 +8,7 @@ import type { Source } from '../../../data/keyspace/sources/source.js'
 import { isInvalidData } from '../../../platform/operating-error.js'
 import { formatCount } from '../../../platform/plural.js'
 import type { CommandContext } from '../../framework/command.js'
-import { displayText } from '../../output/display-text.js'
+import { displayText } from '../../output/text/display-text.js'
 import { type FileFinding, okFileFinding, unmeasuredFileFinding } from './finding.js'
 
 /**
@@ -88,7 +88,7 @@ export async function checkStoredTypes(
   ctx: CommandContext,
   source: Source,
 ): Promise<FileFinding[]> {
-  const { kubernetesTypeOf } = await import('../../output/decode.js')
+  const { kubernetesTypeOf } = await import('../../output/text/decode.js')
   const counts = new Map<string, number>()
   const malformed = { count: 0, firstKeys: [] as string[] }
   for await (const kvs of source.keyValues(prefixRange(registryPrefix), { detail: 'values' })) {

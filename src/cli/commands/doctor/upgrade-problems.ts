@@ -14,7 +14,7 @@ import type { MemberRecord } from '../../../storage/schema.js'
 import type { V2Data } from '../../../storage/snap-file.js'
 import { isMemberRequest } from '../../../storage/v2-request.js'
 import { quoteForLocalShell } from '../../framework/hints/suggested-command.js'
-import { escapeControlCharacters } from '../../output/display-text.js'
+import { escapeControlCharacters } from '../../output/text/display-text.js'
 import { type FileFinding, okFileFinding, unmeasuredFileFinding } from './finding.js'
 import { membershipFixRelease, oldRequestsFixRelease } from './next-version.js'
 

@@ -8,8 +8,8 @@ import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import { transportFromFlags } from '../../framework/cluster/connect-options.js'
 import { elapsedNs } from '../../framework/cluster/endpoints.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
+import { healthColumns } from '../../output/columns/result-columns.js'
 import type { EndpointHealth } from '../../output/result.js'
-import { healthColumns } from '../../output/result-tables.js'
 
 /** The paths to try in order. Older servers do not have /livez. */
 const livenessPaths = ['/livez', '/health?serializable=true']

@@ -27,7 +27,7 @@ import { listSourcePaths } from '../../../data/keyspace/sources/source-files.js'
 import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { startProgressBar } from '../../framework/terminal/progress-line.js'
-import { formatJson, type Value } from '../../output/value.js'
+import { formatJson, type Value } from '../../output/columns/value.js'
 import { formatFileList, replaceOldExport } from './old-export.js'
 
 export interface FolderExportOptions {

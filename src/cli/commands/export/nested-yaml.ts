@@ -19,9 +19,9 @@ import type { KeyDirectory } from '../../../data/keyspace/key-directory.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
 import type { CommandContext } from '../../framework/command.js'
 import { checkHasKeys } from '../../framework/sources/sources.js'
-import { displayText } from '../../output/display-text.js'
-import { formatJson } from '../../output/value.js'
-import { formatScalar, formatString } from '../../output/yaml.js'
+import { formatJson } from '../../output/columns/value.js'
+import { formatScalar, formatString } from '../../output/formats/yaml.js'
+import { displayText } from '../../output/text/display-text.js'
 
 /** YAML allows 1024 characters for a name, unless `?` introduces it. */
 const simpleNameCharactersMax = 1000

@@ -18,8 +18,8 @@ import {
   type Since,
 } from '../../framework/flags/deleted-flags.js'
 import { printRowsWithHeader } from '../../framework/terminal/header-line.js'
-import { type Column, columnOfPart, idKind } from '../../output/column.js'
-import { humanSize } from '../../output/numbers.js'
+import { type Column, columnOfPart, idKind } from '../../output/columns/column.js'
+import { humanSize } from '../../output/text/numbers.js'
 import type { Listing } from './listing.js'
 
 interface DeletedListing extends Listing {

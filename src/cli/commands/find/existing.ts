@@ -9,7 +9,7 @@ import type { CommandContext } from '../../framework/command.js'
 import { RemainingTtls } from '../../framework/sources/remaining-ttls.js'
 import { reportNoKeys } from '../../framework/sources/sources.js'
 import { printRowsWithHeader } from '../../framework/terminal/header-line.js'
-import { humanSize } from '../../output/numbers.js'
+import { humanSize } from '../../output/text/numbers.js'
 import type { Listing } from './listing.js'
 
 interface ExistingListing extends Listing {

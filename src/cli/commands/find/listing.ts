@@ -2,10 +2,10 @@
 import type { FoundKey, SortOrder } from '../../../data/keyspace/search/sort-results.js'
 import type { KeyDirectory } from '../../../data/keyspace/sources/source.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
-import type { Column } from '../../output/column.js'
-import type { ValueDecoder } from '../../output/decode.js'
-import { leaseColumn, sizeColumn, valueColumn } from '../../output/key-value-columns.js'
+import type { Column } from '../../output/columns/column.js'
+import { leaseColumn, sizeColumn, valueColumn } from '../../output/columns/key-value-columns.js'
 import type { SimpleRowWriter } from '../../output/row-list.js'
+import type { ValueDecoder } from '../../output/text/decode.js'
 
 export interface Listing {
   readonly directory: KeyDirectory

@@ -2,7 +2,7 @@
 
 import type { KeyValue } from '../../../protocol/etcd/gen/kv.js'
 import { type CommandContext, CommandError, goQuote } from '../../framework/command.js'
-import { toKeyValueRow, valueColumn } from '../../output/key-value-columns.js'
+import { toKeyValueRow, valueColumn } from '../../output/columns/key-value-columns.js'
 import { fieldText } from '../../output/selection/field-text.js'
 import { FieldReader } from '../../output/selection/value-fields.js'
 

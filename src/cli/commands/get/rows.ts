@@ -9,13 +9,13 @@ import {
 } from '../../../protocol/etcd/range-summary.js'
 import type { CommandContext, DeclaredRows } from '../../framework/command.js'
 import { pastTtlError, RemainingTtls } from '../../framework/sources/remaining-ttls.js'
-import type { Column } from '../../output/column.js'
+import type { Column } from '../../output/columns/column.js'
 import {
   type KeyValueRow,
   type KeyValueSettings,
   keyValueColumns,
-} from '../../output/key-value-columns.js'
-import { keyValuesOf } from '../../output/raw-range.js'
+} from '../../output/columns/key-value-columns.js'
+import { keyValuesOf } from '../../output/formats/raw-range-simple.js'
 import { hasColumns } from '../../output/result.js'
 import type { Batches, SimpleRowWriter } from '../../output/row-list.js'
 import type { RowSelection } from '../../output/selection/select-rows.js'

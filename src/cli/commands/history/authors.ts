@@ -10,8 +10,8 @@ import { JsonText } from '../../../data/values/json-text.js'
 import type { CommandContext } from '../../framework/command.js'
 import type { Location } from '../../framework/sources/location.js'
 import type { HistoryRow } from '../../output/changes/history-lines.js'
-import { createValueDecoder } from '../../output/decode.js'
-import type { EventRow } from '../../output/key-value-columns.js'
+import type { EventRow } from '../../output/columns/key-value-columns.js'
+import { createValueDecoder } from '../../output/text/decode.js'
 
 /** Adds the author to each row. It must receive every change once, oldest first. */
 export type AuthorLookup = (rows: Iterable<EventRow>) => Iterable<HistoryRow>

@@ -10,7 +10,7 @@ import {
 } from '../../framework/hints/waiting-notice.js'
 import { throwIfFailed } from '../../framework/process/child-process.js'
 import { defaultGraceMs, supervise } from '../../framework/process/supervisor.js'
-import { displayText } from '../../output/display-text.js'
+import { displayText } from '../../output/text/display-text.js'
 
 export interface PutWhileOptions {
   readonly key: string

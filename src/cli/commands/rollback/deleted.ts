@@ -19,7 +19,7 @@ import {
 } from '../../framework/flags/deleted-flags.js'
 import { confirmAction, executePlan, type PlanFlags } from '../../framework/plans/execute-plan.js'
 import type { Destination } from '../../framework/sources/destination.js'
-import { displayText } from '../../output/display-text.js'
+import { displayText } from '../../output/text/display-text.js'
 
 /** Restores in `cluster` what `source` has of its deleted keys. The two may be the same. */
 export async function restoreDeletedKeys(

@@ -16,7 +16,7 @@ import type { CommandContext } from '../../framework/command.js'
 import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
 import { keepLeasesArgs } from '../../framework/plans/undo.js'
 import { withSource } from '../../framework/sources/sources.js'
-import { displayText } from '../../output/display-text.js'
+import { displayText } from '../../output/text/display-text.js'
 import { commandArgs } from '../../ui/model/equivalent-command.js'
 
 /** Prints one hint about the previous value of `key`, or none if `key` is only a prefix. */

@@ -13,9 +13,9 @@ import { hasNoId } from '../../../connection/diagnosis/endpoint-query.js'
 import { nameOrId } from '../../../connection/diagnosis/member-status.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
-import { type Column, idKind } from '../../output/column.js'
-import { humanSize } from '../../output/numbers.js'
-import { parseInteger } from '../../output/value.js'
+import { type Column, idKind } from '../../output/columns/column.js'
+import { parseInteger } from '../../output/columns/value.js'
+import { humanSize } from '../../output/text/numbers.js'
 
 export interface StatusRow extends AssessedMember {
   /**

@@ -6,8 +6,8 @@ import {
   type LatencyBounds,
 } from '../../../connection/metrics/histogram.js'
 import { formatNumber } from '../../../platform/plural.js'
-import type { Column } from '../../output/column.js'
-import { humanSize } from '../../output/numbers.js'
+import type { Column } from '../../output/columns/column.js'
+import { humanSize } from '../../output/text/numbers.js'
 import { formatKeyCount, formatRate } from '../../ui/model/format.js'
 import type { TopFinding } from './findings/finding.js'
 import type { CallRow, KeyRow, MemberRow, PrefixRow } from './report.js'

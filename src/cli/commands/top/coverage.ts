@@ -8,7 +8,7 @@ import {
 import { loadPeriodMsMin } from '../../../connection/metrics/assess-load.js'
 import { observationCount } from '../../../connection/metrics/histogram.js'
 import type { MemberPeriod } from '../../../connection/metrics/member-period.js'
-import { displayText } from '../../output/display-text.js'
+import { displayText } from '../../output/text/display-text.js'
 import { measurableSpace } from './findings/growth.js'
 import type { Activity } from './monitor.js'
 

@@ -9,11 +9,11 @@
 import { formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
 import type { CommandContext } from '../../framework/command.js'
 import { requireFormat } from '../../framework/flags/supported-formats.js'
-import { booleanKind, type Column } from '../../output/column.js'
-import { escapeControlCharacters } from '../../output/display-text.js'
+import { booleanKind, type Column } from '../../output/columns/column.js'
+import { formatJson, type Value } from '../../output/columns/value.js'
+import { formatYaml } from '../../output/formats/yaml.js'
 import { loadTerminal } from '../../output/terminal.js'
-import { formatJson, type Value } from '../../output/value.js'
-import { formatYaml } from '../../output/yaml.js'
+import { escapeControlCharacters } from '../../output/text/display-text.js'
 import {
   callColumns,
   callDataColumns,

@@ -1,12 +1,12 @@
 // This module renders the live screen of `top` as a frame. It does no I/O.
 
 import type { WriteOrder } from '../../../data/keyspace/writes/write-tally.js'
-import type { Paint } from '../../output/colors.js'
-import type { Column } from '../../output/column.js'
-import { displayText } from '../../output/display-text.js'
-import { fitColumns, shortenKey } from '../../output/fitting.js'
-import { humanSize } from '../../output/numbers.js'
-import { textWidth } from '../../output/text-width.js'
+import type { Column } from '../../output/columns/column.js'
+import { fitColumns, shortenKey } from '../../output/tables/fitting.js'
+import type { Paint } from '../../output/text/colors.js'
+import { displayText } from '../../output/text/display-text.js'
+import { humanSize } from '../../output/text/numbers.js'
+import { textWidth } from '../../output/text/text-width.js'
 import { formatRate } from '../../ui/model/format.js'
 import { formatHints, renderShortcuts, type Shortcut } from '../../ui/terminal/hints.js'
 import {

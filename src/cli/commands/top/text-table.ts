@@ -1,10 +1,10 @@
 // This module lays out a table of `top` as lines without borders, for the report and the screen.
 
-import { type Column, cellText, columnTitle } from '../../output/column.js'
-import { fitColumns, shortenKeys } from '../../output/fitting.js'
-import { createTableCellRenderer } from '../../output/table-cells.js'
-import { minorNamesOf, type Omissions } from '../../output/table-fitting.js'
-import { textWidth } from '../../output/text-width.js'
+import { type Column, cellText, columnTitle } from '../../output/columns/column.js'
+import { fitColumns, shortenKeys } from '../../output/tables/fitting.js'
+import { createTableCellRenderer } from '../../output/tables/table-cells.js'
+import { minorNamesOf, type Omissions } from '../../output/tables/table-fitting.js'
+import { textWidth } from '../../output/text/text-width.js'
 import { escapeToOneLine, fitToWidth } from '../../ui/terminal/spans.js'
 
 interface TableOptions {

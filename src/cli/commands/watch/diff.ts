@@ -5,7 +5,7 @@ import type { CommandContext } from '../../framework/command.js'
 import { printRowsWithHeader } from '../../framework/terminal/header-line.js'
 import { createHistoryWriter, formatHistoryHeader } from '../../output/changes/history-lines.js'
 import type { ValueComparer } from '../../output/changes/value-change.js'
-import { eventRows } from '../../output/key-value-columns.js'
+import { eventRows } from '../../output/columns/key-value-columns.js'
 
 /** Prints the events of a response. `time` is the time at which it was received, for --time. */
 export type DiffPrinter = (response: WatchResponse, time: string | undefined) => Promise<void>

@@ -1,7 +1,7 @@
 // This module declares the rows of `watch`, and applies --where to its events.
 import type { Event } from '../../../protocol/etcd/gen/kv.js'
 import type { CommandContext, DeclaredRows } from '../../framework/command.js'
-import { eventColumns, toEventRow, watchColumns } from '../../output/key-value-columns.js'
+import { eventColumns, toEventRow, watchColumns } from '../../output/columns/key-value-columns.js'
 
 interface RowFlags {
   readonly prevKv: boolean

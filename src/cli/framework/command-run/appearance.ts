@@ -2,7 +2,7 @@
 
 import { isDumbTerminal } from '../../../platform/environment.js'
 import { terminalColumns } from '../../../platform/terminal-size.js'
-import { loadPaint } from '../../output/colors.js'
+import { loadPaint } from '../../output/text/colors.js'
 import type { GlobalOptions } from '../flags/global-flags.js'
 import type { Io, OutputState } from './io.js'
 

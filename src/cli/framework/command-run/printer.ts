@@ -2,10 +2,7 @@
 // loaded on first use. All rows pass through it, so it also counts them for --count-only and
 // --exit-code.
 
-import { loadPaint, noPaint, renderSpans } from '../../output/colors.js'
-import type { RowQuery } from '../../output/column.js'
-import type { ValueDecoder } from '../../output/decode.js'
-import { escapeForTerminal } from '../../output/display-text.js'
+import type { RowQuery } from '../../output/columns/column.js'
 import { loadFormat } from '../../output/format.js'
 import type { Notice } from '../../output/notice.js'
 import {
@@ -19,6 +16,9 @@ import {
   UnsupportedFormatError,
 } from '../../output/result.js'
 import { defaultColumns, selectRows } from '../../output/selection/select-rows.js'
+import { loadPaint, noPaint, renderSpans } from '../../output/text/colors.js'
+import type { ValueDecoder } from '../../output/text/decode.js'
+import { escapeForTerminal } from '../../output/text/display-text.js'
 import { argToBytes } from '../arguments/argument.js'
 import type { ParsedArgs } from '../arguments/parse.js'
 import type { CommandContext, CountFlag, DeclaredRows } from '../command.js'
@@ -195,7 +195,7 @@ export function createResultPrinter(
     async print(result) {
       output.outcome = writeOutcomes[result.kind]
       if (isCountOnly || needsRow) {
-        const { countResultRows } = await import('../../output/result-tables.js')
+        const { countResultRows } = await import('../../output/columns/result-columns.js')
         rowCount = countResultRows(result, await formatSettings())
         if (isCountOnly) return printCount(rowCount)
       }

@@ -3,7 +3,7 @@
 // values. --show-managed-fields has the same meaning as in kubectl.
 
 import type { Files } from '../../../platform/files.js'
-import type { ValueDecoder } from '../../output/decode.js'
+import type { ValueDecoder } from '../../output/text/decode.js'
 import { textOf } from '../arguments/flag-values.js'
 import { UsageError } from '../command.js'
 
@@ -51,7 +51,7 @@ export async function loadValueDecoder(
   { files, isTerminal }: { files: Files; isTerminal: boolean },
   { encryptionProviderConfig: file, showManagedFields }: Omit<DecodeFlags, 'decode'>,
 ): Promise<ValueDecoder> {
-  const { createValueDecoder } = await import('../../output/decode.js')
+  const { createValueDecoder } = await import('../../output/text/decode.js')
   const managedFields = showManagedFields ? 'shown' : isTerminal ? 'hidden' : undefined
   if (file === undefined) return createValueDecoder({ managedFields })
   const { readEncryptionKeys } = await import('../sources/encryption-config.js')

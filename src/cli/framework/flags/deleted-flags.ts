@@ -13,7 +13,7 @@ import { notAMomentMessage, parseMoment } from '../../../data/keyspace/sources/s
 import { formatChangeTime, formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
 import { isInvalidData } from '../../../platform/operating-error.js'
 import { formatCount } from '../../../platform/plural.js'
-import { displayText } from '../../output/display-text.js'
+import { displayText } from '../../output/text/display-text.js'
 import { bytesToArg } from '../arguments/argument.js'
 import { ValueError } from '../arguments/flag-values.js'
 import { type CommandContext, UsageError } from '../command.js'

@@ -1,6 +1,6 @@
 // This module checks --columns and --where against the rows that a command declares, before the
 // command sends any request.
-import { type Column, columnTitle } from '../../output/column.js'
+import { type Column, columnTitle } from '../../output/columns/column.js'
 import type { FormatSettings } from '../../output/result.js'
 import { requireSelectableFormat, UnsupportedFormatError } from '../../output/result.js'
 import { isSameName, selectRows } from '../../output/selection/select-rows.js'
@@ -13,7 +13,7 @@ export async function loadDeclaredColumns(
 ): Promise<Record<'printable' | 'comparable', readonly Column<never>[]>> {
   const printable =
     'kind' in rows
-      ? (await import('../../output/result-tables.js')).resultColumns(rows.kind)
+      ? (await import('../../output/columns/result-columns.js')).resultColumns(rows.kind)
       : rows.columns
   return { printable, comparable: rows.comparable ?? printable }
 }
@@ -29,7 +29,7 @@ export async function checkRowFlags(
   const isIgnored =
     'kind' in rows &&
     formatName !== 'simple' &&
-    (await import('../../output/result-tables.js')).printsAllColumns(rows)
+    (await import('../../output/columns/result-columns.js')).printsAllColumns(rows)
   selectRows(printable, isIgnored ? { ...settings, columns: [] } : settings, comparable)
   if (rows.isSimpleText && formatName === 'simple' && settings.query && !settings.columns?.length) {
     throw new UnsupportedFormatError(

@@ -16,8 +16,8 @@ import { createClusterSource } from '../../../data/keyspace/sources/cluster-sour
 import type { Source } from '../../../data/keyspace/sources/source.js'
 import { formatNumber } from '../../../platform/plural.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
-import { displayText } from '../../output/display-text.js'
-import { humanSize } from '../../output/numbers.js'
+import { displayText } from '../../output/text/display-text.js'
+import { humanSize } from '../../output/text/numbers.js'
 import { maintenanceCommands, type RemedyDeps } from './maintenance-commands.js'
 
 /** Refines the remedies of one cluster. It reads the keys and the leases at most once. */

@@ -6,7 +6,7 @@ import { childPrefix } from '../../../data/keyspace/key-directory.js'
 import type { KeyDirectory, Source } from '../../../data/keyspace/sources/source.js'
 import { formatCount } from '../../../platform/plural.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
-import { displayText } from '../../output/display-text.js'
+import { displayText } from '../../output/text/display-text.js'
 
 /** Returns a text such as `3 keys are below /app/`, or undefined if there are none to read. */
 export async function describeKeysBelow(

@@ -1,8 +1,8 @@
 // This module formats a log for a terminal. It is loaded lazily because it needs the
 // code that measures text width.
 import { localIsoTime } from '../../../platform/local-time.js'
-import { escapeControlCharacters } from '../../output/display-text.js'
-import { textWidth, truncateText } from '../../output/text-width.js'
+import { escapeControlCharacters } from '../../output/text/display-text.js'
+import { textWidth, truncateText } from '../../output/text/text-width.js'
 
 /**
  * Converts a JSON log line to a short form such as `12:04:09 WARN slow fdatasync took=1.2s`. Info

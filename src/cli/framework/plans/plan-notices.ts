@@ -6,7 +6,7 @@ import type { SkipReason } from '../../../data/keyspace/plans/plan.js'
 import type { KubernetesKeys } from '../../../data/keyspace/plans/plan-checks.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
 import { formatCount } from '../../../platform/plural.js'
-import { displayText } from '../../output/display-text.js'
+import { displayText } from '../../output/text/display-text.js'
 import type { CommandContext } from '../command.js'
 import type { Destination } from '../sources/destination.js'
 

@@ -15,7 +15,7 @@ import {
 } from '../../../data/keyspace/plans/undo-log.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
-import { displayText } from '../../output/display-text.js'
+import { displayText } from '../../output/text/display-text.js'
 import { bytesToArg } from '../arguments/argument.js'
 import { ValueError } from '../arguments/flag-values.js'
 import type { CommandContext } from '../command.js'

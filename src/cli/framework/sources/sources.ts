@@ -6,7 +6,7 @@ import { coveredDirectory, type KeyDirectory } from '../../../data/keyspace/key-
 import { openClusterSource, openPathSource } from '../../../data/keyspace/sources/open-source.js'
 import { type Source, SourceError } from '../../../data/keyspace/sources/source.js'
 import { formatMoment, type SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
-import { displayText } from '../../output/display-text.js'
+import { displayText } from '../../output/text/display-text.js'
 import { clusterName } from '../cluster/cluster-context.js'
 import { argToBytes, type CommandContext, UsageError } from '../command.js'
 import { contextBackupSpec } from './context-backup.js'

@@ -13,7 +13,7 @@
 // replaces `process.stdout.write` and runs a timer that ignores the injected clock.
 
 import { terminalColumns } from '../../../platform/terminal-size.js'
-import { humanSize } from '../../output/numbers.js'
+import { humanSize } from '../../output/text/numbers.js'
 import type { CommandContext } from '../command.js'
 
 export interface ProgressDeps extends Pick<CommandContext, 'clock'> {

@@ -6,12 +6,12 @@
 //         +1               -live             -7
 //                          +test
 
-import { diffLineSpan } from '../colors.js'
-import type { Column } from '../column.js'
-import { hexText } from '../display-text.js'
+import type { Column } from '../columns/column.js'
+import { type Decode, formatJson } from '../columns/value.js'
 import type { OutputBuffer } from '../output-buffer.js'
-import { type Decode, formatJson } from '../value.js'
-import { displayValue, previewValue } from '../value-text.js'
+import { diffLineSpan } from '../text/colors.js'
+import { hexText } from '../text/display-text.js'
+import { displayValue, previewValue } from '../text/value-text.js'
 import { previewBytes, type ValueChange, type ValueComparer } from './value-change.js'
 
 export type ChangeMark = '+' | '-' | '~'

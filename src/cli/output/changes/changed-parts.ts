@@ -1,6 +1,6 @@
 // This module lists what differs between two values: the fields of JSON, or the lines of text.
 import type { JsonText } from '../../../data/values/json-text.js'
-import { escapeLine } from '../value-text.js'
+import { escapeLine } from '../text/value-text.js'
 import { compareLists, pairIndexes } from './compare-lists.js'
 import { appearanceOf, escapeLookalikes, quoteAsAscii } from './lookalikes.js'
 import { mapPair, type Pair } from './pair.js'

@@ -4,7 +4,7 @@
 //     postgres://app@db2.internal…&sslmode=disable
 import { isUtf8 } from 'node:buffer'
 import { bufferView } from '../../../protocol/etcd/quote.js'
-import { characterStart } from '../value-text.js'
+import { characterStart } from '../text/value-text.js'
 import { compareLists } from './compare-lists.js'
 import { type Display, displayUnquoted, showDistinctly } from './lookalikes.js'
 import { mapPair, type Pair } from './pair.js'

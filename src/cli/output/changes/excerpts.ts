@@ -7,9 +7,9 @@
 //
 //     line 12: ttl: 5m     line 12: ttl: 30s         ttl: 5m → ttl: 30s
 import { formatCount } from '../../../platform/plural.js'
-import type { CellRenderer } from '../column.js'
-import { hexText } from '../display-text.js'
-import { characterStart, displayValue, escapeLine } from '../value-text.js'
+import type { CellRenderer } from '../columns/column.js'
+import { hexText } from '../text/display-text.js'
+import { characterStart, displayValue, escapeLine } from '../text/value-text.js'
 import { type ChangedPart, findChangedLines } from './changed-parts.js'
 import { type DifferenceOptions, estimateWidth, showDifferences } from './differences.js'
 import { looksEqual } from './lookalikes.js'

@@ -3,13 +3,14 @@
 //
 //       REVISION EVENT     SIZE  KEY  VALUE
 //              7 PUT       80 B  /app/db  poolSize 17 → 42
-import type { ValueDecoder } from '../decode.js'
-import { displayText } from '../display-text.js'
-import { type EventRow, toValueChange } from '../key-value-columns.js'
-import { humanSize } from '../numbers.js'
+
+import { type EventRow, toValueChange } from '../columns/key-value-columns.js'
 import type { SimpleRowWriter } from '../row-list.js'
 import type { Terminal } from '../terminal.js'
-import { displayValue, previewValue } from '../value-text.js'
+import type { ValueDecoder } from '../text/decode.js'
+import { displayText } from '../text/display-text.js'
+import { humanSize } from '../text/numbers.js'
+import { displayValue, previewValue } from '../text/value-text.js'
 import { writeDiff } from './change-rows.js'
 import { looksEqual } from './lookalikes.js'
 import { previewBytes, type ValueComparer } from './value-change.js'

@@ -1,5 +1,5 @@
 // This module loads the code that compares values, which includes the diff library.
-import type { Decode } from '../value.js'
+import type { Decode } from '../columns/value.js'
 import type { ValueComparer } from './value-change.js'
 
 /** With `decode`, JSON and Kubernetes objects are compared by field in a diff too. */

@@ -4,8 +4,8 @@
 //     10 EUR             café              "on"
 import { isUtf8 } from 'node:buffer'
 import { bufferView, quoteGoString } from '../../../protocol/etcd/quote.js'
-import { maxCellLength } from '../display-text.js'
-import { escapeLine } from '../value-text.js'
+import { maxCellLength } from '../text/display-text.js'
+import { escapeLine } from '../text/value-text.js'
 import { mapPair, type Pair } from './pair.js'
 
 /**

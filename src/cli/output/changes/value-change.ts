@@ -1,5 +1,5 @@
 // This module defines a change of a value, and the ways in which it is shown.
-import type { CellRenderer } from '../column.js'
+import type { CellRenderer } from '../columns/column.js'
 
 /**
  * A key with its value before and after a change. `before` is undefined if the key was created, and

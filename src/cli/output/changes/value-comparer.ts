@@ -1,8 +1,8 @@
 // This module implements `ValueComparer`. It is loaded lazily, with the diff library.
 import { JsonText } from '../../../data/values/json-text.js'
 import { textOf } from '../../../data/values/value-kind.js'
-import { maxCellLength } from '../display-text.js'
-import { type Decode, formatJson } from '../value.js'
+import { type Decode, formatJson } from '../columns/value.js'
+import { maxCellLength } from '../text/display-text.js'
 import { formatCells, formatSummary } from './excerpts.js'
 import { looksEqual } from './lookalikes.js'
 import { mapPair, type Pair } from './pair.js'

@@ -1,7 +1,7 @@
 // This module defines the text of a field, which --where compares and the tab-separated format
 // prints. It is the field of jsonl without quotes, and the items of a list are joined with commas.
 import { bufferView } from '../../../protocol/etcd/quote.js'
-import { formatJson, isList, type Value } from '../value.js'
+import { formatJson, isList, type Value } from '../columns/value.js'
 
 /** Returns whether the text of a value is JSON, which has its own escapes. */
 export const isJsonField = (value: Value): boolean =>

@@ -1,8 +1,8 @@
 // This module recognizes the syntax of other tools in a condition of --where. Quotes, commas and
 // spaces are valid text, so they are a mistake only if no row has that text.
-import type { Column } from '../column.js'
+import type { Column } from '../columns/column.js'
+import type { Decode } from '../columns/value.js'
 import { UnsupportedFormatError } from '../result.js'
-import type { Decode } from '../value.js'
 import { conditionPattern, parseCondition } from './condition.js'
 import { FieldReader } from './value-fields.js'
 

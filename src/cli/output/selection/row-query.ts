@@ -1,9 +1,9 @@
 // This module implements `RowQuery`: the conditions of --where, and the fields of values that they
 // and --columns may name. It is loaded only for a command line that has either.
-import type { Column, RowFilter, RowQuery } from '../column.js'
-import { displayText } from '../display-text.js'
+import type { Column, RowFilter, RowQuery } from '../columns/column.js'
 import { UnsupportedFormatError } from '../result.js'
-import { previewValue } from '../value-text.js'
+import { displayText } from '../text/display-text.js'
+import { previewValue } from '../text/value-text.js'
 import { type Condition, itemsOf, parseCondition } from './condition.js'
 import { fieldText } from './field-text.js'
 import { findBrokenRule, otherReadings, type Reading } from './foreign-syntax.js'

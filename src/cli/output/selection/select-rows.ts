@@ -1,7 +1,7 @@
 // This module applies --columns and --where to the columns that a command offers. Every format that
 // prints rows uses it. Conditions and the fields of values need more code, which is loaded lazily
 // as a `RowQuery`.
-import { type Column, columnTitle, type RowFilter } from '../column.js'
+import { type Column, columnTitle, type RowFilter } from '../columns/column.js'
 import { type FormatSettings, UnsupportedFormatError } from '../result.js'
 
 export interface RowSelection<Row> extends Pick<RowFilter<Row>, 'matches' | 'describeMismatch'> {

@@ -2,11 +2,11 @@
 // Kubernetes object.
 import { JsonText, parseIndex } from '../../../data/values/json-text.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
-import type { Column, StoredValue } from '../column.js'
-import { decodeValue } from '../decode.js'
-import { displayText } from '../display-text.js'
+import type { Column, StoredValue } from '../columns/column.js'
+import { type Decode, formatJson, isList, type Value } from '../columns/value.js'
 import { UnsupportedFormatError } from '../result.js'
-import { type Decode, formatJson, isList, type Value } from '../value.js'
+import { decodeValue } from '../text/decode.js'
+import { displayText } from '../text/display-text.js'
 import { isSameName } from './select-rows.js'
 
 type FieldPath = readonly string[]

@@ -1,7 +1,7 @@
 // This module formats the keyboard shortcuts of `browse` and `top`: the line of hints at the bottom
 // of the screen, and the help that `?` opens.
-import { fitColumns } from '../../output/fitting.js'
-import { textWidth } from '../../output/text-width.js'
+import { fitColumns } from '../../output/tables/fitting.js'
+import { textWidth } from '../../output/text/text-width.js'
 import { fitToWidth, type StyledLine } from './spans.js'
 
 export type Shortcut = readonly [keys: string, description: string]

@@ -2,7 +2,7 @@
 // of a search. A subdirectory is shown with its key count, and a key with a preview of its value.
 
 import { formatCount } from '../../../platform/plural.js'
-import { fitColumns } from '../../output/fitting.js'
+import { fitColumns } from '../../output/tables/fitting.js'
 import type { DirectoryEntry, Preview } from '../model/protocol.js'
 import type { PaneSize } from './layout.js'
 import { entryGroupAt } from './queries.js'

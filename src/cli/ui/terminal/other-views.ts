@@ -3,9 +3,9 @@
 
 import { formatDuration } from '../../../platform/durations.js'
 import { formatCount, formatNumber } from '../../../platform/plural.js'
-import type { TextStyle } from '../../output/colors.js'
-import { fitColumns } from '../../output/fitting.js'
-import { humanSize } from '../../output/numbers.js'
+import { fitColumns } from '../../output/tables/fitting.js'
+import type { TextStyle } from '../../output/text/colors.js'
+import { humanSize } from '../../output/text/numbers.js'
 import { writesPerSecond } from '../model/cluster/write-rate.js'
 import type {
   AccessOverview,

@@ -1,7 +1,7 @@
 // This module implements the two views of the terminal UI from which keys are restored: the deleted
 // keys of a directory, and the keys that differ between a past moment and now.
 import { formatCount } from '../../../platform/plural.js'
-import { fitColumns, shortenKey } from '../../output/fitting.js'
+import { fitColumns, shortenKey } from '../../output/tables/fitting.js'
 import {
   describeDeletedList,
   formatDeletionMoment,

@@ -5,7 +5,7 @@ import type { Clock } from '../../../platform/clock.js'
 import { pause } from '../../../platform/pause.js'
 import { screenSize } from '../../../platform/terminal-size.js'
 import type { CommandContext } from '../../framework/command.js'
-import type { Paint } from '../../output/colors.js'
+import type { Paint } from '../../output/text/colors.js'
 import type { TerminalSize } from './state.js'
 import type { KeyboardStream } from './terminal.js'
 

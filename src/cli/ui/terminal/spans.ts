@@ -1,9 +1,10 @@
 // This module represents a line of the terminal UI as spans of text with optional styles, and
 // measures, truncates and renders such lines. Widths are in terminal columns, of which a character
 // can take zero, one or two.
-import type { Paint, Span } from '../../output/colors.js'
-import { shortenKeys } from '../../output/fitting.js'
-import { textWidth, truncateText, wrapAtSpaces } from '../../output/text-width.js'
+
+import { shortenKeys } from '../../output/tables/fitting.js'
+import type { Paint, Span } from '../../output/text/colors.js'
+import { textWidth, truncateText, wrapAtSpaces } from '../../output/text/text-width.js'
 import { escapeInvisible } from '../model/format.js'
 
 export type StyledLine = readonly Span[]

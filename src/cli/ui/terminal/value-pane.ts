@@ -2,9 +2,9 @@
 // between two revisions, above the history. For a directory it shows the entries.
 import { formatCount, formatNumber } from '../../../platform/plural.js'
 import { showDifferences } from '../../output/changes/differences.js'
-import { fitColumns, shortenKey } from '../../output/fitting.js'
-import { humanSize } from '../../output/numbers.js'
-import { wrapText } from '../../output/text-width.js'
+import { fitColumns, shortenKey } from '../../output/tables/fitting.js'
+import { humanSize } from '../../output/text/numbers.js'
+import { wrapText } from '../../output/text/text-width.js'
 import { formatTime } from '../model/format.js'
 import { type DiffLine, toDiffLines } from '../model/history/diff-lines.js'
 import type {

@@ -1,9 +1,9 @@
 // This module renders the state of the terminal UI as a frame of lines. It is pure: the same state
 // always gives the same frame, and `Terminal` writes only the parts that have changed.
 import { formatCount, formatNumber } from '../../../platform/plural.js'
-import type { Paint } from '../../output/colors.js'
-import { shortenKey } from '../../output/fitting.js'
-import { textWidth } from '../../output/text-width.js'
+import { shortenKey } from '../../output/tables/fitting.js'
+import type { Paint } from '../../output/text/colors.js'
+import { textWidth } from '../../output/text/text-width.js'
 import { equivalentCommand } from '../model/equivalent-command.js'
 import type { Plan } from '../model/protocol.js'
 import { shortcutHelp } from './actions.js'

@@ -1,6 +1,6 @@
 // This module renders the prefixes that are written most, with the findings of `tsctl top`.
 import type { JSX } from 'preact'
-import { humanSize } from '../../output/numbers.js'
+import { humanSize } from '../../output/text/numbers.js'
 import { escapeInvisible, formatKeyCount, formatRate, parentDirectory } from '../model/format.js'
 import type { ClusterActivity, PrefixActivity } from '../model/protocol.js'
 import { CopyableCommand, ErrorMessage, Icon, ScrollArea } from './components.js'

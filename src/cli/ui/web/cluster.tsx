@@ -4,7 +4,7 @@
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { formatCount } from '../../../platform/plural.js'
-import { humanSize } from '../../output/numbers.js'
+import { humanSize } from '../../output/text/numbers.js'
 import { writesPerSecond } from '../model/cluster/write-rate.js'
 import { escapeInvisible } from '../model/format.js'
 import type {

@@ -3,7 +3,7 @@
 // DOM.
 import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { humanSize } from '../../output/numbers.js'
+import { humanSize } from '../../output/text/numbers.js'
 import { escapeInvisible, parentDirectory, splitKey } from '../model/format.js'
 import { formatRevisionAge } from '../model/history/revision-times.js'
 import { formatMoment } from '../model/history/timeline-scale.js'

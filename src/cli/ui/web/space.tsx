@@ -4,8 +4,8 @@
 import type { JSX } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { formatNumber } from '../../../platform/plural.js'
-import { shortenKeyAmong } from '../../output/fitting.js'
-import { humanSize } from '../../output/numbers.js'
+import { shortenKeyAmong } from '../../output/tables/fitting.js'
+import { humanSize } from '../../output/text/numbers.js'
 import { escapeInvisible, splitKey } from '../model/format.js'
 import type {
   DatabaseCopy,

@@ -1,7 +1,7 @@
 // This hook shortens the keys of a list in the web UI by the same rule as in a terminal. CSS alone
 // could only cut one end, which may be the part that tells the rows apart.
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
-import { shortenKeys } from '../../output/fitting.js'
+import { shortenKeys } from '../../output/tables/fitting.js'
 import { escapeInvisible } from '../model/format.js'
 
 const canvas = document.createElement('canvas').getContext('2d')

@@ -1,7 +1,7 @@
 // Tests the everyday reports of a three-member cluster: their tables on terminals of common widths,
 // and the columns that scripts read by position.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { textWidth } from '../../../../src/cli/output/text-width.js'
+import { textWidth } from '../../../../src/cli/output/text/text-width.js'
 import { StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { type RunningCluster, startCluster } from '../../../../src/sdk/test-server/cluster.js'
 import { etcdctl } from '../../../conformance/tools.js'

@@ -6,8 +6,8 @@ import {
   createChangeWriter,
 } from '../../../../src/cli/output/changes/change-rows.js'
 import { createValueComparer } from '../../../../src/cli/output/changes/value-comparer.js'
-import { decodeValue } from '../../../../src/cli/output/decode.js'
 import { formatRowList } from '../../../../src/cli/output/row-list.js'
+import { decodeValue } from '../../../../src/cli/output/text/decode.js'
 import { jsonTexts } from '../../../support/json-texts.js'
 import { repetitions } from '../../../support/repetitions.js'
 

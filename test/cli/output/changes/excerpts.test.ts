@@ -1,7 +1,7 @@
 // These tests check what the cells and the summary of two long values show.
 import { expect, test } from 'vitest'
 import { createValueComparer } from '../../../../src/cli/output/changes/value-comparer.js'
-import { createTableCellRenderer } from '../../../../src/cli/output/table-cells.js'
+import { createTableCellRenderer } from '../../../../src/cli/output/tables/table-cells.js'
 
 const toChange = (before: string, after: string) => ({
   key: Buffer.from('k'),

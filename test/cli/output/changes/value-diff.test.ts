@@ -4,7 +4,7 @@ import { structuredPatch } from 'diff'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { createValueComparer } from '../../../../src/cli/output/changes/value-comparer.js'
-import { decodeValue } from '../../../../src/cli/output/decode.js'
+import { decodeValue } from '../../../../src/cli/output/text/decode.js'
 
 const key = Buffer.from('k')
 const bytes = (text: string | undefined) => (text === undefined ? undefined : Buffer.from(text))

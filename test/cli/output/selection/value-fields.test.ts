@@ -2,7 +2,7 @@
 // and a regular expression that keeps the text of numbers.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { keyValueColumns } from '../../../../src/cli/output/key-value-columns.js'
+import { keyValueColumns } from '../../../../src/cli/output/columns/key-value-columns.js'
 import { formatRowList } from '../../../../src/cli/output/row-list.js'
 import { createRowQuery } from '../../../../src/cli/output/selection/row-query.js'
 import { jsonTexts } from '../../../support/json-texts.js'

@@ -5,7 +5,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { PassThrough } from 'node:stream'
 import { expect, test } from 'vitest'
-import { loadPaint, noPaint } from '../../../../src/cli/output/colors.js'
+import { loadPaint, noPaint } from '../../../../src/cli/output/text/colors.js'
 import { pendingQueries } from '../../../../src/cli/ui/terminal/queries.js'
 import {
   initialState,

@@ -2,7 +2,7 @@
 // and read the screen as text.
 import { PassThrough, Writable } from 'node:stream'
 import { main } from '../../../../src/cli/main.js'
-import { textWidth } from '../../../../src/cli/output/text-width.js'
+import { textWidth } from '../../../../src/cli/output/text/text-width.js'
 import { type Clock, systemClock } from '../../../../src/platform/clock.js'
 import { systemFiles } from '../../../../src/platform/files.js'
 import { systemRandom } from '../../../../src/platform/random.js'

@@ -1,8 +1,8 @@
 // These tests feed lists of events to the pure state update function of the terminal UI, without a
 // terminal or a data source.
 import { expect, test } from 'vitest'
-import { noPaint } from '../../../../src/cli/output/colors.js'
-import { textWidth } from '../../../../src/cli/output/text-width.js'
+import { noPaint } from '../../../../src/cli/output/text/colors.js'
+import { textWidth } from '../../../../src/cli/output/text/text-width.js'
 import type { Plan, SessionInfo } from '../../../../src/cli/ui/model/protocol.js'
 import { pendingQueries } from '../../../../src/cli/ui/terminal/queries.js'
 import { withTick } from '../../../../src/cli/ui/terminal/results.js'

@@ -1,7 +1,7 @@
 // These tests cover the pure functions of the web UI: URL fragments, the equivalent CLI command,
 // the escaping of user text, the treemap layout, JSON formatting and diffs.
 import { describe, expect, test } from 'vitest'
-import { humanSize } from '../../../../src/cli/output/numbers.js'
+import { humanSize } from '../../../../src/cli/output/text/numbers.js'
 import {
   equivalentCommand,
   type ViewLocation,

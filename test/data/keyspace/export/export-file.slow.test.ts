@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { formatYaml } from '../../../../src/cli/output/yaml.js'
+import { formatYaml } from '../../../../src/cli/output/formats/yaml.js'
 import {
   createExportSource,
   type ExportSource,

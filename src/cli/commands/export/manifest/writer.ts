@@ -13,7 +13,7 @@ import { withoutPodRestriction } from '../../../../data/kubernetes/manifest/pod-
 import { parseStoredObject } from '../../../../data/kubernetes/stored-object.js'
 import type { CommandContext } from '../../../framework/command.js'
 import { CommandError } from '../../../framework/command.js'
-import { formatYaml } from '../../../output/yaml.js'
+import { formatYaml } from '../../../output/formats/yaml.js'
 import type { Candidate, ManifestDeps } from './read/candidates.js'
 
 /** Returns the Namespaces among `objects` whose Pod Security level could reject one of them. */

@@ -4,7 +4,7 @@ import type { KeyRange } from '../../../../connection/key-range.js'
 import type { MemberPeriod } from '../../../../connection/metrics/member-period.js'
 import { keyAfter, prefixEnd } from '../../../../protocol/etcd/key-order.js'
 import { isEtcdError } from '../../../../protocol/etcd/rpc-errors.js'
-import { displayText } from '../../../output/display-text.js'
+import { displayText } from '../../../output/text/display-text.js'
 import type { Activity } from '../monitor.js'
 import { missingFinding, startingWithName, type TopFinding } from './finding.js'
 

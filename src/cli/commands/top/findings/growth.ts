@@ -25,8 +25,8 @@ import {
   type ClusterSettings,
   formatSuggestedCommand,
 } from '../../../framework/hints/suggested-command.js'
-import { displayText } from '../../../output/display-text.js'
-import { humanSize } from '../../../output/numbers.js'
+import { displayText } from '../../../output/text/display-text.js'
+import { humanSize } from '../../../output/text/numbers.js'
 import type { Activity } from '../monitor.js'
 import { missingFinding, type TopFinding, warning } from './finding.js'
 

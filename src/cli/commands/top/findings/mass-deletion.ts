@@ -6,7 +6,7 @@ import type { MemberCounts } from '../../../../connection/metrics/member-metrics
 import type { MemberPeriod } from '../../../../connection/metrics/member-period.js'
 import type { WriteTally } from '../../../../data/keyspace/writes/write-tally.js'
 import { formatNumber } from '../../../../platform/plural.js'
-import { displayText } from '../../../output/display-text.js'
+import { displayText } from '../../../output/text/display-text.js'
 import { type TopFinding, warning } from './finding.js'
 
 /** etcd takes about 100 ms for this many deletions, which it logs as too long. */

@@ -2,8 +2,8 @@
 
 import type { WriteCounts } from '../../../../data/keyspace/writes/write-tally.js'
 import type { TimedTally } from '../../../../data/keyspace/writes/write-watch.js'
-import { displayText } from '../../../output/display-text.js'
-import { humanSize } from '../../../output/numbers.js'
+import { displayText } from '../../../output/text/display-text.js'
+import { humanSize } from '../../../output/text/numbers.js'
 import { formatRate } from '../../../ui/model/format.js'
 import { type DominantKey, findDominantKey } from '../dominant-key.js'
 import { missingFinding, startingWithName, type TopFinding, warning } from './finding.js'

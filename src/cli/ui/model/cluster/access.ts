@@ -9,7 +9,7 @@ import { hexId } from '../../../../protocol/etcd/ids.js'
 import { isOpenEnd } from '../../../../protocol/etcd/key-order.js'
 import { isEtcdError } from '../../../../protocol/etcd/rpc-errors.js'
 import { bytesToArg } from '../../../framework/arguments/argument.js'
-import { isPrefixPermission, rolePermissions } from '../../../output/response-text.js'
+import { isPrefixPermission, rolePermissions } from '../../../output/formats/response-text.js'
 import type { AccessOverview, Grant, LeaseSummary } from '../protocol.js'
 
 /** The maximum number of users, of roles and of leases to load. Each one takes a separate RPC. */

@@ -22,7 +22,7 @@ import { argToBytes, bytesToArg } from '../../../framework/arguments/argument.js
 import { formatKeyCount, type PluralForms } from '../../../framework/plans/plan-notices.js'
 import type { UndoRecorder } from '../../../framework/plans/undo.js'
 import type { Destination } from '../../../framework/sources/destination.js'
-import { kubectlEditHint, type ValueDecoder } from '../../../output/decode.js'
+import { kubectlEditHint, type ValueDecoder } from '../../../output/text/decode.js'
 import { commandArgs } from '../equivalent-command.js'
 import { type ChangeSummarizer, createChangeSummarizer } from '../history/change-summary.js'
 import { changeKindOf } from '../keys/rows.js'

@@ -3,7 +3,7 @@ import { isKubernetesObject } from '../../../../data/kubernetes/object.js'
 import { isSecret } from '../../../../data/kubernetes/recognize.js'
 import { loadValueComparer } from '../../../output/changes/load-comparer.js'
 import type { ValueComparer } from '../../../output/changes/value-change.js'
-import type { ValueDecoder } from '../../../output/decode.js'
+import type { ValueDecoder } from '../../../output/text/decode.js'
 import { describeBinary, previewText } from '../keys/preview.js'
 
 export interface ValueVersions {

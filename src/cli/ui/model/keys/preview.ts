@@ -6,7 +6,7 @@ import { decodeKubernetesObject, isKubernetesObject } from '../../../../data/kub
 import { isSecret } from '../../../../data/kubernetes/recognize.js'
 import { textOf } from '../../../../data/values/value-kind.js'
 import { isInvalidData } from '../../../../platform/operating-error.js'
-import { characterStart } from '../../../output/value-text.js'
+import { characterStart } from '../../../output/text/value-text.js'
 import type { Preview } from '../protocol.js'
 
 /** The number of bytes of a value that a preview shows. */

@@ -10,8 +10,8 @@ import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
 import { bytesToArg } from '../../../framework/arguments/argument.js'
 import { parseHex } from '../../../framework/command.js'
 import { mapPair } from '../../../output/changes/pair.js'
-import type { ValueDecoder } from '../../../output/decode.js'
-import { characterStart } from '../../../output/value-text.js'
+import type { ValueDecoder } from '../../../output/text/decode.js'
+import { characterStart } from '../../../output/text/value-text.js'
 import { escapeInvisible } from '../format.js'
 import {
   createChangeSummarizer,
@@ -38,7 +38,7 @@ export async function loadValueDetails(
   kv: KeyValueView,
   { decoder, isRevealed }: { decoder: ValueDecoder; isRevealed: boolean },
 ): Promise<ValueDetails> {
-  const { hexDump, kubectlEditHint } = await import('../../../output/decode.js')
+  const { hexDump, kubectlEditHint } = await import('../../../output/text/decode.js')
   const { key, value } = kv
   const plaintext = decoder.decrypt(value, key)
   const isMasked = isSecret(key, plaintext) && !isRevealed
@@ -158,7 +158,7 @@ export async function diffValues(
   const { key, before, after } = versions
   const { markLines, withDistinctLines } = await import('../../../output/changes/changed-lines.js')
   const { firstDifference } = await import('../../../output/changes/differences.js')
-  const { hexDump } = await import('../../../output/decode.js')
+  const { hexDump } = await import('../../../output/text/decode.js')
   // Long binary data is dumped from the block that has its first difference.
   const offset = before && after ? firstDifference([before, after]) : 0
   const start = offset - (offset % maxDisplayedBytes)

@@ -16,7 +16,7 @@ import type { ExportScope } from '../../../../../data/keyspace/kubernetes/scope.
 import { formatChangeTime } from '../../../../../data/keyspace/sources/time-spec.js'
 import type { CommandContext } from '../../../../framework/command.js'
 import { printNotices } from '../../../../framework/sources/sources.js'
-import { displayText } from '../../../../output/display-text.js'
+import { displayText } from '../../../../output/text/display-text.js'
 import type { ManifestExportOptions } from '../options.js'
 import { findSimilarKeys } from './similar-keys.js'
 

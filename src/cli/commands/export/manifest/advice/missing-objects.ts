@@ -11,7 +11,7 @@ import {
 import type { ExportScope } from '../../../../../data/keyspace/kubernetes/scope.js'
 import { formatCount } from '../../../../../platform/plural.js'
 import type { CommandContext } from '../../../../framework/command.js'
-import { displayText } from '../../../../output/display-text.js'
+import { displayText } from '../../../../output/text/display-text.js'
 import type { ManifestExportOptions } from '../options.js'
 import type { Candidate } from '../read/candidates.js'
 import type { ExportInput } from '../read/input.js'

@@ -15,8 +15,8 @@ import {
 } from '../../../../../data/kubernetes/manifest/selection.js'
 import { parseStoredObject } from '../../../../../data/kubernetes/stored-object.js'
 import { isInvalidData } from '../../../../../platform/operating-error.js'
-import { displayText } from '../../../../output/display-text.js'
-import { formatJson } from '../../../../output/value.js'
+import { formatJson } from '../../../../output/columns/value.js'
+import { displayText } from '../../../../output/text/display-text.js'
 
 export interface Candidate extends ObjectSummary {
   readonly key: Buffer

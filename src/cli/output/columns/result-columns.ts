@@ -1,0 +1,368 @@
+// This module defines the rows and columns of every result that can be printed as a table.
+//
+// The tables for `member list`, the endpoint commands, `snapshot status` and `snapshot hashkv`
+// match those of etcdctl. etcdctl rejects `-w table` for the other commands, but tsctl provides a
+// table wherever one makes sense.
+import { formatGoDuration } from '../../../protocol/etcd/duration.js'
+import type { Permission } from '../../../protocol/etcd/gen/auth.js'
+import type {
+  AlarmMember,
+  AuthRoleGetResponse,
+  LeaseTimeToLiveResponse,
+  Member,
+} from '../../../protocol/etcd/gen/rpc.js'
+import { hexId } from '../../../protocol/etcd/ids.js'
+import { isOpenEnd } from '../../../protocol/etcd/key-order.js'
+import { alarmName, permissionName, rolePermissions } from '../formats/response-text.js'
+import type { EndpointHealth, FormatSettings, Result, ResultKind, ResultOf } from '../result.js'
+import { isSameName, selectRows } from '../selection/select-rows.js'
+import { displayText } from '../text/display-text.js'
+import { zeroPaddedId } from '../text/numbers.js'
+import {
+  endpointColumn,
+  hashKvColumns,
+  snapshotHashKvColumns,
+  snapshotStatusColumns,
+  statusColumnsOf,
+} from './cluster-columns.js'
+import { booleanKind, type Column, columnOfPart, idKind, listKind } from './column.js'
+import {
+  eventRows,
+  type KeyValueSettings,
+  keyValueColumns,
+  toKeyValueRow,
+  watchColumns,
+} from './key-value-columns.js'
+import { memberColumns } from './member-columns.js'
+import { isSingleRowKind, type SingleRowKind, singleRowColumns } from './single-row-columns.js'
+import { parseInteger } from './value.js'
+
+/** A result that has rows. */
+export type RowResult = Exclude<Result, { kind: 'leaseKeepAliveEnd' }>
+
+export type RowResultKind = RowResult['kind']
+
+/** The rows and columns of a result. */
+export interface ResultTable {
+  /** The columns, each of which accepts the elements of `rows`. */
+  columns: readonly Column<unknown>[]
+  rows: readonly unknown[]
+}
+
+/** Returns the columns that a kind of result offers with any flags. */
+export const resultColumns = (kind: RowResultKind): readonly Column<never>[] =>
+  definitionOf(kind).columns({}, {})
+
+/**
+ * Returns whether only the simple format applies --columns to a result. Released scripts depend on
+ * the other formats printing all columns of a write.
+ */
+export const printsAllColumns = (result: { kind: ResultKind; isDisarmed?: boolean }): boolean =>
+  isSingleRowKind(result.kind) ||
+  ['leaseGrant', 'leaseKeepAlive'].includes(result.kind) ||
+  result.isDisarmed === true
+
+/** Returns the table for a result, with the columns and rows that --columns and --where select. */
+export function buildResultTable(
+  result: RowResult,
+  settings: FormatSettings & { formatName: string },
+): ResultTable {
+  const definition = definitionOf(result.kind)
+  const ignoresNames = printsAllColumns(result) && settings.formatName !== 'simple'
+  const offered = definition.columns(result, settings)
+  const { columns, matches } = selectRows(
+    offered,
+    ignoresNames ? { ...settings, columns: allAndNamed(offered, settings) } : settings,
+  )
+  return { columns, rows: definition.rows(result).filter(matches) }
+}
+
+/** Returns the names of the default columns, and of the others that --columns names. */
+const allAndNamed = (offered: readonly Column<never>[], { columns = [] }: FormatSettings) =>
+  offered
+    .filter(({ name, isNamedOnly }) => !isNamedOnly || columns.some((it) => isSameName(it, name)))
+    .map(({ name }) => name)
+
+/** Returns the number of rows that match --where, for --count-only and --exit-code. */
+export function countResultRows(result: Result, settings: FormatSettings): number {
+  if (result.kind === 'leaseKeepAliveEnd') return 0
+  if (result.kind === 'leaseTimeToLive' && isExpired(result.response)) return 0
+  return buildResultTable(result, { ...settings, columns: [], formatName: 'simple' }).rows.length
+}
+
+/**
+ * Applies --where for the simple format, which prints results and not rows. Returns undefined if
+ * nothing is to be printed.
+ */
+export function withMatchingRows(result: Result, settings: FormatSettings): Result | undefined {
+  if (result.kind === 'leaseKeepAliveEnd') return result
+  const { rows } = buildResultTable(result, { ...settings, formatName: 'simple' })
+  return (
+    definitionOf(result.kind).withRows?.(result, [...rows]) ?? (rows.length ? result : undefined)
+  )
+}
+
+interface TableDefinition<R, Row> {
+  /** `result` is empty if the columns are needed before the request. */
+  columns(result: Partial<R>, settings: KeyValueSettings): readonly Column<Row>[]
+  rows(result: R): readonly Row[]
+  /** For a list whose simple format has a line for each row: returns it with only these rows. */
+  withRows?(result: R, rows: Row[]): R
+}
+
+function definitionOf(kind: RowResultKind): TableDefinition<RowResult, unknown> {
+  if (isSingleRowKind(kind)) {
+    return { columns: (_, settings) => singleRowColumns(kind, settings), rows: (it) => [it] }
+  }
+  // The cast is safe because the caller passes only results of this kind.
+  return definitions[kind] as TableDefinition<RowResult, unknown>
+}
+
+/** Ties the type of the rows to the columns. */
+const table = <R, Row>(definition: TableDefinition<R, Row>): TableDefinition<R, unknown> =>
+  definition
+
+/** Returns the definition for the result of an endpoint command, which already consists of rows. */
+const endpointTable = <R extends { rows: readonly unknown[] }>(
+  columns: (result: Partial<R>) => readonly Column<R['rows'][number]>[],
+): TableDefinition<R, unknown> => ({
+  columns,
+  rows: ({ rows }) => rows,
+  withRows: (result, rows) => ({ ...result, rows }),
+})
+
+const withResponse = <R extends { response: object }>(
+  result: R,
+  fields: Partial<R['response']>,
+): R => ({ ...result, response: { ...result.response, ...fields } })
+
+const definitions: {
+  [K in Exclude<RowResultKind, SingleRowKind>]: TableDefinition<ResultOf<K>, unknown>
+} = {
+  memberList: table({
+    columns: () => [...memberColumns, hostsColumn],
+    rows: ({ response }) => response.members,
+    withRows: (result, members) => withResponse(result, { members }),
+  }),
+  endpointHealth: endpointTable(() => healthColumns),
+  endpointStatus: endpointTable(statusColumnsOf),
+  endpointHashKv: endpointTable(() => hashKvColumns),
+  snapshotStatus: table({ columns: () => snapshotStatusColumns, rows: ({ status }) => [status] }),
+  snapshotHashKv: table({ columns: () => snapshotHashKvColumns, rows: ({ hash }) => [hash] }),
+  snapshotVerify: table({ columns: () => findingColumns, rows: (it) => findingRows(it.report) }),
+  get: table({
+    columns: (_, settings) => keyValueColumns(settings),
+    rows: ({ response }) => response.kvs.map(toKeyValueRow),
+  }),
+  watch: table({
+    columns: ({ withPrevious, comparer, time }, settings) =>
+      watchColumns({ ...settings, withPrevious, comparer, withTime: time !== undefined }),
+    rows: ({ response, time }) => eventRows(response).map((row) => ({ ...row, received: time })),
+    // `watch` has already removed the other events, because it may run a command for each.
+    withRows: (result) => result,
+  }),
+  leaseGrant: table({ columns: () => grantColumns, rows: ({ response }) => [response] }),
+  leaseKeepAlive: table({ columns: () => grantColumns, rows: ({ response }) => [response] }),
+  leaseTimeToLive: table({
+    columns: ({ withKeys }) => [...timeToLiveColumns, { ...keysColumn, isNamedOnly: !withKeys }],
+    rows: ({ response }) => [response],
+  }),
+  leaseList: table({
+    columns: () => leaseListColumns,
+    rows: ({ response, details }) =>
+      response.leases.map(({ ID }) => ({ ID, detail: details?.get(ID) })),
+    withRows: (result, leases) => withResponse(result, { leases }),
+  }),
+  alarm: table({
+    columns: () => alarmColumns,
+    rows: ({ response }) => response.alarms,
+    withRows: (result, alarms) => withResponse(result, { alarms }),
+  }),
+  roleList: table({
+    columns: () => [textColumn('role', (role: string) => role)],
+    rows: ({ response }) => response.roles,
+    withRows: (result, roles) => withResponse(result, { roles }),
+  }),
+  roleGet: table({
+    columns: () => permissionColumns,
+    rows: ({ role, response }) => permissionRows(role, response),
+  }),
+  userList: table({
+    columns: () => [textColumn('user', (user: string) => user)],
+    rows: ({ response }) => response.users,
+    withRows: (result, users) => withResponse(result, { users }),
+  }),
+  userDetail: table({
+    columns: () => [textColumn('user', (row: UserRoleRow) => row.user), ...permissionColumns],
+    rows: ({ user, roles }) =>
+      roles.flatMap(({ role, response }) =>
+        permissionRows(role, response).map((row) => ({ ...row, user })),
+      ),
+  }),
+  userGet: table({
+    columns: () => userColumns,
+    rows: ({ user, response }) => [{ user, roles: response.roles }],
+  }),
+}
+
+/** The distinct hosts of a member's peer and client URLs, without scheme and port. */
+const hostsColumn: Column<Member> = {
+  name: 'hosts',
+  kind: listKind,
+  isNamedOnly: true,
+  value: ({ peerURLs, clientURLs }) => [...new Set([...peerURLs, ...clientURLs].map(hostOf))],
+}
+
+const hostOf = (url: string): string =>
+  url.replace(/^\w+:\/\/|:\d+\/?$/g, '').replace(/^\[(.*)\]$/, '$1')
+
+export const healthColumns: readonly Column<EndpointHealth>[] = [
+  endpointColumn,
+  {
+    name: 'health',
+    // `status` has the word `healthy` in its column of this name.
+    kind: { ...booleanKind, synonyms: { healthy: 'true', unhealthy: 'false' } },
+    fit: { isRequired: true },
+    value: ({ health }) => health,
+  },
+  {
+    name: 'tookMs',
+    title: 'TOOK',
+    value: ({ tookNs }) => (tookNs === undefined ? undefined : Number(tookNs) / 1e6),
+    cell: ({ tookNs }) => (tookNs === undefined ? undefined : formatGoDuration(tookNs)),
+  },
+  {
+    name: 'error',
+    fit: { narrowing: 'wrap' },
+    value: ({ error }) => (error === '' ? undefined : error),
+  },
+]
+
+interface FindingRow {
+  digest: string
+  finding: ResultOf<'snapshotVerify'>['report']['findings'][number] | undefined
+}
+
+const findingColumns: readonly Column<FindingRow>[] = [
+  { name: 'digest', kind: { words: ['valid', 'wrong', 'missing'] }, value: ({ digest }) => digest },
+  { name: 'offset', value: ({ finding }) => finding?.offset },
+  {
+    name: 'finding',
+    isLeftAligned: true,
+    value: ({ finding }) => finding?.what,
+    cell: ({ finding }) => finding?.what ?? 'none',
+  },
+]
+
+const findingRows = ({
+  digest,
+  findings: allFindings,
+}: ResultOf<'snapshotVerify'>['report']): readonly FindingRow[] =>
+  allFindings.length === 0
+    ? [{ digest, finding: undefined }]
+    : allFindings.map((finding) => ({ digest, finding }))
+
+const leaseIdColumn: Column<{ ID: string }> = {
+  name: 'id',
+  kind: idKind,
+  value: ({ ID }) => zeroPaddedId(ID),
+}
+
+const grantColumns: readonly Column<{ ID: string; TTL: string }>[] = [
+  leaseIdColumn,
+  { name: 'ttl', value: ({ TTL }) => parseInteger(TTL) },
+]
+
+const isExpired = ({ grantedTTL, TTL }: LeaseTimeToLiveResponse): boolean =>
+  grantedTTL === '0' && TTL === '-1'
+
+const timeToLiveColumns: readonly Column<LeaseTimeToLiveResponse>[] = [
+  leaseIdColumn,
+  {
+    name: 'grantedTtl',
+    value: (lease) => (isExpired(lease) ? undefined : parseInteger(lease.grantedTTL)),
+  },
+  {
+    name: 'ttl',
+    title: 'REMAINING',
+    fit: { isRequired: true },
+    value: ({ TTL }) => parseInteger(TTL),
+    cell: (lease) => (isExpired(lease) ? 'expired' : parseInteger(lease.TTL)),
+  },
+]
+
+const keysColumn: Column<LeaseTimeToLiveResponse> = {
+  name: 'keys',
+  kind: listKind,
+  isLeftAligned: true,
+  value: ({ keys }) => keys,
+}
+
+interface LeaseRow {
+  ID: string
+  detail: LeaseTimeToLiveResponse | undefined
+}
+
+const leaseListColumns: readonly Column<LeaseRow>[] = [
+  leaseIdColumn,
+  ...[...timeToLiveColumns.slice(1), keysColumn].map((column) => ({
+    ...columnOfPart(column, ({ detail }: LeaseRow) => detail),
+    isNamedOnly: true,
+  })),
+]
+
+const alarmColumns: readonly Column<AlarmMember>[] = [
+  { name: 'memberId', kind: idKind, value: ({ memberID }) => hexId(memberID) },
+  {
+    name: 'alarm',
+    kind: { words: ['NOSPACE', 'CORRUPT'] },
+    fit: { isRequired: true },
+    value: ({ alarm }) => alarmName(alarm),
+  },
+]
+
+/**
+ * Returns a left-aligned column for text such as the name of a user or role. The text may contain
+ * any character and is escaped, but --hex does not apply to it.
+ */
+function textColumn<Row>(name: string, value: (row: Row) => string): Column<Row> {
+  return { name, isLeftAligned: true, value, cell: (row) => displayText(Buffer.from(value(row))) }
+}
+
+interface PermissionRow {
+  role: string
+  permission: Permission
+}
+
+const permissionColumns: readonly Column<PermissionRow>[] = [
+  textColumn('role', ({ role }) => role),
+  {
+    name: 'permission',
+    kind: { words: ['READ', 'WRITE', 'READWRITE'] },
+    isLeftAligned: true,
+    value: ({ permission }) => permissionName(permission.permType),
+  },
+  { name: 'key', isLeftAligned: true, value: ({ permission }) => permission.key },
+  {
+    name: 'rangeEnd',
+    isLeftAligned: true,
+    value: ({ permission: { range_end: end } }) => (end.length === 0 ? undefined : end),
+    cell: ({ permission: { range_end: end } }) => (isOpenEnd(end) ? '<open ended>' : end),
+  },
+]
+
+type UserRoleRow = PermissionRow & { user: string }
+
+const permissionRows = (role: string, response: AuthRoleGetResponse): readonly PermissionRow[] =>
+  rolePermissions(role, response).map((permission) => ({ role, permission }))
+
+const userColumns: readonly Column<{ user: string; roles: readonly string[] }>[] = [
+  textColumn('user', ({ user }) => user),
+  {
+    name: 'roles',
+    kind: listKind,
+    isLeftAligned: true,
+    value: ({ roles }) => roles,
+    cell: ({ roles }) => roles.map((role) => displayText(Buffer.from(role))),
+  },
+]

@@ -1,0 +1,93 @@
+// This module implements the csv format (RFC 4180), for spreadsheets and scripts.
+//
+//     key,value,modRevision
+//     "/app/name","a ""b""",12
+//
+// Text is always quoted and numbers never are, so that a parser can distinguish 12 from "12". Lines
+// end with a line feed alone. Spreadsheets accept that, and scripts that split lines do not get a
+// carriage return at the end of the last field.
+//
+// A spreadsheet evaluates text that starts like a formula. Such text is prefixed with an
+// apostrophe, which by convention marks it as literal text.
+import { isUtf8 } from 'node:buffer'
+import { bufferView, quoteGoString } from '../../../protocol/etcd/quote.js'
+import { type CellRenderer, type Column, renderValue } from '../columns/column.js'
+import { formatJson, isList, isNumber, needsNoEscaping, type Value } from '../columns/value.js'
+import type { OutputBuffer } from '../output-buffer.js'
+import type { FormatSettings, RowFormat } from '../result.js'
+import { hexText } from '../text/display-text.js'
+
+export const createCsvFormat = ({ hex }: FormatSettings): RowFormat => {
+  const renderer: CellRenderer = { bytes: hex ? hexText : renderBytes, text: renderText }
+  return (columns) => {
+    let hasWrittenHeader = false
+    const writeHeader = (out: OutputBuffer): void => {
+      if (!hasWrittenHeader) out.text(`${columns.map(formatName).join(',')}\n`)
+      hasWrittenHeader = true
+    }
+    return {
+      writeRow(out, row) {
+        writeHeader(out)
+        columns.forEach((column, index) => {
+          if (index > 0) out.ascii(',')
+          const value = csvValue(column, row)
+          // Most keys and values need no escaping and are copied directly. Converting them to
+          // strings would take twice as long.
+          const canCopy = !hex && value instanceof Uint8Array && needsNoEscaping(value)
+          if (canCopy && isSafeFirstByte(value[0])) out.ascii('"').bytes(value).ascii('"')
+          else out.text(formatField(value, renderer))
+        })
+        out.ascii('\n')
+      },
+      end: writeHeader,
+    }
+  }
+}
+
+/**
+ * Returns the exact value of a column. If that value is an object, which CSV cannot represent,
+ * returns the column's human-readable form (`Column.cell`) instead.
+ */
+function csvValue<Row>(column: Column<Row>, row: Row): Value {
+  const value = column.value(row)
+  const isObject = typeof value === 'object' && value !== null && !isList(value)
+  if (!isObject || value instanceof Uint8Array || column.isCellPartial) return value
+  return column.cell === undefined ? value : column.cell(row)
+}
+
+/** The path of a field may contain any character. */
+const formatName = ({ name }: Column<never>): string =>
+  /^[\w.-]+$/.test(name) ? name : `"${renderText(name).replaceAll('"', '""')}"`
+
+function formatField(value: Value, renderer: CellRenderer): string {
+  if (value === undefined || value === null) return ''
+  if (typeof value !== 'object' && typeof value !== 'string') return String(value)
+  if (isNumber(value)) return formatJson(value)
+  return `"${escapeFormula(renderValue(value, renderer)).replaceAll('"', '""')}"`
+}
+
+/** Returns whether the byte is a letter, a digit or a slash, none of which can start a formula. */
+const isSafeFirstByte = (byte = 0): boolean =>
+  (byte >= 0x2f && byte <= 0x39) || (byte >= 0x41 && byte <= 0x5a) || (byte >= 0x61 && byte <= 0x7a)
+
+/**
+ * Matches control characters other than tab, line feed and carriage return. A terminal or
+ * spreadsheet could misinterpret them, so text that contains one is written as a quoted Go string.
+ */
+// biome-ignore lint/suspicious/noControlCharactersInRegex: this must match control characters.
+const controlPattern = /[\0-\x08\x0b\x0c\x0e-\x1f\x7f-\x9f]/
+
+const renderText = (text: string): string =>
+  controlPattern.test(text) ? quoteGoString(text) : text
+
+const renderBytes = (bytes: Uint8Array): string =>
+  isUtf8(bytes) ? renderText(bufferView(bytes).toString()) : quoteGoString(bytes)
+
+/**
+ * Matches the start of a spreadsheet formula: `=`, `+`, `-` or `@`, or a Unicode variant of one of
+ * them. The sign may follow white space, quotes and invisible characters. A leading tab or carriage
+ * return matches too.
+ */
+const formulaPattern = /^(?:[\t\r]|[\s\p{Cf}"'`“”‘’]*[=+\-@＝＋－＠﹦﹢﹣﹫−])/u
+
+const escapeFormula = (text: string): string => (formulaPattern.test(text) ? `'${text}` : text)

@@ -1,0 +1,56 @@
+// This module writes rows as JSON objects, either one per line (jsonl) or all in one array (json).
+
+import type { Column } from '../columns/column.js'
+import { encodeField, formatJson, needsNoEscaping } from '../columns/value.js'
+import type { OutputBuffer } from '../output-buffer.js'
+import type { RowFormat } from '../result.js'
+
+/** Returns the row format that writes one JSON object per line. */
+export const createJsonLinesFormat = (): RowFormat => (columns) => {
+  const writeObject = createObjectWriter(columns)
+  return { writeRow: (out, row) => writeObject(out, row).ascii('\n'), end: () => undefined }
+}
+
+/** Returns the row format that writes one JSON array of objects. */
+export const createJsonArrayFormat = (): RowFormat => (columns) => {
+  const writeObject = createObjectWriter(columns)
+  let separator = '['
+  return {
+    writeRow(out, row) {
+      writeObject(out.ascii(separator), row)
+      separator = ','
+    },
+    end: (out) => out.ascii(separator === '[' ? '[]\n' : ']\n'),
+  }
+}
+
+function createObjectWriter<Row>(
+  columns: readonly Column<Row>[],
+): (out: OutputBuffer, row: Row) => OutputBuffer {
+  // Each name is encoded once, with one character for each byte, which is what `ascii()` copies.
+  const fields = columns.map((column) => ({
+    column,
+    label: Buffer.from(`${formatJson(column.name)}:`).toString('latin1'),
+  }))
+  return (out, row) => {
+    let separator = '{'
+    for (const { column, label } of fields) {
+      const value = column.value(row)
+      if (value === undefined) continue
+      out.ascii(separator)
+      separator = ','
+      if (value instanceof Uint8Array && needsNoEscaping(value)) {
+        // Most keys and values need no escaping and are copied directly. Converting them to strings
+        // would take twice as long.
+        out.ascii(label).ascii('"').bytes(value).ascii('"')
+      } else {
+        const [name, encoded] = encodeField(column.name, value)
+        if (name === column.name) out.ascii(label)
+        else out.text(`${formatJson(name)}:`)
+        if (typeof encoded === 'number') out.ascii(String(encoded))
+        else out.text(formatJson(encoded))
+      }
+    }
+    return out.ascii(separator === '{' ? '{}' : '}')
+  }
+}

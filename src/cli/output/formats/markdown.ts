@@ -1,0 +1,106 @@
+// This module implements the markdown format: a GitHub Markdown table, for a CI job summary or an
+// issue.
+//
+//     | ENDPOINT | DB SIZE |
+//     | --- | ---: |
+//     | `127.0.0.1:2379` | 20 kB |
+//
+// Anything other than a plain word or number is put in a code span. It then cannot become a link, a
+// mention, markup or HTML, and only the vertical bar needs escaping.
+import { isUtf8 } from 'node:buffer'
+import { bufferView, quoteGoString } from '../../../protocol/etcd/quote.js'
+import { type CellRenderer, type Column, cellText, columnTitle } from '../columns/column.js'
+import { isNumber } from '../columns/value.js'
+import type { OutputBuffer } from '../output-buffer.js'
+import type { FormatSettings, RowFormat, RowWriter } from '../result.js'
+import {
+  escapeControlCharacters,
+  hasControlCharacters,
+  hexText,
+  truncateCell,
+} from '../text/display-text.js'
+import { displayValue } from '../text/value-text.js'
+
+export const createMarkdownFormat = ({ hex }: FormatSettings): RowFormat => {
+  const renderer: CellRenderer = {
+    bytes: (bytes) => formatCode(hex ? hexText(bytes) : textOrQuoted(bytes)),
+    storedValue: (value) => formatCode(hex ? hexText(value) : textOrQuoted(value, displayValue)),
+    isHex: hex,
+    text: (text) =>
+      plainWordPattern.test(text) ? text : formatCode(escapeControlCharacters(text)),
+  }
+  return <Row>(columns: readonly Column<Row>[]): RowWriter<Row> => {
+    let hasWrittenHeader = false
+    /**
+     * Writes the header once. A column is right-aligned if its value in the first row is a number.
+     */
+    const writeHeader = (out: OutputBuffer, rows: readonly Row[]): void => {
+      if (hasWrittenHeader) return
+      hasWrittenHeader = true
+      const hasNumber = ({ value }: Column<Row>): boolean => rows.map(value).some(isNumber)
+      out.text(formatRow(columns.map(formatTitle)))
+      out.text(formatRow(columns.map((column) => (hasNumber(column) ? '---:' : '---'))))
+    }
+    return {
+      writeRow(out, row) {
+        writeHeader(out, [row])
+        out.text(formatRow(columns.map((column) => cellText(column, row, renderer))))
+      },
+      end(out, emptyReport) {
+        if (hasWrittenHeader || emptyReport === undefined) writeHeader(out, [])
+        else out.text(`${emptyReport}\n`)
+      },
+    }
+  }
+}
+
+/** The path of a field is the user's text, and a renderer may take `value.info` for a link. */
+const formatTitle = (column: Column<never>): string =>
+  column.name.includes('.') ? formatCode(columnTitle(column)) : columnTitle(column)
+
+/** Formats a table row. Any line feed that remains in a cell separates the items of a list. */
+const formatRow = (cells: readonly string[]): string =>
+  `| ${cells.join(' | ').replaceAll('\n', lineBreak)} |\n`
+
+const lineBreak = '<br>'
+
+/**
+ * Matches a word, number, version, size or duration: `started`, `12`, `3.6.1`, `20 kB`, `1.5ms`.
+ */
+const plainWordPattern = /^(?:[A-Za-z]+|-?\d+(?:\.\d+)*(?:%| [kMGTPE]?B|[nµm]?s)?)$/
+
+/**
+ * Returns valid text unchanged, even if it has several lines. Any other bytes are quoted on one
+ * line.
+ */
+function textOrQuoted(
+  bytes: Uint8Array,
+  quote: (bytes: Uint8Array) => string = quoteGoString,
+): string {
+  const text = bufferView(bytes).toString()
+  return isUtf8(bytes) && !hasControlCharacters(text) ? text : quote(bytes)
+}
+
+const formatCode = (text: string): string =>
+  truncateCell(text).split('\n').map(codeLine).join(lineBreak)
+
+/**
+ * Formats one line as code. A vertical bar that follows a backslash is written as an HTML entity
+ * between two code spans, because renderers disagree on whether `\\|` is an escaped bar, or an
+ * escaped backslash followed by the end of the cell.
+ */
+const codeLine = (text: string): string =>
+  text
+    .split(/(?<=\\)\|/)
+    .map(codeSpan)
+    .join('&#124;')
+
+function codeSpan(text: string): string {
+  if (text === '') return ''
+  const backtickRuns = text.match(/`+/g) ?? []
+  const fence = '`'.repeat(Math.max(0, ...backtickRuns.map((run) => run.length)) + 1)
+  // Markdown strips one space if both ends have one, and needs a space between the fence and a
+  // backtick.
+  const padding = /^`|`$|^ .*[^ ].* $/.test(text) ? ' ' : ''
+  return `${fence}${padding}${text.replaceAll('|', '\\|')}${padding}${fence}`
+}

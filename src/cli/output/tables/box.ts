@@ -1,0 +1,275 @@
+// This module draws tables with borders.
+//
+// The default ASCII style is that of etcdctl 3.4 to 3.6, and the Unicode style is that of etcdctl
+// 3.7. The style affects only the borders. Cells are drawn as they are given; `table-fitting.ts`
+// narrows them for a terminal.
+//
+// The library cli-table3 draws tables of up to `maxLibraryRows` rows. It needs all rows at once and
+// takes quadratic time, so `createBoxDrawer()` streams identical output for larger and unbounded
+// tables.
+import CliTable3 from 'cli-table3'
+import type { TextColumn } from '../columns/column.js'
+import type { TableStyle } from '../result.js'
+import type { Terminal } from '../terminal.js'
+import { noPaint, type Paint, renderSpans, type TextStyle } from '../text/colors.js'
+
+type Row = readonly string[]
+
+/** The text of a table: its column titles and its cells. */
+export interface TableText {
+  titles: readonly string[]
+  rows: readonly Row[]
+  /** For each column, whether it is left-aligned. The others are right-aligned, as in etcdctl. */
+  isLeftAligned: readonly boolean[]
+}
+
+export const toTableText = (columns: readonly TextColumn[]): TableText => ({
+  titles: columns.map(({ title, wrappedTitle = title }) => wrappedTitle),
+  isLeftAligned: columns.map(({ isLeftAligned }) => isLeftAligned),
+  rows: columns[0]?.cells.map((_, row) => columns.map(({ cells }) => cells[row] ?? '')) ?? [],
+})
+
+/** Returns the space for cells: ` | ` is between two of them, and `| ` and ` |` around a row. */
+export const spaceInBox = (terminalWidth: number): { width: number; gap: number } => ({
+  width: terminalWidth - outerBordersWidth - cellPadding,
+  gap: cellPadding + 1,
+})
+
+/** The border style and the colors of a table. */
+export interface TableAppearance {
+  tableStyle: TableStyle
+  paint: Paint
+}
+
+/** The maximum number of rows for which cli-table3 is used. It takes 0.4 s for 1,000 rows. */
+const maxLibraryRows = 50
+
+/**
+ * The number of rows per output chunk. A large table would use a lot of memory as a single string.
+ */
+const rowsPerChunk = 200
+
+/** The padding of a cell: one space on each side. */
+const cellPadding = 2
+
+/** The combined width of the left and right borders. */
+const outerBordersWidth = 2
+
+/**
+ * The border characters of each style. `top`, `middle` and `bottom` are the three horizontal
+ * borders, each given as three characters: the left end, the junction between columns and the right
+ * end.
+ */
+const borderChars = {
+  ascii: { line: '-', bar: '|', top: '+++', middle: '+++', bottom: '+++' },
+  unicode: { line: '─', bar: '│', top: '┌┬┐', middle: '├┼┤', bottom: '└┴┘' },
+}
+
+/**
+ * Draws a table whose rows are all known, in chunks of whole lines. `widthOf` measures a line as
+ * the terminal does. cli-table3 is not used if it measures differently, as it does for newer emoji.
+ */
+export function drawTable(
+  table: TableText,
+  appearance: TableAppearance,
+  widthOf = libraryWidth,
+): Iterable<string> {
+  const { rows, titles } = table
+  // cli-table3 cannot draw a table without columns.
+  const isSmall = rows.length <= maxLibraryRows && titles.length > 0
+  const isMeasuredAlike = (cell: string): boolean =>
+    widthOf === libraryWidth ||
+    cell.split('\n').every((line) => widthOf(line) === libraryWidth(line))
+  return isSmall && rows.flat().every(isMeasuredAlike)
+    ? [drawWithLibrary(table, appearance)]
+    : drawStreaming(table, appearance, widthOf)
+}
+
+/** Draws a table with cli-table3. */
+export function drawWithLibrary(
+  { titles, rows, isLeftAligned }: TableText,
+  appearance: TableAppearance,
+): string {
+  const table = new CliTable3({
+    head: titles.map((title) => appearance.paint('heading', title)),
+    colAligns: titles.map(() => 'center'),
+    chars: libraryChars(appearance.tableStyle),
+    style: { head: [], border: [], compact: true },
+    // No cell is truncated, but the library measures this text, which is faster for ASCII.
+    truncate: '.',
+  })
+  for (const row of rows) {
+    table.push(
+      row.map((cell, columnIndex) => ({
+        content: paintCell(cell, titles[columnIndex] ?? '', appearance),
+        hAlign: isLeftAligned[columnIndex] ? 'left' : 'right',
+      })),
+    )
+  }
+  const text = `${table.toString()}\n`
+  // etcdctl's ASCII table has the line below the header even if there are no rows. cli-table3 omits
+  // it, so repeat the first border line.
+  const needsExtraBorder = rows.length === 0 && appearance.tableStyle === 'ascii'
+  return needsExtraBorder ? text + text.slice(0, text.indexOf('\n') + 1) : text
+}
+
+function libraryChars(tableStyle: TableStyle): Record<CliTable3.CharName, string> {
+  const { line, bar, top, middle, bottom } = borderChars[tableStyle]
+  return {
+    top: line,
+    'top-left': top.charAt(0),
+    'top-mid': top.charAt(1),
+    'top-right': top.charAt(2),
+    mid: line,
+    'left-mid': middle.charAt(0),
+    'mid-mid': middle.charAt(1),
+    'right-mid': middle.charAt(2),
+    bottom: line,
+    'bottom-left': bottom.charAt(0),
+    'bottom-mid': bottom.charAt(1),
+    'bottom-right': bottom.charAt(2),
+    left: bar,
+    middle: bar,
+    right: bar,
+  }
+}
+
+/** Draws the same table as `drawWithLibrary()`, in chunks and in linear time. */
+export function* drawStreaming(
+  { titles, rows, isLeftAligned }: TableText,
+  appearance: TableAppearance,
+  widthOf = libraryWidth,
+): Generator<string> {
+  const cellWidth = (cell = ''): number =>
+    cell.split('\n').reduce((width, line) => Math.max(width, widthOf(line)), 0)
+  const widths = titles.map((title, columnIndex) =>
+    rows.reduce((width, row) => Math.max(width, cellWidth(row[columnIndex])), cellWidth(title)),
+  )
+  const drawer = createBoxDrawer({ titles, widths, isLeftAligned, widthOf }, appearance)
+  yield drawer.header
+  // Without rows, the Unicode style omits the line below the header, whereas the ASCII style draws
+  // it.
+  if (rows.length > 0 || appearance.tableStyle === 'ascii') yield drawer.separator
+  for (let start = 0; start < rows.length; start += rowsPerChunk) {
+    yield rows
+      .slice(start, start + rowsPerChunk)
+      .map(drawer.drawRow)
+      .join('')
+  }
+  yield drawer.bottom
+}
+
+/** Returns the width of a line in terminal columns, as cli-table3 measures it. */
+function libraryWidth(line: string): number {
+  if (/^[\x20-\x7e]*$/.test(line)) return line.length
+  // cli-table3 has its own version of the string-width library, and `drawStreaming` must compute
+  // the same widths as `drawWithLibrary`.
+  const table = new CliTable3({ style: { head: [], border: [] } })
+  table.push([line])
+  return table.width - outerBordersWidth - cellPadding
+}
+
+interface Layout extends Pick<TableText, 'titles' | 'isLeftAligned'> {
+  /** The width of each column. No line of a cell may be wider. */
+  widths: readonly number[]
+  widthOf(line: string): number
+}
+
+/** The parts of a table. Each consists of one or more whole lines. */
+export interface BoxDrawer {
+  readonly header: string
+  readonly separator: string
+  drawRow(cells: Row): string
+  readonly bottom: string
+}
+
+/**
+ * Returns a streaming drawer. The column widths are fixed, so each row is drawn independently of
+ * the others.
+ */
+export function createBoxDrawer(
+  { titles, widths, isLeftAligned, widthOf }: Layout,
+  appearance: TableAppearance,
+): BoxDrawer {
+  const { line, bar, top, middle, bottom } = borderChars[appearance.tableStyle]
+  const border = ([left, junction, right]: string): string =>
+    `${left}${widths.map((width) => line.repeat(width + cellPadding)).join(junction)}${right}\n`
+  const joinCells = (cells: Row): string => `${bar} ${cells.join(` ${bar} `)} ${bar}\n`
+  const centerTitle = (title: string, columnIndex: number): string => {
+    const freeWidth = (widths[columnIndex] ?? 0) - widthOf(title)
+    const [before, after] = [Math.floor(freeWidth / 2), Math.ceil(freeWidth / 2)]
+    return ' '.repeat(before) + appearance.paint('heading', title) + ' '.repeat(after)
+  }
+  const titleLines = titles.map((title) => title.split('\n'))
+  const headerHeight = Math.max(1, ...titleLines.map(({ length }) => length))
+  const headerLines = Array.from({ length: headerHeight }, (_, lineIndex) =>
+    joinCells(titleLines.map((lines, index) => centerTitle(lines[lineIndex] ?? '', index))),
+  )
+  const alignCell = (plain: string, styled: string, columnIndex: number): string => {
+    const space = ' '.repeat((widths[columnIndex] ?? 0) - widthOf(plain))
+    return isLeftAligned[columnIndex] ? styled + space : space + styled
+  }
+  function row(cells: Row): string {
+    const styled = cells.map((cell, columnIndex) =>
+      paintCell(cell, titles[columnIndex] ?? '', appearance),
+    )
+    if (!cells.some((cell) => cell.includes('\n'))) {
+      return joinCells(
+        cells.map((cell, columnIndex) => alignCell(cell, styled[columnIndex] ?? '', columnIndex)),
+      )
+    }
+    const columns = cells.map((cell, columnIndex) => {
+      const styledLines = (styled[columnIndex] ?? '').split('\n')
+      return cell
+        .split('\n')
+        .map((plain, lineIndex) => alignCell(plain, styledLines[lineIndex] ?? '', columnIndex))
+    })
+    const height = Math.max(...columns.map(({ length }) => length))
+    return Array.from({ length: height }, (_, lineIndex) =>
+      joinCells(
+        columns.map((lines, columnIndex) => lines[lineIndex] ?? alignCell('', '', columnIndex)),
+      ),
+    ).join('')
+  }
+  return {
+    header: border(top) + headerLines.join(''),
+    separator: border(middle),
+    drawRow: row,
+    bottom: border(bottom),
+  }
+}
+
+/** Returns the style of a cell that indicates success or failure. */
+const cellStyle = ({ title }: { title: string }, text: string): TextStyle | undefined =>
+  cellStyles[`${title} ${text}`] ?? cellStyles[title]
+
+function paintCell(text: string, title: string, { paint }: TableAppearance): string {
+  const style = paint === noPaint ? undefined : cellStyle({ title }, text)
+  return style === undefined ? text : paint(style, text)
+}
+
+/** Draws the records that replace a table for which the terminal is too narrow. */
+export function* drawRecords(
+  columns: readonly TextColumn[],
+  { paint }: TableAppearance,
+  { width, formatRecords }: Terminal,
+): Generator<string> {
+  for (const record of formatRecords(columns, { width, styleOf: cellStyle })) {
+    yield renderSpans(record, paint)
+  }
+}
+
+/**
+ * The style of a cell, keyed by its column title and its text, or by the title alone for any text.
+ */
+const cellStyles: Readonly<Record<string, TextStyle>> = {
+  'HEALTH true': 'good',
+  'HEALTH false': 'bad',
+  'STATUS started': 'good',
+  'STATUS unstarted': 'past',
+  'EVENT PUT': 'good',
+  'EVENT DELETE': 'bad',
+  ERROR: 'bad',
+  ERRORS: 'bad',
+  ALARM: 'bad',
+}

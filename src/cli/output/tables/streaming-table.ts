@@ -1,0 +1,118 @@
+// This module prints a table of events to which rows are appended for as long as a watch runs.
+// Lines that have been printed cannot change, so `fitTable()` fixes the column widths from the
+// first rows and the terminal's width.
+
+import type { Column, TextColumn } from '../columns/column.js'
+import type { FormatSettings } from '../result.js'
+import type { Terminal } from '../terminal.js'
+import {
+  createBoxDrawer,
+  drawRecords,
+  spaceInBox,
+  type TableAppearance,
+  toTableText,
+} from './box.js'
+import { ColumnCells, createTableCellRenderer } from './table-cells.js'
+import type { FittedTable, Omissions } from './table-fitting.js'
+
+export interface StreamingTable {
+  /** Returns the lines for these rows, preceded by the header on the first call. */
+  add(rows: readonly unknown[]): string
+}
+
+interface StreamingOptions extends Pick<FormatSettings, 'hex' | 'onNotice'> {
+  /** Whether the user has selected the columns, so that none may be hidden. */
+  readonly isSelection: boolean
+  readonly appearance: TableAppearance
+  readonly terminal: Terminal
+}
+
+/** The width that a column reserves for later rows, whose cells may be longer than the first. */
+const reservedWidths: Readonly<Record<string, number>> = {
+  event: 6,
+  key: 24,
+  value: 20,
+  previous: 20,
+  lease: 16,
+}
+const reservedNumberWidth = 8
+
+const reservedWidth = ({ name }: TextColumn): number => reservedWidths[name] ?? reservedNumberWidth
+
+type RowDrawer = (columns: readonly TextColumn[]) => string
+
+export function createStreamingTable(
+  columns: readonly Column<unknown>[],
+  options: StreamingOptions,
+): StreamingTable {
+  const { hex, isSelection, terminal } = options
+  const renderer = createTableCellRenderer({ hex, isNarrow: true })
+  let drawRows: RowDrawer | undefined
+  return {
+    add(rows) {
+      const cellsByColumn = columns.map((column) => new ColumnCells(column, renderer))
+      for (const row of rows) for (const cells of cellsByColumn) cells.add(row)
+      const textColumns = cellsByColumn.map((cells) => cells.toTextColumn())
+      if (drawRows === undefined) {
+        const space = { ...spaceInBox(terminal.width), isSelection, reservedWidth }
+        const fitted = terminal.fitTable(textColumns, space)
+        drawRows = fitted ? createBoxRowDrawer(fitted, options) : createRecordDrawer(options)
+      }
+      return drawRows(textColumns)
+    },
+  }
+}
+
+function createRecordDrawer({ appearance, terminal }: StreamingOptions): RowDrawer {
+  return (columns) => `${[...drawRecords(columns, appearance, terminal)].join('')}\n`
+}
+
+function createBoxRowDrawer(
+  { columns: shown, omissions }: FittedTable,
+  { appearance, terminal, onNotice }: StreamingOptions,
+): RowDrawer {
+  // Later keys and values may need the width that is left.
+  const { width, gap } = spaceInBox(terminal.width)
+  const freeWidth = shown.reduce((free, column) => free - column.width - gap, width + gap)
+  const texts = shown.filter(({ name, fit }) => name === 'key' || fit.narrowing === 'end')
+  const widths = shown.map(
+    (column) => column.width + (texts.includes(column) ? Math.floor(freeWidth / texts.length) : 0),
+  )
+  const drawer = createBoxDrawer(
+    { ...toTableText(shown), widths, widthOf: terminal.textWidth },
+    appearance,
+  )
+  const report = (found: Partial<Omissions>): void => {
+    const notice = terminal.describeOmissions(found, ['-w jsonl'])
+    if (notice !== undefined) onNotice?.(notice)
+  }
+  const shortenedTitles = new Set<string>()
+  let isFirst = true
+
+  // Any part of a key may tell it from a later row, so only values lose text.
+  const narrowCell = ({ title, fit }: TextColumn, cell: string, cellWidth: number): string => {
+    if (fit.narrowing !== 'end') return terminal.wrapKey(cell, cellWidth).join('\n')
+    const truncated = terminal.truncateText(cell, cellWidth)
+    if (truncated !== cell) shortenedTitles.add(title)
+    return truncated
+  }
+
+  return (columns) => {
+    const reportedCount = shortenedTitles.size
+    const narrowed = shown.map((column, index) => {
+      const { cells = [], comparedIndexes } = columns.find(({ name }) => name === column.name) ?? {}
+      const cellWidth = widths[index] ?? 0
+      const narrowedCells = cells.map((cell, row) =>
+        comparedIndexes?.has(row)
+          ? terminal.wrapComparedCell(cell, cellWidth)
+          : narrowCell(column, cell.replaceAll('\n', ' '), cellWidth),
+      )
+      return { ...column, cells: narrowedCells }
+    })
+    const header = isFirst ? drawer.header + drawer.separator : ''
+    const shortened = [...shortenedTitles].slice(reportedCount)
+    report({ hidden: isFirst ? omissions.hidden : [], shortened })
+    isFirst = false
+    return header + toTableText(narrowed).rows.map(drawer.drawRow).join('')
+  }
+}

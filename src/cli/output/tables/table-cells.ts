@@ -1,0 +1,64 @@
+// This module renders the cells of tables.
+import {
+  type CellRenderer,
+  type Column,
+  type TextColumn,
+  toTextColumn,
+  uncomparedCellText,
+} from '../columns/column.js'
+import {
+  displayText,
+  escapeControlCharacters,
+  hexText,
+  truncateCell,
+} from '../text/display-text.js'
+import { displayValue } from '../text/value-text.js'
+
+/** Returns the `CellRenderer` for tables. */
+export const createTableCellRenderer = ({
+  hex,
+  isNarrow = false,
+}: {
+  hex: boolean
+  isNarrow?: boolean
+}): CellRenderer => ({
+  bytes: hex ? hexText : displayText,
+  storedValue: hex ? hexText : displayValue,
+  text: escapeControlCharacters,
+  isNarrow,
+  isHex: hex,
+})
+
+/** Collects the cells of one column. */
+export class ColumnCells<Row> {
+  readonly #column: Column<Row>
+  readonly #renderer: CellRenderer
+  readonly #cells: string[] = []
+  readonly #comparedIndexes = new Set<number>()
+
+  constructor(column: Column<Row>, renderer: CellRenderer) {
+    this.#column = column
+    this.#renderer = renderer
+  }
+
+  /** Adds the cell of a row, and returns its text. */
+  add(row: Row): string {
+    const column = this.#column
+    const renderer = this.#renderer
+    const compared = column.comparedCell?.(row, renderer)
+    if (compared !== undefined) this.#comparedIndexes.add(this.#cells.length)
+    const cell = trimLines(truncateCell(compared ?? uncomparedCellText(column, row, renderer)))
+    this.#cells.push(cell)
+    return cell
+  }
+
+  toTextColumn(): TextColumn {
+    return { ...toTextColumn(this.#column, this.#cells), comparedIndexes: this.#comparedIndexes }
+  }
+}
+
+const trimLines = (cell: string): string =>
+  cell
+    .split('\n')
+    .map((line) => line.trim())
+    .join('\n')

@@ -1,0 +1,190 @@
+// This module fits the text of a table to a terminal. It applies the rule of `fitColumns()` to the
+// columns' own declarations, narrows the cells, and records everything that the user does not see.
+import type { ColumnFit, TextColumn } from '../columns/column.js'
+import type { Notice } from '../notice.js'
+import { textWidth, truncateText, wrapAtSpaces, wrapText } from '../text/text-width.js'
+import { fitColumns, shortenKeys } from './fitting.js'
+
+export interface FittedColumn extends TextColumn {
+  readonly width: number
+}
+
+/** The titles of the columns that are not shown in full. */
+export interface Omissions {
+  /** These columns are hidden, and are empty or at their default in every row. */
+  readonly unused: readonly string[]
+  /** These columns are hidden although they have values. */
+  readonly hidden: readonly string[]
+  /** These columns have a cell that is not shown in full. */
+  readonly shortened: readonly string[]
+}
+
+export interface FittedTable {
+  readonly columns: readonly FittedColumn[]
+  readonly omissions: Omissions
+}
+
+export interface FitOptions {
+  /** The width of the terminal, without the table's outer borders. */
+  readonly width: number
+  /** The width between two columns. */
+  readonly gap: number
+  /** Whether the user has selected the columns, so that none may be hidden. */
+  readonly isSelection?: boolean
+  /**
+   * For a table that will get more rows: the width that a column reserves for them. No column then
+   * counts as unused.
+   */
+  reservedWidth?(column: TextColumn): number
+}
+
+/** Text is not narrowed below this width, which also holds every ID and 64-bit number. */
+export const minTextWidth = 20
+
+/** A wrapped column stays as wide as its longest word, such as a time, up to this width. */
+const maxUnbrokenWordWidth = 32
+
+/** Returns undefined if the columns that must be shown do not fit. */
+export function fitTable(
+  columns: readonly TextColumn[],
+  { width, gap, isSelection = false, reservedWidth }: FitOptions,
+): FittedTable | undefined {
+  const demands = columns.map((column, index) => {
+    const { title, cells, fit } = column
+    const isNarrowable = narrowingOf(column) !== 'none'
+    const isRequired = fit.isRequired ?? (fit.minorRank === undefined && isNarrowable)
+    const cellWidth = widest(cells, '\n', reservedWidth?.(column) ?? 0)
+    return {
+      column,
+      name: column.name,
+      width: Math.max(cellWidth, textWidth(title)),
+      minWidth: isNarrowable ? minWidthOf(column, cellWidth) : undefined,
+      isRequired: isSelection || index === 0 || isRequired,
+    }
+  })
+  const fullWidth = demands.reduce((sum, demand) => sum + demand.width + gap, -gap)
+  const keepsUnused = isSelection || reservedWidth !== undefined || fullWidth <= width
+  const unused = keepsUnused ? [] : columns.slice(1).filter(isUnused)
+  const { shown, dropped, isTooNarrow } = fitColumns(
+    demands.filter(({ column }) => !unused.includes(column)),
+    { width, gap, minorNames: isSelection ? [] : minorNamesOf(columns.slice(1)) },
+  )
+  if (isTooNarrow) return undefined
+  const narrowed = shown.map((demand) => narrowColumn(demand.column, demand.width))
+  return {
+    columns: narrowed.map(({ column }) => column),
+    omissions: {
+      unused: unused.map(({ title }) => title),
+      hidden: dropped.map(({ column }) => column.title),
+      shortened: narrowed
+        .filter(({ isShortened }) => isShortened)
+        .map(({ column }) => column.title),
+    },
+  }
+}
+
+/** Returns the names of the minor columns, in the order in which they are hidden. */
+export const minorNamesOf = (columns: readonly { name: string; fit?: ColumnFit }[]): string[] =>
+  columns
+    .filter(({ fit }) => fit?.minorRank !== undefined)
+    .sort((a, b) => (a.fit?.minorRank ?? 0) - (b.fit?.minorRank ?? 0))
+    .map(({ name }) => name)
+
+const narrowingOf = ({ name, fit, isLeftAligned }: TextColumn): ColumnFit['narrowing'] =>
+  fit.narrowing ?? (name === 'key' ? 'middle' : isLeftAligned ? 'wrap' : 'none')
+
+const isUnused = ({ cells, fit }: TextColumn): boolean =>
+  cells.length > 0 && cells.every((cell) => cell === '' || cell === fit.defaultCell)
+
+/** Returns the width of the widest part between two separators, but at least `minimum`. */
+function widest(cells: readonly string[], separator: string | RegExp, minimum: number): number {
+  let width = minimum
+  for (const cell of cells) {
+    for (const part of cell.split(separator)) width = Math.max(width, textWidth(part))
+  }
+  return width
+}
+
+/** The title of a field, such as `value.db.host`, may be wrapped after each dot. */
+const titleBreakPattern = /(?<=\.)/
+
+function wrapTitle(title: string, width: number): string {
+  const lines: string[] = []
+  for (const part of title.split(titleBreakPattern)) {
+    const joined = (lines.at(-1) ?? '') + part
+    if (textWidth(joined) <= width) lines.splice(-1, 1, joined)
+    else lines.push(part)
+  }
+  return lines.join('\n')
+}
+
+function minWidthOf(column: TextColumn, cellWidth: number): number {
+  const wordWidth = narrowingOf(column) === 'wrap' ? widest(column.cells, /[ \n]/, 0) : 0
+  const titleWidth = widest([column.title], titleBreakPattern, 0)
+  const readableWidth = Math.min(minTextWidth, cellWidth)
+  return Math.max(readableWidth, titleWidth, Math.min(wordWidth, maxUnbrokenWordWidth))
+}
+
+function narrowColumn(
+  column: TextColumn,
+  width: number,
+): { column: FittedColumn; isShortened: boolean } {
+  const narrowing = narrowingOf(column)
+  const cellLines = column.cells.map((cell, index) =>
+    (column.comparedIndexes?.has(index) ? wrapComparedCell(cell, width) : cell).split('\n'),
+  )
+  const lines = cellLines.flat()
+  const narrowedLines =
+    narrowing === 'middle'
+      ? shortenKeys(lines, width)
+      : lines.map((line) =>
+          narrowing === 'end' ? truncateText(line, width) : wrapAtSpaces(line, width).join('\n'),
+        )
+  let offset = 0
+  const cells = cellLines.map(({ length }) => {
+    offset += length
+    return narrowedLines.slice(offset - length, offset).join('\n')
+  })
+  const isShortened =
+    narrowing !== 'wrap' && narrowedLines.some((line, index) => line !== lines[index])
+  const wrappedTitle = wrapTitle(column.title, width)
+  return { column: { ...column, cells, width, wrappedTitle }, isShortened }
+}
+
+/**
+ * Wraps a cell that shows what has changed. A line that does not fit breaks after its label if that
+ * takes no more lines, so that a short value stays whole.
+ */
+export const wrapComparedCell = (cell: string, width: number): string =>
+  cell
+    .split('\n')
+    .flatMap((line) => {
+      const wrapped = wrapText(line, width)
+      const labelEnd = line.indexOf(': ') + 1
+      if (wrapped.length === 1 || labelEnd === 0) return wrapped
+      const parts = [line.slice(0, labelEnd), line.slice(labelEnd)]
+      const afterLabel = parts.flatMap((part) => wrapText(part, width))
+      return afterLabel.length <= wrapped.length ? afterLabel : wrapped
+    })
+    .join('\n')
+
+/**
+ * Returns the hint that names what a table does not show, or undefined if it shows everything.
+ * `flags` are those that print it.
+ */
+export function describeOmissions(
+  { unused = [], hidden = [], shortened = [] }: Partial<Omissions>,
+  flags: readonly string[],
+): Notice | undefined {
+  const parts = [
+    { label: 'columns hidden', titles: hidden },
+    {
+      label: hidden.length > 0 ? 'empty or default' : 'empty or default columns hidden',
+      titles: unused,
+    },
+    { label: 'text shortened', titles: shortened },
+  ].flatMap(({ label, titles }) => (titles.length > 0 ? [`${label}: ${titles.join(', ')}`] : []))
+  if (parts.length === 0) return undefined
+  const advice = flags.map((flag) => `\`${flag}\``).join(' or ')
+  return { kind: 'hint', text: `${parts.join('; ')}; use ${advice}` }
+}

@@ -1,0 +1,36 @@
+// This module displays stored values on one line. Keys have the stricter `displayText()`, because
+// two keys must not look equal, whereas a no-break space in a value is ordinary text.
+import { isUtf8 } from 'node:buffer'
+import { invisibleCharacter } from '../../../data/values/invisible.js'
+import { bufferView, quoteGoString } from '../../../protocol/etcd/quote.js'
+
+const invisiblePattern = new RegExp(`[\\t\\n]|${invisibleCharacter}`, 'g')
+
+/** Replaces tabs, line feeds and invisible characters with escape sequences such as `\n`. */
+export const escapeLine = (text: string): string =>
+  text.replace(invisiblePattern, (character) => quoteGoString(character).slice(1, -1))
+
+/**
+ * Returns a value unchanged if it is one line of visible text, and otherwise quoted as in Go. Text
+ * that starts with a quote is also quoted, and so is text with leading or trailing white space,
+ * which a table would trim.
+ */
+export function displayValue(value: Uint8Array): string {
+  if (!isUtf8(value)) return quoteGoString(value)
+  const text = bufferView(value).toString()
+  const isPlain = text === text.trim() && !text.startsWith('"') && text.search(invisiblePattern) < 0
+  return isPlain ? text : `"${escapeLine(text.replace(/["\\]/g, '\\$&'))}"`
+}
+
+/** Returns the start of a value on one line. Only the first `maxBytes` bytes are examined. */
+export function previewValue(value: Uint8Array, maxBytes: number): string {
+  const end = characterStart(value, maxBytes)
+  return value.length > end ? `${displayValue(value.subarray(0, end))}…` : displayValue(value)
+}
+
+/** Moves `offset` back to the start of the UTF-8 character that it is in. */
+export function characterStart(bytes: Uint8Array, offset: number): number {
+  let start = offset
+  while (start > Math.max(0, offset - 3) && ((bytes[start] ?? 0) & 0xc0) === 0x80) start--
+  return start
+}

@@ -1,0 +1,47 @@
+// These tests check that cli-table3 and the streaming table renderer produce the same bytes, so
+// that a table looks the same at any size.
+import CliTable3 from 'cli-table3'
+import fc from 'fast-check'
+import { expect, test, vi } from 'vitest'
+import { drawStreaming, drawTable, drawWithLibrary } from '../../../../src/cli/output/tables/box.js'
+import { loadPaint, noPaint } from '../../../../src/cli/output/text/colors.js'
+import { repetitions } from '../../../support/repetitions.js'
+
+const titles = ['KEY', 'HEALTH', 'ERROR']
+const unit = fc.constantFrom(...'ab |宽é\n', 'true', 'e\u0301', 'น้ำ', '👨\u200d👩\u200d👧', '🫠')
+const row = fc.array(fc.string({ unit, maxLength: 6 }), { minLength: 3, maxLength: 3 })
+const box = fc.record({
+  titles: fc.constant(titles),
+  rows: fc.array(row, { maxLength: 6 }),
+  isLeftAligned: fc.array(fc.boolean(), { minLength: 3, maxLength: 3 }),
+})
+
+test.each([
+  ['ascii', false],
+  ['ascii', true],
+  ['unicode', false],
+  ['unicode', true],
+] as const)(
+  'both renderers produce the same bytes: %s, color %s',
+  async (tableStyle, isColored) => {
+    const look = { tableStyle, paint: await loadPaint(isColored) }
+    const property = fc.property(box, (one) => {
+      expect([...drawStreaming(one, look)].join('')).toBe(drawWithLibrary(one, look))
+    })
+    const empty = { titles, rows: [], isLeftAligned: [true, false, false] }
+    fc.assert(property, { examples: [[empty]], numRuns: repetitions({ always: 20, all: 100 }) })
+  },
+)
+
+test.each([
+  [50, 1],
+  [51, 0],
+])('%i rows call cli-table3 %i times', (length, calls) => {
+  using draw = vi.spyOn(CliTable3.prototype, 'toString')
+  const rows = Array.from({ length }, () => ['a', 'true', ''])
+  const texts = [
+    ...drawTable({ titles, rows, isLeftAligned: [] }, { tableStyle: 'ascii', paint: noPaint }),
+  ]
+  expect(texts.join('').split('\n')).toHaveLength(length + 5)
+  expect(draw).toHaveBeenCalledTimes(calls)
+})

@@ -1,0 +1,255 @@
+// These tests check that tables fit the width of the terminal and say what they omit. In a pipe, or
+// when invoked as etcdctl, tables have their full width.
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import {
+  fitColumns,
+  shortenKeyAmong,
+  shortenKeys,
+  wrapKey,
+} from '../../../../src/cli/output/tables/fitting.js'
+import { createStreamingTable } from '../../../../src/cli/output/tables/streaming-table.js'
+import { loadTerminal } from '../../../../src/cli/output/terminal.js'
+import { noPaint } from '../../../../src/cli/output/text/colors.js'
+import { textWidth, truncateText, wrapText } from '../../../../src/cli/output/text/text-width.js'
+import { frozenClock, longTimeoutClock } from '../../../connection/timeout-clocks.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { run } from '../../framework/run.js'
+
+let server: EmbeddedServer
+const longValue = 'a long value with 漢字 in it '.repeat(9).trim()
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory', clock: longTimeoutClock })
+  await tsctl(['put', '/app/name', longValue])
+  await tsctl(['put', '/app/port', '8080'])
+})
+afterAll(() => server[Symbol.asyncDispose]())
+
+const tsctl = (args: string[], options: Partial<Parameters<typeof run>[1]> = {}) =>
+  run(args, {
+    env: { ETCDCTL_ENDPOINTS: server.endpoint },
+    connection: 'real',
+    clock: frozenClock,
+    ...options,
+  })
+
+const commands = [
+  ['endpoint', 'status'],
+  ['endpoint', 'health'],
+  ['endpoint', 'hashkv'],
+  ['member', 'list'],
+  ['status'],
+  ['get', '/app', '--prefix'],
+  ['ls', '-l', '/app'],
+  ['du', '/app'],
+  ['history', '/app/'],
+  ['diff', '/app', '--from', '2'],
+  ['lease', 'list'],
+  ['alarm', 'list'],
+]
+
+test.each(commands)('%s %s fits the terminal width', async (...args) => {
+  const piped = `${(await tsctl([...args, '-w', 'table'])).stdout}`
+  for (const columns of [60, 80, 120, 200]) {
+    const got = await tsctl([...args, '-w', 'table'], { terminal: { columns } })
+    const lines = stripColors(`${got.stdout}`).split('\n')
+    expect(lines.filter((line) => textWidth(line) > columns)).toEqual([])
+    expect(lines[0]).toMatch(/^\+-/)
+    const isWide = piped.split('\n').some((line) => textWidth(line) > columns)
+    expect(got.stderr.startsWith('Hint: ')).toBe(isWide)
+  }
+  const terminal = { columns: 60 }
+  const etcdctl = await tsctl([...args, '-w', 'table'], { terminal, program: 'etcdctl' })
+  if (etcdctl.code === 0) expect(stripColors(`${etcdctl.stdout}`).split('\n')[0]).toMatch(/^\+|^$/)
+})
+
+// biome-ignore lint/suspicious/noControlCharactersInRegex: colours are what is sought.
+const stripColors = (text: string): string => text.replace(/\x1b\[\d+m/g, '')
+
+test('history uses the available width', async () => {
+  const lineOf = async (columns?: number) => {
+    const options = columns === undefined ? {} : { terminal: { columns } }
+    const { stdout } = await tsctl(['history', '/app/name'], options)
+    // On a terminal, column titles precede the line.
+    return `${stdout}`.trimEnd().split('\n').at(-1) ?? ''
+  }
+  expect(textWidth(await lineOf(60))).toBeGreaterThan(56)
+  expect(textWidth(await lineOf(60))).toBeLessThanOrEqual(60)
+  expect(textWidth(await lineOf(200))).toBeGreaterThan(196)
+  // In a pipe, the released behavior remains: 60 bytes of the value are printed.
+  expect(await lineOf()).toMatch(/ {2}a long value with 漢字 in it .*…$/)
+  expect((await lineOf()).length).toBeLessThan(90)
+})
+
+test('selected columns that cannot fit are printed as records, in full', async () => {
+  const args = ['get', '/app/name', '-w', 'table', '--columns=key,value,createRevision,modRevision']
+  const { stdout, stderr } = await tsctl(args, { terminal: { columns: 60 } })
+  const value = /VALUE {2,}([\s\S]*?)\n[A-Z]/.exec(stripColors(`${stdout}`))?.[1] ?? ''
+  expect(value.replace(/\n {2,}/g, ' ')).toBe(longValue)
+  expect(stderr).toBe('')
+})
+
+test('the hint follows the table, and names what is hidden or shortened', async () => {
+  const { shown } = await tsctl(['get', '/app', '--prefix', '-w', 'table'], {
+    terminal: { columns: 80 },
+  })
+  expect(stripColors(shown)).toBe(
+    [
+      '+-----------+--------------------------------------------------+--------------+',
+      '|    KEY    |                      VALUE                       | MOD REVISION |',
+      '+-----------+--------------------------------------------------+--------------+',
+      '| /app/name | a long value with 漢字 in it a long value with … |            2 |',
+      '| /app/port | 8080                                             |            3 |',
+      '+-----------+--------------------------------------------------+--------------+',
+      'Hint: columns hidden: CREATE REVISION, VERSION; empty or default: LEASE; text',
+      '  shortened: VALUE; use `--columns` or `-w yaml`',
+      '',
+    ].join('\n'),
+  )
+})
+
+test('status reports the columns that it omits on a narrow terminal', async () => {
+  const { stdout, stderr } = await tsctl(['status'], { terminal: { columns: 60 } })
+  const lines = stripColors(`${stdout}`).split('\n')
+  expect(lines.filter((line) => textWidth(line) > 60)).toEqual([])
+  expect(stderr).toMatch(/^Hint: columns hidden: .*ROUND TRIP; use\s+`-w yaml`\n$/)
+})
+
+test.each([
+  [80, 'key 30, value 30, size 6, lease 8'],
+  [79, 'key 30, value 30, size 6'],
+  [69, 'key 30, value 30'],
+  [42, 'key 20, value 20'],
+  [21, 'key 21'],
+  [4, 'key 4'],
+])('in %i columns, minor columns are dropped before text is narrowed', (width, expected) => {
+  const demands = [
+    { name: 'key', width: 30, minWidth: 10, isRequired: true },
+    { name: 'value', width: 30, minWidth: 10 },
+    { name: 'size', width: 6 },
+    { name: 'lease', width: 8 },
+  ]
+  const space = { width, gap: 2, minorNames: ['lease', 'size'] }
+  const { shown, dropped } = fitColumns(demands, space)
+  expect(shown.map((column) => `${column.name} ${column.width}`).join(', ')).toBe(expected)
+  expect(shown.length + dropped.length).toBe(demands.length)
+})
+
+test.each([
+  [
+    ['/app/checkout/db/host', '/app/checkout/db/port'],
+    ['…ckout/db/host', '…ckout/db/port'],
+  ],
+  [
+    ['/nodes/alpha/status/heartbeat', '/nodes/gamma/status/heartbeat'],
+    ['…/alpha/…tbeat', '…/gamma/…tbeat'],
+  ],
+  [
+    ['/設定/東京/データベース/ホスト', '/設定/大阪/データベース/ホスト'],
+    ['…/東京/…ホスト', '…/大阪/…ホスト'],
+  ],
+  [
+    ['/short', '/a/key/that/is/too/long'],
+    ['/short', '/a/…s/too/long'],
+  ],
+])('shortened keys keep what tells them apart: %j', (keys, expected) => {
+  expect(shortenKeys(keys, 14)).toEqual(expected)
+})
+
+test('keys that differ in several distant places stay distinct and never exceed the width', () => {
+  const filler = '/共通の部分/e\u0301-the-same-in-every-key/'
+  const keys = ['a', 'b'].flatMap((first) =>
+    ['1', '2'].flatMap((second) =>
+      ['x', '界'].map((third) => [first, second, third, ''].join(filler)),
+    ),
+  )
+  for (let width = 0; width <= 50; width++) {
+    const shortened = shortenKeys(keys, width)
+    expect(shortened.filter((key) => textWidth(key) > width)).toEqual([])
+    if (width >= 8) expect(new Set(shortened).size).toBe(keys.length)
+  }
+})
+
+test('a key is wrapped after a slash, and inside a segment only if that is too wide', () => {
+  expect(wrapKey('/app/checkout/db/host', 12)).toEqual(['/app/', 'checkout/db/', 'host'])
+  expect(wrapKey('/a/漢字漢字漢字', 8)).toEqual(['/a/漢字', '漢字漢字'])
+})
+
+test('a streaming table keeps its widths, wraps later keys and reports truncation once', async () => {
+  const columns = ['key', 'value'].map((name) => ({
+    name,
+    isLeftAligned: true,
+    fit: name === 'value' ? { narrowing: 'end' as const } : {},
+    value: (row: unknown) => (row as Record<string, string>)[name],
+  }))
+  const terminal = await loadTerminal(51)
+  if (terminal === undefined) throw new Error('a terminal has a width')
+  const appearance = { tableStyle: 'ascii', paint: noPaint } as const
+  const notices: string[] = []
+  const table = createStreamingTable(columns, {
+    hex: false,
+    isSelection: false,
+    appearance,
+    terminal,
+    onNotice: ({ text }) => notices.push(text),
+  })
+  table.add([{ key: 'a', value: '1' }])
+  expect(notices).toEqual([])
+  const row = { key: '/nodes/alpha/status/heartbeat', value: 'v'.repeat(30) }
+  expect(table.add([row])).toBe(
+    '| /nodes/alpha/status/     | vvvvvvvvvvvvvvvvvvv… |\n| heartbeat                |                      |\n',
+  )
+  table.add([row])
+  expect(notices).toEqual(['text shortened: VALUE; use `-w jsonl`'])
+})
+
+test.each([
+  [100, [], 'TIME EVENT KEY VALUE MOD REVISION VERSION', 'CREATE REVISION, LEASE'],
+  [60, ['--columns=key,lease,version'], 'KEY LEASE VERSION', undefined],
+  [30, ['--columns=version,lease,key'], 'VERSION 1', undefined],
+])(
+  'watch in %i columns with %j names the columns that it hides',
+  async (columns, flags, firstLine, hidden) => {
+    const args = ['watch', '/app/port', '--rev=1', '--count=1', '--time', '-w', 'table', ...flags]
+    const { stdout, stderr } = await tsctl(args, { terminal: { columns } })
+    const lines = stripColors(`${stdout}`).split('\n')
+    expect(lines.filter((line) => textWidth(line) > columns)).toEqual([])
+    expect(
+      lines
+        .find((line) => /\w/.test(line))
+        ?.replace(/[| ]+/g, ' ')
+        .trim(),
+    ).toBe(firstLine)
+    expect(lines.join()).toContain('/app/port')
+    expect(/^Hint: columns hidden: (.*); use `-w jsonl`$/m.exec(stderr)?.[1]).toBe(hidden)
+  },
+)
+
+test('wraps and truncates text by display width', () => {
+  expect(textWidth('漢字e\u0301')).toBe(5)
+  expect(wrapText('漢字漢字', 5)).toEqual(['漢字', '漢字'])
+  expect(truncateText('漢字漢字', 5)).toBe('漢字…')
+  expect(truncateText('plain', 5)).toBe('plain')
+})
+
+test('an emoji sequence takes two columns and is never split', () => {
+  const family = '👨\u200d👩\u200d👧'
+  expect(textWidth(family)).toBe(2)
+  expect(truncateText(family.repeat(3), 5)).toBe(`${family.repeat(2)}…`)
+  for (const start of ['', 'a', 'ab', 'abc', 'abcd']) {
+    expect(wrapText(start + family.repeat(200), 1)).toEqual([...start, ...Array(200).fill(family)])
+  }
+})
+
+test.each([
+  ['ascii', /^\+-+\+.*\n\| .*\n\+-.*\n\| +PUT \|/],
+  ['unicode', /^┌─+┬.*\n│ .*\n├─.*\n│ +PUT │/],
+])('watch on a terminal draws its table in the %s style', async (style, start) => {
+  const args = ['watch', '/app/port', '--rev=1', '--count=1', '-w', 'table', '--table-style', style]
+  const { stdout } = await tsctl(args, { terminal: { columns: 120 } })
+  expect(stripColors(`${stdout}`).replace(/PUT +/, 'PUT ')).toMatch(start)
+})
+
+test('a key with its own width is shortened as it would be in a list', () => {
+  const keys = ['worker-eu-deployment-7d9f8b6c5', 'worker-us-deployment-7d9f8b6c5', 'short']
+  expect(keys.map((key) => shortenKeyAmong(key, keys, 12))).toEqual(shortenKeys(keys, 12))
+})
