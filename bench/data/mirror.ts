@@ -4,7 +4,7 @@
 import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { setTimeout } from 'node:timers/promises'
-import { prefixRange } from '../../src/connection/key-range.js'
+import { prefixRange } from '../../src/protocol/etcd/key-range.js'
 import { connected } from '../../test/connection/connecting.js'
 import { startDelayingProxy } from '../../test/support/delaying-proxy.js'
 import { budgets } from '../budgets.js'

@@ -9,11 +9,11 @@
 import type { Channel, ClientStream } from '../protocol/grpc/client/channel.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
 import type { CallOptions, Calls } from './calls.js'
+import { replaceCalls } from './channel/replace-calls.js'
 import { isUnnamedRejection } from './failure-rules.js'
-import type { Call } from './identify-server.js'
-import type { Ability } from './kine.js'
-import { type KnownServer, observe } from './known-server.js'
-import { replaceCalls } from './replace-calls.js'
+import type { Call } from './kine/identify-server.js'
+import type { Ability } from './kine/kine.js'
+import { type KnownServer, observe } from './kine/known-server.js'
 
 export interface Abilities {
   /** Throws only if the cluster is unavailable, in which case the next call tries again. */
@@ -27,7 +27,7 @@ export interface Abilities {
   readonly internalKey: Buffer | undefined
 }
 
-const load = () => import('./identify-server.js')
+const load = () => import('./kine/identify-server.js')
 
 /** `server` is undefined if no endpoint is a valid address, so that every request will fail. */
 export function createAbilities(server: KnownServer | undefined, calls: Calls): Abilities {

@@ -2,6 +2,7 @@
 // deadlines and retries, and converts errors. Its callers deal only in method paths and encoded
 // messages.
 
+import { LinkedAbortController } from '../platform/abort/linked-abort.js'
 import { toCallSignal } from '../platform/call-signal.js'
 import type { Clock } from '../platform/clock.js'
 import { ContextError } from '../platform/context-error.js'
@@ -15,6 +16,7 @@ import type {
   ClientStream,
 } from '../protocol/grpc/client/channel.js'
 import { closingError, RpcError } from '../protocol/grpc/status.js'
+import type { AttemptOptions, Login, LoginDeps, LoginOptions, Token } from './auth/login.js'
 import type { CallEffect } from './codecs/method-codec.js'
 import {
   convertCallError,
@@ -25,9 +27,7 @@ import {
   withUnknownOutcome,
 } from './errors.js'
 import { chooseRecovery, classifyFailure, mayHaveBeenApplied, statusOf } from './failure-rules.js'
-import { pendingConfirmation } from './lease-signal.js'
-import { LinkedAbortController } from './linked-abort.js'
-import type { AttemptOptions, Login, LoginDeps, LoginOptions, Token } from './login.js'
+import { pendingConfirmation } from './lease/lease-signal.js'
 import { withRetry } from './retry.js'
 
 /** Options for one RPC on a `Connection`. */
@@ -311,7 +311,7 @@ class Caller implements Calls {
   }
 
   async #respondsToToken(token: Secret, timeoutMs: number): Promise<boolean> {
-    const { respondsToToken } = await import('./token-check.js')
+    const { respondsToToken } = await import('./auth/token-check.js')
     return respondsToToken(token, { channel: this.#channel(), clock: this.clock, timeoutMs })
   }
 

@@ -16,14 +16,14 @@ import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 import { isValidFieldValue } from '../protocol/grpc/h2/field.js'
 import { createAbilities } from './abilities.js'
 import { type CallDeps, type CallOptions, type Calls, createCalls } from './calls.js'
-import { createChannel, type OpenedChannel } from './channel.js'
+import { createChannel, type OpenedChannel } from './channel/channel.js'
 import { encodeRangeRequest } from './codecs/kv.js'
 import { type ExecuteDeps, type MethodCodec, withEnumNumbers } from './codecs/method-codec.js'
 import { findMethodCodec, loadMethodCodec } from './codecs.js'
 import type { ConnectDeps, Connection, ConnectOptions, Watch } from './connection.js'
 import { ConnectionError } from './errors.js'
 import type { Guard } from './guard.js'
-import type { LeaseKeeper } from './lease-keep-alive.js'
+import type { LeaseKeeper } from './lease/lease-keep-alive.js'
 import type { SeenRevision } from './seen-revision.js'
 import type { StreamPool } from './watch/stream-pool.js'
 
@@ -76,7 +76,7 @@ async function loadLogin(
 ): Promise<CallDeps['createLogin']> {
   // An empty password counts as none: etcdctl then continues unauthenticated.
   if (token || !user?.name || user.password.isEmpty) return undefined
-  const { Login } = await import('./login.js')
+  const { Login } = await import('./auth/login.js')
   return (transport) => new Login({ ...transport, user, clock, shared, endpoints, isPinned })
 }
 
@@ -173,7 +173,7 @@ function createConnection(
       return (await import('./watch/change-stream.js')).openChangeStream(calls, options)
     },
     async *keepAlive(leaseId, { once, ...options } = {}) {
-      const { LeaseKeeper, renewLeaseOnce } = await import('./lease-keep-alive.js')
+      const { LeaseKeeper, renewLeaseOnce } = await import('./lease/lease-keep-alive.js')
       keeper ??= new LeaseKeeper({
         calls,
         dialTimeoutMs,

@@ -16,7 +16,9 @@ import type {
 import type { Change } from '../protocol/etcd/key-value-view.js'
 import type { Channel } from '../protocol/grpc/client/channel.js'
 import type { Abilities } from './abilities.js'
+import type { SharedLogin } from './auth/login.js'
 import type { CallOptions, RecoveredFailure } from './calls.js'
+import type { Environment } from './channel/system-authorities.js'
 import type {
   AuthClient,
   ClusterClient,
@@ -25,12 +27,10 @@ import type {
   MaintenanceClient,
 } from './codecs.js'
 import type { Guard, GuardRules } from './guard.js'
-import type { LeaseExpiry } from './lease-expiry.js'
-import type { SharedLogin } from './login.js'
+import type { LeaseExpiry } from './lease/lease-expiry.js'
 import type { ForwardProxy } from './proxy/proxy-url.js'
 import type { SeenRevision } from './seen-revision.js'
 import type { StreamedOptions } from './server-stream.js'
-import type { Environment } from './system-authorities.js'
 import type { ChangeStream, ChangeStreamOptions } from './watch/change-stream.js'
 import type { ReadRange } from './watch/event-check.js'
 import type { PastOptions, PastSpan } from './watch/past-events.js'

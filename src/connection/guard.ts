@@ -6,9 +6,9 @@ import { ExitCode } from '../platform/exit-codes.js'
 import { OperatingError } from '../platform/operating-error.js'
 import * as rpc from '../protocol/etcd/gen/rpc.js'
 import { openEnd } from '../protocol/etcd/key-order.js'
+import { type KeyRange, rangesOverlap } from '../protocol/etcd/key-range.js'
 import type { Calls } from './calls.js'
 import type { CallEffect } from './codecs/method-codec.js'
-import { type KeyRange, rangesOverlap } from './key-range.js'
 
 export interface GuardRules {
   /** The name of the context, for messages. */

@@ -5,6 +5,7 @@
 //
 // The number of attempts and the delay between them are those of etcd's Go client.
 
+import { LinkedAbortController } from '../platform/abort/linked-abort.js'
 import { backoffMs, withJitter } from '../platform/backoff.js'
 import type { Clock } from '../platform/clock.js'
 import { ContextError, isTimeout } from '../platform/context-error.js'
@@ -15,7 +16,6 @@ import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 import { RpcError } from '../protocol/grpc/status.js'
 import { isDeadlineExceeded } from './errors.js'
 import { chooseRecovery, classifyFailure } from './failure-rules.js'
-import { LinkedAbortController } from './linked-abort.js'
 
 /**
  * The maximum number of attempts, including the first but not those that were rejected for lack of

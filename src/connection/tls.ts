@@ -11,10 +11,10 @@ import { readSmallFile } from '../platform/small-file.js'
 import { formatSystemError } from '../platform/system-error.js'
 import type { TlsOptions } from '../protocol/grpc/client/channel.js'
 import { normalizePem, parseCertificates } from '../protocol/grpc/tls/pem.js'
+import type { Environment } from './channel/system-authorities.js'
 import type { TlsSettings } from './connection.js'
 import type { Symptom } from './diagnosis/diagnosis.js'
 import { ConnectionError, FileError } from './errors.js'
-import type { Environment } from './system-authorities.js'
 
 /** Reads and validates the TLS files. Throws a ConnectionError with exit code 128. */
 export async function readTlsOptions(tls: TlsSettings): Promise<TlsOptions> {
@@ -35,7 +35,7 @@ export async function readTlsOptions(tls: TlsSettings): Promise<TlsOptions> {
  */
 export async function withAuthorities(options: TlsOptions, env: Environment): Promise<TlsOptions> {
   if (options.ca !== undefined || options.insecureSkipVerify) return options
-  const { loadSystemAuthorities } = await import('./system-authorities.js')
+  const { loadSystemAuthorities } = await import('./channel/system-authorities.js')
   const ca = await loadSystemAuthorities(env)
   return ca === undefined ? options : { ...options, ca }
 }

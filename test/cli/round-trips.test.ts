@@ -2,8 +2,8 @@
 // requests of its round have been sent, so a command that needs a further round trip never ends.
 import { lookup as systemLookup } from 'node:dns'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { replaceCalls } from '../../src/connection/channel/replace-calls.js'
 import { connect } from '../../src/connection/connect.js'
-import { replaceCalls } from '../../src/connection/replace-calls.js'
 import { systemClock } from '../../src/platform/clock.js'
 import type { Channel } from '../../src/protocol/grpc/client/channel.js'
 import { frozenClock } from '../connection/timeout-clocks.js'

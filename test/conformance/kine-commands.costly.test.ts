@@ -22,7 +22,7 @@ const otherCommands = [
   'context use',
   // These read a backup, which kine cannot have.
   ...['backup status', 'backup verify', 'backup prune'],
-  // This needs a terminal. It shares its model with `ui`, which test/connection/kine.costly.test.ts
+  // This needs a terminal. It shares its model with `ui`, which test/connection/kine/kine.costly.test.ts
   // runs.
   'browse',
 ]

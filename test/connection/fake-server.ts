@@ -1,7 +1,7 @@
 // This module provides a gRPC server with scripted responses, for behavior that a real etcd cannot
 // produce on demand.
 
-import { probes } from '../../src/connection/probes.js'
+import { probes } from '../../src/connection/channel/probes.js'
 import { systemClock } from '../../src/platform/clock.js'
 import { silentLog } from '../../src/platform/log.js'
 import {

@@ -2,10 +2,10 @@
 // itself, and features that the proxy lacks must not be reported as failures.
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import type { Connection } from '../../src/connection/connect.js'
-import { prefixRange } from '../../src/connection/key-range.js'
 import { openChangeFeed } from '../../src/data/backup/agent/change-feed.js'
 import { systemClock } from '../../src/platform/clock.js'
 import { openEnd } from '../../src/protocol/etcd/key-order.js'
+import { prefixRange } from '../../src/protocol/etcd/key-range.js'
 import { run } from '../cli/framework/run.js'
 import { startEmbedded } from '../support/embedded.js'
 import {

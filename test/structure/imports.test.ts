@@ -4,11 +4,12 @@
 import { describe, expect, test } from 'vitest'
 import { handwrittenTypeScript, importsOf, projectFiles, type SourceFile } from './source-files.js'
 
-/** The eight folders of src/, each with the other folders that it may import. */
+/** The nine folders of src/, each with the other folders that it may import. */
 const layers: Readonly<Record<string, readonly string[]>> = {
-  cli: ['sdk', 'data', 'connection', 'server', 'storage', 'protocol', 'platform'],
-  sdk: ['data', 'connection', 'server', 'storage', 'protocol', 'platform'],
-  data: ['connection', 'storage', 'protocol', 'platform'],
+  cli: ['sdk', 'data', 'health', 'connection', 'server', 'storage', 'protocol', 'platform'],
+  sdk: ['data', 'health', 'connection', 'server', 'storage', 'protocol', 'platform'],
+  data: ['health', 'connection', 'storage', 'protocol', 'platform'],
+  health: ['connection', 'protocol', 'platform'],
   connection: ['protocol', 'platform'],
   server: ['storage', 'protocol', 'platform'],
   storage: ['protocol', 'platform'],
@@ -32,7 +33,7 @@ const finerRules: readonly FinerRule[] = [
   },
   {
     from: /^cli\/output\//,
-    forbidden: /^(connection|server|sdk|protocol\/grpc|cli\/(commands|framework|ui))\//,
+    forbidden: /^(health|connection|server|sdk|protocol\/grpc|cli\/(commands|framework|ui))\//,
     reason: 'an output format is a pure function',
   },
   {
@@ -190,7 +191,7 @@ function findCycles(files: readonly SourceFile[]): string[] {
 
 const isSource = ({ name }: SourceFile): boolean => name.startsWith('src/')
 
-test('src/ consists of the eight folders', () => {
+test('src/ consists of the nine folders', () => {
   const folders = projectFiles.filter(isSource).map(({ name }) => name.split('/')[1])
   expect(new Set(folders)).toEqual(new Set(Object.keys(layers)))
 })
@@ -206,6 +207,8 @@ test('there are no import cycles', () => {
 describe('the checks', () => {
   test.each([
     ['src/server/a.ts', "import { x } from '../connection/connect.js'"],
+    ['src/connection/a.ts', "import { x } from '../health/cluster-view.js'"],
+    ['src/health/a.ts', "import { x } from '../data/backup/a.js'"],
     ['src/storage/a.ts', "export { x } from '../server/node.js'"],
     ['src/server/raft/a.ts', "import type { Clock } from '../../platform/clock.js'"],
     ['src/server/raft/a.ts', "import fs from 'node:fs'"],

@@ -8,11 +8,11 @@ import assert from 'node:assert/strict'
 import { rm } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Connection } from '../../src/connection/connection.js'
-import { prefixRange } from '../../src/connection/key-range.js'
 import {
   Compare_CompareResult as CompareResult,
   Compare_CompareTarget as CompareTarget,
 } from '../../src/protocol/etcd/gen/rpc.js'
+import { prefixRange } from '../../src/protocol/etcd/key-range.js'
 import { connected } from '../connection/connecting.js'
 import { isInterruptedCall } from '../server/recovery/interrupted-call.js'
 import { History } from '../simulation/history.js'

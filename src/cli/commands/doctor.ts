@@ -3,8 +3,8 @@
 // cause and remedy of each problem. With --from, it checks files without a server, or the
 // Kubernetes objects in a cluster.
 
-import { detectMixedClusters } from '../../connection/diagnosis/cluster-view.js'
 import { diagnosisSteps } from '../../connection/diagnosis/diagnosis.js'
+import { detectMixedClusters } from '../../health/cluster-view.js'
 import { parseShortDurationMs, textOf, withKind } from '../framework/arguments/flag-values.js'
 import {
   createQueryDeps,

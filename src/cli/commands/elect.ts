@@ -14,7 +14,7 @@ import {
 } from '../../connection/concurrency/session.js'
 import type { Connection } from '../../connection/connect.js'
 import { UnsupportedError } from '../../connection/errors.js'
-import { LinkedAbortController } from '../../connection/linked-abort.js'
+import { LinkedAbortController } from '../../platform/abort/linked-abort.js'
 import { describeEmpty } from '../framework/arguments/declaration.js'
 import { anyText } from '../framework/arguments/flag-values.js'
 import {

@@ -2,9 +2,9 @@
 // together.
 
 import type { Connection } from '../../connection/connect.js'
-import { shortageOf } from '../../connection/diagnosis/member-status.js'
 import { ConnectionError, UnsupportedError } from '../../connection/errors.js'
 import type { ReachedMember } from '../../connection/reach-member.js'
+import { shortageOf } from '../../health/member-status.js'
 import { errorMessage } from '../../platform/error-message.js'
 import { ExitCode } from '../../platform/exit-codes.js'
 import type {

@@ -1,8 +1,8 @@
 // `history <key|prefix/>` prints every retained change to a key, or to all keys under a prefix,
 // oldest first. On a running cluster, these are the changes that have not been compacted.
 
-import { prefixRange } from '../../connection/key-range.js'
 import { formatChangeTime } from '../../data/keyspace/sources/time-spec.js'
+import { prefixRange } from '../../protocol/etcd/key-range.js'
 import type { Change } from '../../protocol/etcd/key-value-view.js'
 import {
   argToBytes,

@@ -117,7 +117,7 @@ async function withErrorPrefix<T>(prefix: string, call: () => Promise<T>): Promi
 async function fetchNamedDetails(ctx: CommandContext, { leases }: LeaseLeasesResponse) {
   const named = await ctx.namedColumns()
   if ([...named].every((name) => name === 'id')) return undefined
-  const { fetchLeases } = await import('../../connection/lease-lookup.js')
+  const { fetchLeases } = await import('../../connection/lease/lease-lookup.js')
   const ids = leases.map(({ ID }) => ID)
   const call = ctx.commandTimeout()
   return fetchLeases(await ctx.connect(), ids, { call, withKeys: named.has('keys') })

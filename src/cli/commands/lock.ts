@@ -2,6 +2,7 @@
 // while a command runs. The lock is a key under the lock name, attached to a lease that is kept
 // alive. It is compatible with the locks of etcdctl and of the Go client.
 
+import { waitForLogin } from '../../connection/auth/login.js'
 import {
   createMutex,
   LockTimeout,
@@ -15,7 +16,6 @@ import {
   type TimedSession,
 } from '../../connection/concurrency/session.js'
 import type { Connection } from '../../connection/connect.js'
-import { waitForLogin } from '../../connection/login.js'
 import type { ChildExit } from '../../platform/child-process.js'
 import { ContextError } from '../../platform/context-error.js'
 import { ExitCode } from '../../platform/exit-codes.js'

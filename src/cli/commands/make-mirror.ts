@@ -5,7 +5,6 @@
 
 import type { Connection, ConnectOptions } from '../../connection/connect.js'
 import { cancelReason } from '../../connection/errors.js'
-import { prefixRange } from '../../connection/key-range.js'
 import { isCausedBySlowReader } from '../../connection/watch/slow-reader.js'
 import { splitIntoTransactions } from '../../data/keyspace/plans/apply.js'
 import { createClusterSource } from '../../data/keyspace/sources/cluster-source.js'
@@ -14,6 +13,7 @@ import { Secret } from '../../platform/secret.js'
 import { withoutUserInfo } from '../../platform/user-info.js'
 import { type Event, Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { DeepPartial, RequestOp } from '../../protocol/etcd/gen/rpc.js'
+import { prefixRange } from '../../protocol/etcd/key-range.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
 import {
   anyText,

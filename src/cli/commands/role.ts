@@ -1,8 +1,8 @@
 // `tsctl role` manages roles, which are named sets of permissions on keys.
 
-import { fromKeyRange, type KeyRange, prefixRange } from '../../connection/key-range.js'
 import { Permission_Type } from '../../protocol/etcd/gen/auth.js'
 import { openEnd } from '../../protocol/etcd/key-order.js'
+import { fromKeyRange, type KeyRange, prefixRange } from '../../protocol/etcd/key-range.js'
 import { requireNameArg, requireUtf8 } from '../framework/arguments/text-argument.js'
 import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
 import {

@@ -1,15 +1,15 @@
 // `tsctl status` summarizes the whole cluster from any one endpoint: the leader, each member's
 // database size and Raft lag, a line with the overall health, and the state of its backup.
 
-import { assessCluster, type ClusterHealth } from '../../connection/diagnosis/cluster-health.js'
+import type { BackupHealth } from '../../data/keyspace/backups/backup-health.js'
+import { assessCluster, type ClusterHealth } from '../../health/cluster-health.js'
 import {
   describeLimits,
   describeProblems,
   describeRouteRemedy,
   summarizeCluster,
-} from '../../connection/diagnosis/health-summary.js'
-import { nameOrId } from '../../connection/diagnosis/member-status.js'
-import type { BackupHealth } from '../../data/keyspace/backups/backup-health.js'
+} from '../../health/health-summary.js'
+import { nameOrId } from '../../health/member-status.js'
 import { pause } from '../../platform/pause.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { parseShortDurationMs } from '../framework/arguments/flag-values.js'

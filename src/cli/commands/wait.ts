@@ -1,14 +1,14 @@
 // `tsctl wait <key>` waits until a key exists, is deleted, or has a given value, or until a prefix
 // has a number of such keys. It is meant for scripts that start services in order.
 
+import { waitForLogin } from '../../connection/auth/login.js'
 import type { Connection } from '../../connection/connection.js'
 import { ConnectionError, needsReread } from '../../connection/errors.js'
-import { prefixRange } from '../../connection/key-range.js'
-import { LinkedAbortController } from '../../connection/linked-abort.js'
-import { waitForLogin } from '../../connection/login.js'
+import { LinkedAbortController } from '../../platform/abort/linked-abort.js'
 import type { Timer } from '../../platform/clock.js'
 import { ContextError } from '../../platform/context-error.js'
 import { Event_EventType } from '../../protocol/etcd/gen/kv.js'
+import { prefixRange } from '../../protocol/etcd/key-range.js'
 import {
   anyText,
   parseShortDurationMs,

@@ -4,7 +4,7 @@
 //
 //   watch [flags] <key> [range_end] [-- command args…]
 
-import { waitForLogin } from '../../connection/login.js'
+import { waitForLogin } from '../../connection/auth/login.js'
 import {
   type ArgsDeclaration,
   type FlagsOf,

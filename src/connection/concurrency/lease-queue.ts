@@ -9,6 +9,8 @@
 // The layout is exactly that of etcd's Go client, so its locks and elections interoperate with
 // these. Each client watches only the key directly before its own, so that a release wakes one
 // client instead of all.
+
+import { LinkedAbortController } from '../../platform/abort/linked-abort.js'
 import { OperatingError } from '../../platform/operating-error.js'
 import { pause, waitAtMost } from '../../platform/pause.js'
 import { ifAbsent } from '../../protocol/etcd/comparisons.js'
@@ -19,11 +21,10 @@ import {
   RangeRequest_SortTarget as SortTarget,
 } from '../../protocol/etcd/gen/rpc_kv.js'
 import { hexId } from '../../protocol/etcd/ids.js'
+import { type KeyRange, prefixRange } from '../../protocol/etcd/key-range.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { CallOptions } from '../calls.js'
 import type { Connection } from '../connection.js'
-import { type KeyRange, prefixRange } from '../key-range.js'
-import { LinkedAbortController } from '../linked-abort.js'
 import { eventsAfter } from './key-events.js'
 import type { Session } from './session.js'
 

@@ -3,6 +3,7 @@
 // its lease, the key is written again as soon as etcd responds. A key that another client has
 // overwritten is left to that client, and is written again only after it has been deleted.
 
+import { LinkedAbortController } from '../../platform/abort/linked-abort.js'
 import { ContextError } from '../../platform/context-error.js'
 import { OperatingError } from '../../platform/operating-error.js'
 import { pause } from '../../platform/pause.js'
@@ -10,12 +11,11 @@ import { Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { isAccessRefused, isCertificateRefused } from '../auth/login.js'
 import type { CallOptions } from '../calls.js'
 import { compareAndSwap } from '../compare-and-swap.js'
 import type { Connection } from '../connection.js'
 import { isCanceledByCaller } from '../failure-rules.js'
-import { LinkedAbortController } from '../linked-abort.js'
-import { isAccessRefused, isCertificateRefused } from '../login.js'
 import { eventsAfter, type KeyRead } from './key-events.js'
 import { openSession, revokeLease, type Session, type SessionListeners } from './session.js'
 

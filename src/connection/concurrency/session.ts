@@ -3,13 +3,13 @@
 // the next client automatically.
 
 import { waitAtMost } from '../../platform/pause.js'
+import { readClocks } from '../../platform/time/clock-jumps.js'
 import { unsignedHexId } from '../../protocol/etcd/ids.js'
 import { EtcdError, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { CallOptions } from '../calls.js'
-import { readClocks } from '../clock-jumps.js'
 import type { Connection } from '../connection.js'
-import { LeaseExpiry, withUpdateOnRead } from '../lease-expiry.js'
-import { registerLeaseSignal } from '../lease-signal.js'
+import { LeaseExpiry, withUpdateOnRead } from '../lease/lease-expiry.js'
+import { registerLeaseSignal } from '../lease/lease-signal.js'
 
 export interface Session {
   readonly leaseId: string

@@ -8,11 +8,11 @@ import { OperatingError } from '../../platform/operating-error.js'
 import { waitAtMost } from '../../platform/pause.js'
 import type { Member, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
 import { etcdErrorCode, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { isAccessRefused } from '../auth/login.js'
+import type { EndpointCluster } from '../channel/single-cluster-channel.js'
 import type { Connection, ConnectOptions } from '../connection.js'
 import { ConnectionError, serverMessageOf } from '../errors.js'
-import { isAccessRefused } from '../login.js'
 import { abortOnClosedPort, type OpenConnection } from '../reach-member.js'
-import type { EndpointCluster } from '../single-cluster-channel.js'
 import { checkRead, type ReadCheck } from './read-check.js'
 
 export interface StatusQueryDeps {

@@ -1,7 +1,7 @@
 // This module converts an `AccessState` to the content of an access file, for `auth export`.
 import { isUtf8 } from 'node:buffer'
-import { type KeyRange, prefixRange } from '../../connection/key-range.js'
 import { openEnd } from '../../protocol/etcd/key-order.js'
+import { type KeyRange, prefixRange } from '../../protocol/etcd/key-range.js'
 import { type AccessState, compareNames, mergeGrants, root, sortedByName } from './access-state.js'
 
 /**

@@ -7,8 +7,9 @@
 //       shop: { roles: [shop], passwordFrom: { env: SHOP_PASSWORD } }
 //
 // Errors do not quote values, because a password may have been written into the file by mistake.
-import { type KeyRange, prefixRange } from '../../connection/key-range.js'
+
 import { openEnd } from '../../protocol/etcd/key-order.js'
+import { type KeyRange, prefixRange } from '../../protocol/etcd/key-range.js'
 import { type DocumentNode, decodeBase64, WrittenProblem } from '../documents/document.js'
 import { decodeTextFile } from '../documents/file-text.js'
 import { parseDocument, parseFileText } from '../documents/parse-document.js'

@@ -1,7 +1,8 @@
 // This module defines `AccessState`: the users, roles and permissions of a cluster, and whether
 // authentication is enabled. It also normalizes a role's permissions for comparison.
-import type { KeyRange } from '../../connection/key-range.js'
+
 import { type Permission, Permission_Type } from '../../protocol/etcd/gen/auth.js'
+import type { KeyRange } from '../../protocol/etcd/key-range.js'
 
 /** The name of the user and of the role that etcd gives full access. */
 export const root = 'root'

@@ -1,5 +1,5 @@
 // This module reads the users and roles of a running cluster, and applies changes to them.
-import { isAuthEnabled } from '../../connection/auth-status.js'
+import { isAuthEnabled } from '../../connection/auth/auth-status.js'
 import type { CallOptions } from '../../connection/calls.js'
 import type { AuthClient } from '../../connection/codecs.js'
 import { isPasswordRejected, unnamedErrorCode } from '../../connection/unnamed-errors.js'

@@ -10,7 +10,7 @@
 //     directory    entry
 //     (root)       /app/
 //     /app         db/
-import { type KeyRange, prefixRange } from '../../connection/key-range.js'
+import { type KeyRange, prefixRange } from '../../protocol/etcd/key-range.js'
 import { type KeyDirectory, SourceError } from './sources/source.js'
 
 export type { KeyDirectory }

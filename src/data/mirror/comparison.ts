@@ -2,9 +2,9 @@
 // constant memory.
 
 import type { CallOptions } from '../../connection/calls.js'
-import { prefixRange, rangesOverlap } from '../../connection/key-range.js'
-import { readRangePages } from '../../connection/whole-range.js'
+import { readRangePages } from '../../connection/range/whole-range.js'
 import { hexId } from '../../protocol/etcd/ids.js'
+import { prefixRange, rangesOverlap } from '../../protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { startsWith } from '../keyspace/key-directory.js'

@@ -2,7 +2,7 @@
 // command line omits from it.
 
 import type { CallOptions } from '../../connection/calls.js'
-import { prefixRange } from '../../connection/key-range.js'
+import { prefixRange } from '../../protocol/etcd/key-range.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { destinationPrefix, startsWith } from '../keyspace/key-directory.js'
 import {

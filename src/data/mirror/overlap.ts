@@ -1,7 +1,7 @@
 // This module keeps two mirrors from writing to the same keys of a destination.
 
 import { isTransientFailure } from '../../connection/failure-rules.js'
-import { rangesOverlap } from '../../connection/key-range.js'
+import { rangesOverlap } from '../../protocol/etcd/key-range.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { listPositions } from './lookup.js'
 import { type Mirror, MirrorError, positionDirectory, Side } from './mirror.js'

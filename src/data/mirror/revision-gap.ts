@@ -2,7 +2,7 @@
 // their watches at a revision of the source. Only a destination that is compacted beyond that
 // revision tells them to list again. Any other sends them nothing, or unrelated events.
 
-import { prefixRange } from '../../connection/key-range.js'
+import { prefixRange } from '../../protocol/etcd/key-range.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { belongsToKubernetes, wellKnownRoots } from '../kubernetes/recognize.js'
 import { fetchHeader } from './comparison.js'

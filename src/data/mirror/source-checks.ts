@@ -4,8 +4,8 @@
 // records only lower bounds, and believes only a member that is known to be up to date.
 
 import { appliedIndexOffsetOf } from '../../connection/cluster-position.js'
-import { rangesOverlap } from '../../connection/key-range.js'
 import { pause } from '../../platform/pause.js'
+import { rangesOverlap } from '../../protocol/etcd/key-range.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { fetchHeader } from './comparison.js'
 import { ignoreDenial, listPositions, readSourcePositions } from './lookup.js'

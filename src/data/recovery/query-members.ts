@@ -1,6 +1,6 @@
 // This module finds out which members of a failed cluster respond, at the client URLs in its files
 // and at the endpoints that the operator has named.
-import { findPermanentProblem } from '../../connection/diagnosis/cluster-view.js'
+
 import { diagnose } from '../../connection/diagnosis/diagnosis.js'
 import {
   type EndpointView,
@@ -10,6 +10,7 @@ import {
   type StatusQueryDeps,
 } from '../../connection/diagnosis/endpoint-query.js'
 import { withoutScheme } from '../../connection/reach-member.js'
+import { findPermanentProblem } from '../../health/cluster-view.js'
 import { errorMessage } from '../../platform/error-message.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'

@@ -7,10 +7,10 @@
 // after the server has responded to a read that was sent since.
 
 import type { CallOptions } from '../../connection/calls.js'
-import { readClocks } from '../../connection/clock-jumps.js'
 import type { Connection, Watch } from '../../connection/connection.js'
 import type { Clock } from '../../platform/clock.js'
 import { waitAtMost } from '../../platform/pause.js'
+import { readClocks } from '../../platform/time/clock-jumps.js'
 
 /** The interval at which the cache expects a response from etcd. */
 export const heartbeatIntervalMs = 1000

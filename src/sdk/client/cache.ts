@@ -5,21 +5,21 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import type { CallOptions } from '../../connection/calls.js'
-import { ClockJumps } from '../../connection/clock-jumps.js'
 import type { Connection } from '../../connection/connection.js'
 import { ConnectionError, cancellationError, needsReread } from '../../connection/errors.js'
-import type { KeyRange } from '../../connection/key-range.js'
 import { type Baseline, BaselineBuilder } from '../../connection/watch/watch-history.js'
 import { createClusterSource } from '../../data/keyspace/sources/cluster-source.js'
 import { backoffMs } from '../../platform/backoff.js'
 import { toCallSignal } from '../../platform/call-signal.js'
 import { systemClock } from '../../platform/clock.js'
 import { pause } from '../../platform/pause.js'
+import { ClockJumps } from '../../platform/time/clock-jumps.js'
 import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import {
   RangeRequest_SortOrder as SortOrder,
   RangeRequest_SortTarget as SortTarget,
 } from '../../protocol/etcd/gen/rpc_kv.js'
+import type { KeyRange } from '../../protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { LazyEvent } from '../../protocol/etcd/watch-response.js'

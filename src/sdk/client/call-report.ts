@@ -1,7 +1,7 @@
 // This module defines the report that the client passes to `onCall` after each RPC attempt, for
 // tracing, metrics and logging.
 import { inspect } from 'node:util'
-import type { CallAttempt } from '../../connection/observed-channel.js'
+import type { CallAttempt } from '../../connection/channel/observed-channel.js'
 import {
   DeleteRangeRequest,
   PutRequest,

@@ -2,17 +2,17 @@
 // using the system clock and network. `Etcd` is built on it, and programs can use it directly for
 // anything that `Etcd` does not offer.
 
+import {
+  type CallAttempt,
+  type Channel,
+  createObservedChannel,
+} from '../../connection/channel/observed-channel.js'
 import { connect as connectWith } from '../../connection/connect.js'
 import type {
   ConnectDeps,
   Connection,
   ConnectOptions as InternalOptions,
 } from '../../connection/connection.js'
-import {
-  type CallAttempt,
-  type Channel,
-  createObservedChannel,
-} from '../../connection/observed-channel.js'
 import { ProxyUrl, parseProxyUrl, proxyUrlRule } from '../../connection/proxy/proxy-url.js'
 import { systemClock } from '../../platform/clock.js'
 import { systemEnvironment } from '../../platform/environment.js'

@@ -11,7 +11,7 @@
 import { observeLeaders } from '../../connection/concurrency/election.js'
 import type { Connection, TlsSettings } from '../../connection/connection.js'
 import { parseEndpoints } from '../../connection/endpoints.js'
-import { LinkedAbortController } from '../../connection/linked-abort.js'
+import { LinkedAbortController } from '../../platform/abort/linked-abort.js'
 import { listWithoutUserInfo, withoutUserInfo } from '../../platform/user-info.js'
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'

@@ -1,7 +1,6 @@
 // This module implements the client's reads of many keys: a prefix or a range, either streamed
 // completely or as one page.
 
-import { fromKeyRange, type KeyRange, prefixRange } from '../../connection/key-range.js'
 import { createClusterSource } from '../../data/keyspace/sources/cluster-source.js'
 import { toCallSignal } from '../../platform/call-signal.js'
 import { systemClock } from '../../platform/clock.js'
@@ -12,6 +11,7 @@ import {
   RangeRequest_SortTarget as SortTarget,
 } from '../../protocol/etcd/gen/rpc.js'
 import { keyAfter, openEnd } from '../../protocol/etcd/key-order.js'
+import { fromKeyRange, type KeyRange, prefixRange } from '../../protocol/etcd/key-range.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { type Data, Entry, type StoredKey, toBuffer, toStoredKey } from './entry.js'
 import type { CallSettings, ClientLink } from './link.js'

@@ -13,8 +13,8 @@ import {
   queuePrefix,
 } from '../../connection/concurrency/lease-queue.js'
 import { ConnectionError } from '../../connection/errors.js'
-import { pendingConfirmation } from '../../connection/lease-signal.js'
-import { LinkedAbortController } from '../../connection/linked-abort.js'
+import { pendingConfirmation } from '../../connection/lease/lease-signal.js'
+import { LinkedAbortController } from '../../platform/abort/linked-abort.js'
 import { toCallSignal } from '../../platform/call-signal.js'
 import { systemClock } from '../../platform/clock.js'
 import { ContextError } from '../../platform/context-error.js'

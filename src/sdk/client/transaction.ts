@@ -2,8 +2,8 @@
 // depending on whether they all hold.
 
 import { isPromise } from 'node:util/types'
-import { prefixRange } from '../../connection/key-range.js'
 import type { Compare, DeepPartial, RequestOp, TxnResponse } from '../../protocol/etcd/gen/rpc.js'
+import { prefixRange } from '../../protocol/etcd/key-range.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { type Data, Entry, toBuffer, toStoredKey } from './entry.js'
 import { type Lease, leaseIdToDecimal } from './lease.js'

@@ -1,7 +1,7 @@
 // Tests how commands wait for their login, and what they do with a token that they cannot renew.
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { replaceCalls } from '../../../src/connection/channel/replace-calls.js'
 import { connect } from '../../../src/connection/connect.js'
-import { replaceCalls } from '../../../src/connection/replace-calls.js'
 import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
 import { startServer } from '../../../src/sdk/test-server/library.js'
 import { withContexts } from '../../cli/framework/contexts/with-contexts.js'

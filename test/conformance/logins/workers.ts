@@ -2,7 +2,7 @@
 // and knows how to check that it still works. The test writes the keys /data/1, /data/2 and so on.
 import { expect } from 'vitest'
 import { type Connection, connect } from '../../../src/connection/connect.js'
-import { prefixRange } from '../../../src/connection/key-range.js'
+import { prefixRange } from '../../../src/protocol/etcd/key-range.js'
 import type { Etcd } from '../../../src/sdk/client/etcd.js'
 import { type LiveRun, liveRun } from '../../cli/framework/live-run.js'
 import { run } from '../../cli/framework/run.js'

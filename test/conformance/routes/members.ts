@@ -1,7 +1,8 @@
 // This module starts the three members on which a scenario runs, and reads their state over
 // connections that bypass the route. m1 is the leader.
+
+import { isAccessRefused } from '../../../src/connection/auth/login.js'
 import type { Connection } from '../../../src/connection/connect.js'
-import { isAccessRefused } from '../../../src/connection/login.js'
 import { connected } from '../../connection/connecting.js'
 import {
   type ClusterMember,

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import '../../../src/connection/codecs/auth.js'
 import '../../../src/connection/codecs/cluster.js'
 import '../../../src/connection/codecs/maintenance.js'
-import '../../../src/connection/token-check.js'
+import '../../../src/connection/auth/token-check.js'
 import {
   identifyEndpoint,
   queryEndpoint,

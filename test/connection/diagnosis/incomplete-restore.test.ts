@@ -1,12 +1,12 @@
 // Tests that `doctor` and `status` find the several clusters that a wrong or incomplete restore
 // leaves, and that several addresses of one server are not mistaken for them.
 import { describe, expect, test } from 'vitest'
-import { detectMixedClusters } from '../../../src/connection/diagnosis/cluster-view.js'
+import { detectMixedClusters } from '../../../src/health/cluster-view.js'
 import { Member } from '../../../src/protocol/etcd/gen/rpc.js'
+import { memberViews } from '../../health/member-reports.js'
 import { startEmbedded } from '../../support/embedded.js'
 import { ignoreStalls } from '../../support/stalls.js'
 import { doctor, freeUrls, status } from './cluster-commands.js'
-import { memberViews } from './member-reports.js'
 
 ignoreStalls()
 

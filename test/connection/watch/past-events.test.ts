@@ -4,7 +4,6 @@ import { expect, test, vi } from 'vitest'
 import type { CallStream, Calls } from '../../../src/connection/calls.js'
 import type { Connection } from '../../../src/connection/connect.js'
 import { CompactedError } from '../../../src/connection/errors.js'
-import type { KeyRange } from '../../../src/connection/key-range.js'
 import { type PastSpan, pastEvents } from '../../../src/connection/watch/past-events.js'
 import { type Clock, systemClock } from '../../../src/platform/clock.js'
 import {
@@ -15,6 +14,7 @@ import {
   WatchResponse,
 } from '../../../src/protocol/etcd/gen/rpc.js'
 import { openEnd } from '../../../src/protocol/etcd/key-order.js'
+import type { KeyRange } from '../../../src/protocol/etcd/key-range.js'
 import type { ClientStream } from '../../../src/protocol/grpc/client/channel.js'
 import { MessageQueue } from '../../../src/protocol/grpc/message-queue.js'
 import { RpcError, Status } from '../../../src/protocol/grpc/status.js'

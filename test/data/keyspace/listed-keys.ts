@@ -1,9 +1,9 @@
 // A fake source that serves a list of keys from memory and counts how much is read from it.
 
-import type { KeyRange } from '../../../src/connection/key-range.js'
 import type { Source } from '../../../src/data/keyspace/sources/source.js'
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
 import { openEnd } from '../../../src/protocol/etcd/key-order.js'
+import type { KeyRange } from '../../../src/protocol/etcd/key-range.js'
 import { KeyValueView } from '../../../src/protocol/etcd/key-value-view.js'
 
 export interface ListedKeys extends Pick<Source, 'keyValues' | 'usage' | 'firstKeys'> {

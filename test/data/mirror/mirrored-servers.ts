@@ -1,6 +1,6 @@
 // This helper starts a source and a destination for one test, and runs `mirror` commands on them.
 import { onTestFinished } from 'vitest'
-import { prefixRange } from '../../../src/connection/key-range.js'
+import { prefixRange } from '../../../src/protocol/etcd/key-range.js'
 import type { ServerConfig } from '../../../src/server/config.js'
 import { liveRun } from '../../cli/framework/live-run.js'
 import { type RunOptions, run } from '../../cli/framework/run.js'

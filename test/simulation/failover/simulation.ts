@@ -6,7 +6,7 @@
 // - Traffic does not delay that if the member rejects the probe. If the member holds the probe,
 //   traffic delays it by a few round trips.
 // - A healthy member is kept, however long other responses delay that to the probe.
-import { probes } from '../../../src/connection/probes.js'
+import { probes } from '../../../src/connection/channel/probes.js'
 import type { Clock } from '../../../src/platform/clock.js'
 import {
   type PendingCall,

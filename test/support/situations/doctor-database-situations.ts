@@ -1,7 +1,7 @@
 // This module has the situations of `doctor` in which the database is full or nearly full.
 import assert from 'node:assert/strict'
 import type { Connection } from '../../../src/connection/connection.js'
-import { prefixRange } from '../../../src/connection/key-range.js'
+import { prefixRange } from '../../../src/protocol/etcd/key-range.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import { withContexts } from '../../cli/framework/contexts/with-contexts.js'
 import { eventually, waitForLeader, withMember } from '../cluster.js'

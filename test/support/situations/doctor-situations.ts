@@ -1,6 +1,6 @@
 // This module has the situations of `doctor` that concern members, logins and stored values.
 import type { Connection } from '../../../src/connection/connection.js'
-import { prefixRange } from '../../../src/connection/key-range.js'
+import { prefixRange } from '../../../src/protocol/etcd/key-range.js'
 import { waitForLeader } from '../cluster.js'
 import { freePorts } from '../free-ports.js'
 import { knownWriters, startLoad } from '../known-load.js'

@@ -2,7 +2,7 @@
 // and leases. It also has those in which one request stalls all others.
 import { randomBytes } from 'node:crypto'
 import type { Connection } from '../../../src/connection/connection.js'
-import { prefixRange } from '../../../src/connection/key-range.js'
+import { prefixRange } from '../../../src/protocol/etcd/key-range.js'
 import { stalledSnapshotClient, watchClient } from './raw-clients.js'
 import { repeat } from './repeat.js'
 import type { CreatedSituation, Situation, SituationResources } from './situation.js'

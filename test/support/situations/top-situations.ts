@@ -1,10 +1,10 @@
 // This module has the situations of `top`, some of which `doctor` must find too.
 import { randomBytes } from 'node:crypto'
 import type { Connection } from '../../../src/connection/connection.js'
-import { prefixRange } from '../../../src/connection/key-range.js'
 import { systemClock as clock } from '../../../src/platform/clock.js'
 import { pause } from '../../../src/platform/pause.js'
 import { AlarmRequest_AlarmAction, AlarmType } from '../../../src/protocol/etcd/gen/rpc.js'
+import { prefixRange } from '../../../src/protocol/etcd/key-range.js'
 import { waitForLeader } from '../cluster.js'
 import { knownWriters, startLoad } from '../known-load.js'
 import { repeat } from './repeat.js'

@@ -1,10 +1,10 @@
 // `auth who-can read|write KEY` lists every user and role that has a permission, with the grants
 // that provide it. It reads all roles, which requires the root role.
 
-import { isAuthEnabled } from '../../../connection/auth-status.js'
-import type { KeyRange } from '../../../connection/key-range.js'
+import { isAuthEnabled } from '../../../connection/auth/auth-status.js'
 import { type Permission, Permission_Type } from '../../../protocol/etcd/gen/auth.js'
 import { keyAfter, openEnd } from '../../../protocol/etcd/key-order.js'
+import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import { type CommandContext, defineCommand } from '../../framework/command.js'
 import type { Column } from '../../output/columns/column.js'
 import {

@@ -2,7 +2,7 @@
 // change until it is stopped.
 
 import type { Server } from 'node:http'
-import { waitForLogin } from '../../../connection/login.js'
+import { waitForLogin } from '../../../connection/auth/login.js'
 import { runBackupAgent } from '../../../data/backup/agent/backup-agent.js'
 import { JumpDetector } from '../../../data/backup/agent/jump-detector.js'
 import type { BackupMonitor } from '../../../data/backup/agent/monitor.js'

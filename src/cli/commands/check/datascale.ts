@@ -1,9 +1,9 @@
 // `check datascale` writes a large number of keys and reports how much the memory use of the first
 // endpoint grows.
 
-import { HttpGetError, httpGet } from '../../../connection/diagnosis/http-get.js'
 import { ConnectionError } from '../../../connection/errors.js'
-import { parseMemberMetrics } from '../../../connection/metrics/member-metrics.js'
+import { HttpGetError, httpGet } from '../../../health/http-get.js'
+import { parseMemberMetrics } from '../../../health/metrics/member-metrics.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { ExitCode } from '../../../platform/exit-codes.js'
 import { transportFromFlags } from '../../framework/cluster/connect-options.js'

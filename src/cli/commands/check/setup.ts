@@ -2,8 +2,8 @@
 // be empty beforehand and is emptied afterwards.
 
 import type { Connection } from '../../../connection/connect.js'
-import { prefixRange } from '../../../connection/key-range.js'
 import type { PutResponse } from '../../../protocol/etcd/gen/rpc.js'
+import { prefixRange } from '../../../protocol/etcd/key-range.js'
 import { withEndpoint } from '../../framework/cluster/endpoints.js'
 import { argToBytes, type CommandContext, goQuote, UsageError } from '../../framework/command.js'
 import { warnOfBackupGap } from '../../framework/sources/backup-gap.js'

@@ -3,7 +3,6 @@
 
 import type { CallOptions } from '../../../connection/calls.js'
 import { type Connection, type ConnectOptions, connect } from '../../../connection/connect.js'
-import { type KeyRange, prefixRange } from '../../../connection/key-range.js'
 import {
   type FindSubdirectory,
   ListingPlanner,
@@ -11,6 +10,7 @@ import {
 import type { FirstKeys } from '../../../data/keyspace/sources/source.js'
 import type { RangeResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
+import { type KeyRange, prefixRange } from '../../../protocol/etcd/key-range.js'
 import { parseGoDurationMs } from '../../framework/arguments/flag-values.js'
 import { parseCommandLine } from '../../framework/arguments/parse.js'
 import type { ResolvedCommand } from '../../framework/arguments/resolve-command.js'

@@ -1,7 +1,7 @@
 // This module implements `defrag --min-free`, which skips the members whose database file has too
 // little free space to be worth the pause of a defragmentation.
 
-import { alarmsIn } from '../../../connection/diagnosis/member-status.js'
+import { alarmsIn } from '../../../health/member-status.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { ValueError } from '../../framework/arguments/flag-values.js'

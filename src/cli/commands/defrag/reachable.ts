@@ -1,9 +1,9 @@
 // This module selects the members for `defrag --cluster`.
 
-import { assessCluster } from '../../../connection/diagnosis/cluster-health.js'
-import { targetOf } from '../../../connection/diagnosis/cluster-view.js'
 import { hasNoId } from '../../../connection/diagnosis/endpoint-query.js'
-import { memberLabel } from '../../../connection/diagnosis/member-status.js'
+import { assessCluster } from '../../../health/cluster-health.js'
+import { targetOf } from '../../../health/cluster-view.js'
+import { memberLabel } from '../../../health/member-status.js'
 import { shortTimeoutMs } from '../../framework/cluster/connect-options.js'
 import type { EndpointTarget } from '../../framework/cluster/endpoints.js'
 import { surveyMembers } from '../../framework/cluster/member-survey.js'

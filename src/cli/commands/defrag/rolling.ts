@@ -7,11 +7,11 @@
 // transfer is therefore skipped if no other member took longer than `leaderPauseMsMax` to
 // defragment. If --min-free has skipped all others, the pause is unknown, and the leader transfers.
 
-import type { AssessedMember, ClusterHealth } from '../../../connection/diagnosis/cluster-health.js'
-import { targetOf } from '../../../connection/diagnosis/cluster-view.js'
 import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
 import { hasNoId } from '../../../connection/diagnosis/endpoint-query.js'
-import { isVoter, nameOrId } from '../../../connection/diagnosis/member-status.js'
+import type { AssessedMember, ClusterHealth } from '../../../health/cluster-health.js'
+import { targetOf } from '../../../health/cluster-view.js'
+import { isVoter, nameOrId } from '../../../health/member-status.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { pause } from '../../../platform/pause.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'

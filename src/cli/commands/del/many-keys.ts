@@ -1,9 +1,9 @@
 // This module has the safeguards of `del` for ranges: listing the keys for --dry-run, confirming
 // large deletions on a terminal, and printing the undo command.
 
-import type { KeyRange } from '../../../connection/key-range.js'
 import type { DeleteRangeResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { openEnd } from '../../../protocol/etcd/key-order.js'
+import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { CommandContext } from '../../framework/command.js'
 import { createUndoRecorder } from '../../framework/plans/undo.js'
 import { openCommandSource, withSource } from '../../framework/sources/sources.js'

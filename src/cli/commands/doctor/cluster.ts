@@ -1,27 +1,23 @@
 // This module runs the `doctor` checks of a cluster whose endpoints were reached. It assesses the
 // members first, and then runs the other checks so that none can end another.
 
-import {
-  type ClusterHealth,
-  diagnoseUnformedCluster,
-  explainTimeout,
-} from '../../../connection/diagnosis/cluster-health.js'
-import {
-  isUnlisted,
-  lacksLeader,
-  type MemberView,
-} from '../../../connection/diagnosis/cluster-view.js'
-import {
-  diagnoseNoSpaceAlarm,
-  type MemberQuotas,
-  spacesOf,
-} from '../../../connection/diagnosis/database-space.js'
 import type { DiagnosisStep, Observation } from '../../../connection/diagnosis/diagnosis.js'
 import {
   type EndpointView,
   queryEndpoint,
   type StatusQueryDeps,
 } from '../../../connection/diagnosis/endpoint-query.js'
+import {
+  type ClusterHealth,
+  diagnoseUnformedCluster,
+  explainTimeout,
+} from '../../../health/cluster-health.js'
+import { isUnlisted, lacksLeader, type MemberView } from '../../../health/cluster-view.js'
+import {
+  diagnoseNoSpaceAlarm,
+  type MemberQuotas,
+  spacesOf,
+} from '../../../health/database-space.js'
 import { transportFromFlags, userNameOf } from '../../framework/cluster/connect-options.js'
 import type { CommandContext } from '../../framework/command.js'
 import { DatabaseRemedies } from '../../framework/hints/database-remedies.js'

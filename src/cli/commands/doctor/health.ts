@@ -1,19 +1,6 @@
 // This module turns the result of `assessCluster` into the findings of `doctor`, and compares the
 // members' data, which only `doctor` does.
 
-import {
-  type AssessedMember,
-  assessCluster,
-  type ClusterHealth,
-} from '../../../connection/diagnosis/cluster-health.js'
-import {
-  indexEndpointViews,
-  isUnlisted,
-  queryEndpoints,
-  queryKnownMembers,
-  queryMembers,
-} from '../../../connection/diagnosis/cluster-view.js'
-import { confirmHealth } from '../../../connection/diagnosis/confirm-health.js'
 import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
 import {
   type EndpointView,
@@ -21,13 +8,26 @@ import {
   type StatusQueryDeps,
 } from '../../../connection/diagnosis/endpoint-query.js'
 import {
+  type AssessedMember,
+  assessCluster,
+  type ClusterHealth,
+} from '../../../health/cluster-health.js'
+import {
+  indexEndpointViews,
+  isUnlisted,
+  queryEndpoints,
+  queryKnownMembers,
+  queryMembers,
+} from '../../../health/cluster-view.js'
+import { confirmHealth } from '../../../health/confirm-health.js'
+import {
   describeRouteRemedy,
   describeTolerance,
   describeUnlisted,
-} from '../../../connection/diagnosis/health-summary.js'
-import { readMemberHashes } from '../../../connection/diagnosis/member-hashes.js'
-import { isVoter, memberLabel } from '../../../connection/diagnosis/member-status.js'
-import { type PeerQueryDeps, queryPeerUrls } from '../../../connection/diagnosis/peer-cluster.js'
+} from '../../../health/health-summary.js'
+import { readMemberHashes } from '../../../health/member-hashes.js'
+import { isVoter, memberLabel } from '../../../health/member-status.js'
+import { type PeerQueryDeps, queryPeerUrls } from '../../../health/peer-cluster.js'
 import { type Finding, okFinding, problemFinding, unmeasuredFinding } from './finding.js'
 
 /** Returns the confirmed health of the cluster whose endpoints have returned `views`. */

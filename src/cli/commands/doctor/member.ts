@@ -1,19 +1,15 @@
 // This module has the `doctor` checks for each member's quota, fragmentation and clock.
 
-import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
-import {
-  type DatabaseSpace,
-  type MemberQuotas,
-  spaceOf,
-} from '../../../connection/diagnosis/database-space.js'
 import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
 import {
   hasNoId,
   type StatusQueryDeps,
   type StatusResult,
 } from '../../../connection/diagnosis/endpoint-query.js'
-import { memberLabel } from '../../../connection/diagnosis/member-status.js'
-import { quotaWarningPercent } from '../../../connection/metrics/assess-metrics.js'
+import type { MemberView } from '../../../health/cluster-view.js'
+import { type DatabaseSpace, type MemberQuotas, spaceOf } from '../../../health/database-space.js'
+import { memberLabel } from '../../../health/member-status.js'
+import { quotaWarningPercent } from '../../../health/metrics/assess-metrics.js'
 import { formatRoughDuration } from '../../../platform/durations.js'
 import type { CommandContext } from '../../framework/command.js'
 import type { DatabaseRemedies } from '../../framework/hints/database-remedies.js'

@@ -6,30 +6,30 @@
 // member sync once. Only if that looks slow does `doctor` take the time to measure more syncs.
 
 import type { Connection } from '../../../connection/connect.js'
-import { type MemberQuotas, quotasOf } from '../../../connection/diagnosis/database-space.js'
 import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
-import { hasHighCount } from '../../../connection/metrics/assess-leaks.js'
-import { callRates, loadPeriodMsMin, looksLoaded } from '../../../connection/metrics/assess-load.js'
+import { type MemberQuotas, quotasOf } from '../../../health/database-space.js'
+import { hasHighCount } from '../../../health/metrics/assess-leaks.js'
+import { callRates, loadPeriodMsMin, looksLoaded } from '../../../health/metrics/assess-load.js'
 import {
   assessMetrics,
   countLateHeartbeats,
   looksSlow,
   uptimeMs,
-} from '../../../connection/metrics/assess-metrics.js'
-import { assessUnfreedGrowth, holdsSnapshot } from '../../../connection/metrics/assess-retention.js'
+} from '../../../health/metrics/assess-metrics.js'
+import { assessUnfreedGrowth, holdsSnapshot } from '../../../health/metrics/assess-retention.js'
 import {
   addHistograms,
   formatLatencyBounds,
   type Histogram,
   observationCount,
   quantileBounds,
-} from '../../../connection/metrics/histogram.js'
+} from '../../../health/metrics/histogram.js'
 import {
   joinPeriods,
   type MemberPeriod,
   PeriodTracker,
-} from '../../../connection/metrics/member-period.js'
-import type { MemberReading } from '../../../connection/metrics/metrics-reader.js'
+} from '../../../health/metrics/member-period.js'
+import type { MemberReading } from '../../../health/metrics/metrics-reader.js'
 import { formatRoughDuration } from '../../../platform/durations.js'
 import { waitAtMost } from '../../../platform/pause.js'
 import { formatCount } from '../../../platform/plural.js'

@@ -1,16 +1,16 @@
 // This module has the `doctor` checks that send requests of their own: login, permissions, read and
 // write latency, alarms and history. A check throws if its request fails unexpectedly.
 
-import { isAuthEnabled } from '../../../connection/auth-status.js'
+import { isAuthEnabled } from '../../../connection/auth/auth-status.js'
+import { isAccessRefused } from '../../../connection/auth/login.js'
 import type { Connection } from '../../../connection/connect.js'
-import { assessCluster, type ClusterReports } from '../../../connection/diagnosis/cluster-health.js'
 import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
-import { listAlarms } from '../../../connection/diagnosis/list-alarms.js'
 import { probeKey } from '../../../connection/diagnosis/read-check.js'
 import { chooseRecovery } from '../../../connection/failure-rules.js'
 import { GuardError } from '../../../connection/guard.js'
-import { isAccessRefused } from '../../../connection/login.js'
 import { isUnsupported } from '../../../connection/unnamed-errors.js'
+import { assessCluster, type ClusterReports } from '../../../health/cluster-health.js'
+import { listAlarms } from '../../../health/list-alarms.js'
 import { formatCount, formatNumber } from '../../../platform/plural.js'
 import {
   Compare_CompareResult as Result,

@@ -3,10 +3,10 @@
 // kind. Writing an object again stores it in the current version. Malformed objects have the
 // same effect today, and are reported too.
 
-import { prefixRange } from '../../../connection/key-range.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
 import { isInvalidData } from '../../../platform/operating-error.js'
 import { formatCount } from '../../../platform/plural.js'
+import { prefixRange } from '../../../protocol/etcd/key-range.js'
 import type { CommandContext } from '../../framework/command.js'
 import { displayText } from '../../output/text/display-text.js'
 import { type FileFinding, okFileFinding, unmeasuredFileFinding } from './finding.js'

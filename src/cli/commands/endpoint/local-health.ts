@@ -2,7 +2,7 @@
 // HTTP, which needs no credentials, and does not depend on consensus, because restarting a member
 // when quorum is lost would make the outage worse.
 
-import { httpGet } from '../../../connection/diagnosis/http-get.js'
+import { httpGet } from '../../../health/http-get.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import { transportFromFlags } from '../../framework/cluster/connect-options.js'

@@ -1,7 +1,8 @@
 // This module handles the logins that fail while `endpoint` queries one member after another.
+
+import { isAccessRefused } from '../../../connection/auth/login.js'
 import { diagnoseError } from '../../../connection/diagnosis/diagnose-failure.js'
 import { ConnectionError } from '../../../connection/errors.js'
-import { isAccessRefused } from '../../../connection/login.js'
 
 /** Returns whether a login has failed because of its member, so that another may accept it. */
 export const isLoginUnavailable = (error: unknown): boolean =>

@@ -1,7 +1,8 @@
 // This module finds the revision at which `history --since` begins.
-import type { KeyRange } from '../../../connection/key-range.js'
+
 import { resolveSince } from '../../../data/keyspace/deleted/deleted-keys.js'
 import { type Source, SourceError } from '../../../data/keyspace/sources/source.js'
+import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { CommandContext } from '../../framework/command.js'
 import type { Since } from '../../framework/flags/deleted-flags.js'
 

@@ -2,7 +2,7 @@
 // the leader with its token, so the name in a client certificate is lost. A follower of etcd 3.4
 // also omits the token.
 
-import { isAuthEnabled } from '../../../connection/auth-status.js'
+import { isAuthEnabled } from '../../../connection/auth/auth-status.js'
 import type { Connection } from '../../../connection/connection.js'
 import { NoRouteError } from '../../../connection/reach-member.js'
 import { connectToMember, listMemberEndpoints } from '../../framework/cluster/member-endpoints.js'

@@ -3,9 +3,9 @@
 // cluster would lose its quorum, because such a cluster accepts no writes, not even the one that
 // would undo the change. It also prompts before a member that has not failed is replaced.
 
-import type { AssessedMember, ClusterHealth } from '../../../connection/diagnosis/cluster-health.js'
-import { describeTolerance } from '../../../connection/diagnosis/health-summary.js'
-import { isVoter, memberLabel } from '../../../connection/diagnosis/member-status.js'
+import type { AssessedMember, ClusterHealth } from '../../../health/cluster-health.js'
+import { describeTolerance } from '../../../health/health-summary.js'
+import { isVoter, memberLabel } from '../../../health/member-status.js'
 import { formatCount } from '../../../platform/plural.js'
 import { quorumSize } from '../../../protocol/etcd/quorum-size.js'
 import { surveyHealth } from '../../framework/cluster/member-survey.js'

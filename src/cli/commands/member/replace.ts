@@ -4,10 +4,10 @@
 // checked before anything changes.
 
 import type { Connection } from '../../../connection/connect.js'
-import { assessCluster } from '../../../connection/diagnosis/cluster-health.js'
-import { targetOf } from '../../../connection/diagnosis/cluster-view.js'
-import { isVoter, nameOrId } from '../../../connection/diagnosis/member-status.js'
 import { checkRead } from '../../../connection/diagnosis/read-check.js'
+import { assessCluster } from '../../../health/cluster-health.js'
+import { targetOf } from '../../../health/cluster-view.js'
+import { isVoter, nameOrId } from '../../../health/member-status.js'
 import { absolutePath } from '../../../platform/absolute-path.js'
 import { pause } from '../../../platform/pause.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'

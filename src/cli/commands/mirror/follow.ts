@@ -2,10 +2,9 @@
 // change to another cluster until it is stopped.
 
 import { hostname } from 'node:os'
+import { waitForLogin } from '../../../connection/auth/login.js'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
 import { GuardError } from '../../../connection/guard.js'
-import { LinkedAbortController } from '../../../connection/linked-abort.js'
-import { waitForLogin } from '../../../connection/login.js'
 import {
   maxTimeoutMs,
   retryBackoff,
@@ -13,6 +12,7 @@ import {
 } from '../../../data/mirror/agent/mirror-agent.js'
 import { requireNoOverlap } from '../../../data/mirror/overlap.js'
 import type { Position } from '../../../data/mirror/position.js'
+import { LinkedAbortController } from '../../../platform/abort/linked-abort.js'
 import { backoffMs } from '../../../platform/backoff.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import type { Log } from '../../../platform/log.js'

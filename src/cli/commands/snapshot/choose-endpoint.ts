@@ -1,10 +1,10 @@
 // This module chooses the member whose database `snapshot save` stores. As in etcdctl, a user who
 // lists endpoints must list exactly one. A context, however, names all members of its cluster.
 
-import { detectMixedClusters } from '../../../connection/diagnosis/cluster-view.js'
 import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
 import { type EndpointView, queryEndpoint } from '../../../connection/diagnosis/endpoint-query.js'
-import { alarmsIn } from '../../../connection/diagnosis/member-status.js'
+import { detectMixedClusters } from '../../../health/cluster-view.js'
+import { alarmsIn } from '../../../health/member-status.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { createQueryDeps } from '../../framework/cluster/member-timeout.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'

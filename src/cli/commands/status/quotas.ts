@@ -1,8 +1,8 @@
 // This module reads the quotas of the members whose status does not contain one. Before etcd 3.6,
 // only the metrics have it.
 
-import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
-import { type MemberQuotas, quotasOf } from '../../../connection/diagnosis/database-space.js'
+import type { MemberView } from '../../../health/cluster-view.js'
+import { type MemberQuotas, quotasOf } from '../../../health/database-space.js'
 import { readMemberMetrics } from '../../framework/cluster/member-metrics.js'
 import type { CommandContext } from '../../framework/command.js'
 

@@ -1,16 +1,12 @@
 // This module defines the rows and columns that `tsctl status` prints in every output format, one
 // row per member.
 
-import type {
-  AssessedMember,
-  ClusterHealth,
-  MemberState,
-} from '../../../connection/diagnosis/cluster-health.js'
-import { isPlaceholder, type MemberView } from '../../../connection/diagnosis/cluster-view.js'
-import { spaceOf } from '../../../connection/diagnosis/database-space.js'
 import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
 import { hasNoId } from '../../../connection/diagnosis/endpoint-query.js'
-import { nameOrId } from '../../../connection/diagnosis/member-status.js'
+import type { AssessedMember, ClusterHealth, MemberState } from '../../../health/cluster-health.js'
+import { isPlaceholder, type MemberView } from '../../../health/cluster-view.js'
+import { spaceOf } from '../../../health/database-space.js'
+import { nameOrId } from '../../../health/member-status.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import { type Column, idKind } from '../../output/columns/column.js'

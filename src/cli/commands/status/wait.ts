@@ -1,7 +1,7 @@
 // This module implements `status --wait`, which repeats the survey until the cluster is healthy.
 
-import type { ClusterHealth } from '../../../connection/diagnosis/cluster-health.js'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
+import type { ClusterHealth } from '../../../health/cluster-health.js'
 import { pause } from '../../../platform/pause.js'
 import { surveyHealth } from '../../framework/cluster/member-survey.js'
 import type { MemberTimeout } from '../../framework/cluster/member-timeout.js'

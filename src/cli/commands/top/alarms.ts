@@ -1,8 +1,8 @@
 // This module reads the alarms of a cluster for `top`.
 
 import type { Connection } from '../../../connection/connect.js'
-import { listAlarms } from '../../../connection/diagnosis/list-alarms.js'
-import { alarmsIn, shortageOf } from '../../../connection/diagnosis/member-status.js'
+import { listAlarms } from '../../../health/list-alarms.js'
+import { alarmsIn, shortageOf } from '../../../health/member-status.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 
 /** NOSPACE and CORRUPT, and the shortage that the queried member reports, such as `diskFull`. */

@@ -4,7 +4,7 @@ import {
   finiteBoundMs,
   formatLatencyBounds,
   type LatencyBounds,
-} from '../../../connection/metrics/histogram.js'
+} from '../../../health/metrics/histogram.js'
 import { formatNumber } from '../../../platform/plural.js'
 import type { Column } from '../../output/columns/column.js'
 import { humanSize } from '../../output/text/numbers.js'

@@ -1,13 +1,10 @@
 // This module says what a report of `top` has examined and what it could not measure, so that
 // "No findings" claims no more than is known.
 
-import {
-  describeUnlisted,
-  isBehindGrpcProxy,
-} from '../../../connection/diagnosis/health-summary.js'
-import { loadPeriodMsMin } from '../../../connection/metrics/assess-load.js'
-import { observationCount } from '../../../connection/metrics/histogram.js'
-import type { MemberPeriod } from '../../../connection/metrics/member-period.js'
+import { describeUnlisted, isBehindGrpcProxy } from '../../../health/health-summary.js'
+import { loadPeriodMsMin } from '../../../health/metrics/assess-load.js'
+import { observationCount } from '../../../health/metrics/histogram.js'
+import type { MemberPeriod } from '../../../health/metrics/member-period.js'
 import { displayText } from '../../output/text/display-text.js'
 import { measurableSpace } from './findings/growth.js'
 import type { Activity } from './monitor.js'

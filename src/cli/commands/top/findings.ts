@@ -1,11 +1,11 @@
 // This module collects the findings of `top` about a running cluster. It does no I/O.
 
-import { assessCluster, type Violation } from '../../../connection/diagnosis/cluster-health.js'
-import { quotasOf } from '../../../connection/diagnosis/database-space.js'
 import { diagnose, diagnosisTable, type Symptom } from '../../../connection/diagnosis/diagnosis.js'
-import { assessMetrics, countLateHeartbeats } from '../../../connection/metrics/assess-metrics.js'
-import { defragPrecaution } from '../../../connection/metrics/assess-retention.js'
-import type { MemberPeriod } from '../../../connection/metrics/member-period.js'
+import { assessCluster, type Violation } from '../../../health/cluster-health.js'
+import { quotasOf } from '../../../health/database-space.js'
+import { assessMetrics, countLateHeartbeats } from '../../../health/metrics/assess-metrics.js'
+import { defragPrecaution } from '../../../health/metrics/assess-retention.js'
+import type { MemberPeriod } from '../../../health/metrics/member-period.js'
 import type { CommandContext } from '../../framework/command.js'
 import { withCommandFacts } from '../../framework/hints/explain-error.js'
 import {

@@ -2,16 +2,7 @@
 // metrics and health, and the writes below a prefix. Whatever it cannot get is part of its result.
 
 import type { Connection } from '../../../connection/connect.js'
-import type { ClusterHealth } from '../../../connection/diagnosis/cluster-health.js'
-import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
 import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
-import type { KeyRange } from '../../../connection/key-range.js'
-import {
-  joinPeriods,
-  type MemberPeriod,
-  PeriodTracker,
-} from '../../../connection/metrics/member-period.js'
-import type { MemberReading, MetricsReader } from '../../../connection/metrics/metrics-reader.js'
 import { directoryRanges } from '../../../data/keyspace/key-directory.js'
 import type { WriteGrouping } from '../../../data/keyspace/writes/write-counter.js'
 import { WriteTally } from '../../../data/keyspace/writes/write-tally.js'
@@ -20,9 +11,18 @@ import {
   type WritePeriod,
   WriteWatch,
 } from '../../../data/keyspace/writes/write-watch.js'
+import type { ClusterHealth } from '../../../health/cluster-health.js'
+import type { MemberView } from '../../../health/cluster-view.js'
+import {
+  joinPeriods,
+  type MemberPeriod,
+  PeriodTracker,
+} from '../../../health/metrics/member-period.js'
+import type { MemberReading, MetricsReader } from '../../../health/metrics/metrics-reader.js'
 import { waitAtMost } from '../../../platform/pause.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
+import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { createMetricsReader } from '../../framework/cluster/member-metrics.js'
 import { confirmSurvey, surveyMembers } from '../../framework/cluster/member-survey.js'

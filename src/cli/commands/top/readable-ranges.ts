@@ -1,11 +1,11 @@
 // This module finds the keys of a directory that a user with limited permissions may watch.
 
-import { type KeyRange, prefixRange } from '../../../connection/key-range.js'
 import {
   childPrefix,
   directoryRanges,
   type KeyDirectory,
 } from '../../../data/keyspace/key-directory.js'
+import { type KeyRange, prefixRange } from '../../../protocol/etcd/key-range.js'
 import { buildPermittedKeys } from '../../../storage/auth/permission-range.js'
 import { loginNameOf } from '../../framework/cluster/connect-options.js'
 import type { CommandContext } from '../../framework/command.js'

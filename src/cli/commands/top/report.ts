@@ -1,12 +1,12 @@
 // This module turns the activity of a period into the rows and findings that `top` shows. It does
 // no I/O.
 
-import { callRates } from '../../../connection/metrics/assess-load.js'
-import { countCalls, readMethods } from '../../../connection/metrics/call-counts.js'
-import { type LatencyBounds, quantileBounds } from '../../../connection/metrics/histogram.js'
-import type { MemberPeriod } from '../../../connection/metrics/member-period.js'
 import type { WriteCounts, WriteOrder } from '../../../data/keyspace/writes/write-tally.js'
 import type { TimedTally } from '../../../data/keyspace/writes/write-watch.js'
+import { callRates } from '../../../health/metrics/assess-load.js'
+import { countCalls, readMethods } from '../../../health/metrics/call-counts.js'
+import { type LatencyBounds, quantileBounds } from '../../../health/metrics/histogram.js'
+import type { MemberPeriod } from '../../../health/metrics/member-period.js'
 import type { CommandContext } from '../../framework/command.js'
 import { activityCoverage, type Coverage } from './coverage.js'
 import { findDominantKey } from './dominant-key.js'

@@ -2,10 +2,10 @@
 // parts that depend on commands: member health from `status`, activity from `top` and diagnostics
 // from `doctor`.
 
-import { assessCluster, type ClusterReports } from '../../../connection/diagnosis/cluster-health.js'
-import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
-import { summarizeCluster } from '../../../connection/diagnosis/health-summary.js'
 import { formatMoment, type SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
+import { assessCluster, type ClusterReports } from '../../../health/cluster-health.js'
+import type { MemberView } from '../../../health/cluster-view.js'
+import { summarizeCluster } from '../../../health/health-summary.js'
 import { tsctlVersion as version } from '../../../protocol/etcd/version.js'
 import { textOf } from '../../framework/arguments/flag-values.js'
 import { surveyHealth } from '../../framework/cluster/member-survey.js'

@@ -1,6 +1,7 @@
 // This module explains a watch that stays silent, or that the server has canceled.
+
+import { isAccessRefused } from '../../../connection/auth/login.js'
 import { withFailedCall } from '../../../connection/errors.js'
-import { isAccessRefused } from '../../../connection/login.js'
 import { WatchCreateRequest, type WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { scheduleNoKeysHint } from '../../framework/hints/waiting-notice.js'

@@ -4,7 +4,7 @@
 // expect that.
 
 import type { Watch } from '../../../connection/connect.js'
-import { LinkedAbortController } from '../../../connection/linked-abort.js'
+import { LinkedAbortController } from '../../../platform/abort/linked-abort.js'
 import { readLines, SyntaxProblem, tokenize } from '../../framework/arguments/input-lines.js'
 import { type Flag, ParseError, parseCommandLine } from '../../framework/arguments/parse.js'
 import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'

@@ -1,7 +1,7 @@
 // `watch --state` records the last event that it has handled, and confirms that the cluster still
 // has it in the next run and after a reconnect. A cluster's counters do not show every restore.
 import { createHash } from 'node:crypto'
-import { isKineHeader } from '../../../connection/known-server.js'
+import { isKineHeader } from '../../../connection/kine/known-server.js'
 import {
   isEventMissing,
   type KnownEvent,

@@ -10,7 +10,7 @@
 import type { Connection, WatchCreate } from '../../../connection/connect.js'
 import type { WatchOptions } from '../../../connection/connection.js'
 import { classifyFailure } from '../../../connection/failure-rules.js'
-import { LinkedAbortController } from '../../../connection/linked-abort.js'
+import { LinkedAbortController } from '../../../platform/abort/linked-abort.js'
 import { ContextError } from '../../../platform/context-error.js'
 import type { Event } from '../../../protocol/etcd/gen/kv.js'
 import { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'

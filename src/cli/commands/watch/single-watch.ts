@@ -4,9 +4,9 @@
 
 import type { WatchCreate } from '../../../connection/connect.js'
 import { cancellationError, cancelReason } from '../../../connection/errors.js'
-import { prefixRange } from '../../../connection/key-range.js'
 import { isCausedBySlowReader, slowReaderMessage } from '../../../connection/watch/slow-reader.js'
 import type { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
+import { prefixRange } from '../../../protocol/etcd/key-range.js'
 import type { ParsedArgs } from '../../framework/arguments/parse.js'
 import {
   argToBytes,

@@ -4,7 +4,7 @@ import type {
   MemberReading,
   MetricsReader,
   MetricsReaderOptions,
-} from '../../../connection/metrics/metrics-reader.js'
+} from '../../../health/metrics/metrics-reader.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import type { CommandContext } from '../command.js'
 import { transportFromFlags } from './connect-options.js'
@@ -14,7 +14,7 @@ export async function createMetricsReader(
   { env, clock, globals }: CommandContext,
   options: Pick<MetricsReaderOptions, 'endpoints' | 'metricsEndpoints' | 'timeoutMs'>,
 ): Promise<MetricsReader> {
-  const { MetricsReader } = await import('../../../connection/metrics/metrics-reader.js')
+  const { MetricsReader } = await import('../../../health/metrics/metrics-reader.js')
   return new MetricsReader({ ...options, ...transportFromFlags(globals), env, clock })
 }
 

@@ -1,7 +1,10 @@
 // This module queries the state of every member of a command's cluster, and assesses its health.
 
 import type { ConnectOptions } from '../../../connection/connect.js'
-import { assessCluster, type ClusterHealth } from '../../../connection/diagnosis/cluster-health.js'
+import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
+import { LoginTimeoutError } from '../../../connection/diagnosis/endpoint-query.js'
+import type { ReadCheck } from '../../../connection/diagnosis/read-check.js'
+import { assessCluster, type ClusterHealth } from '../../../health/cluster-health.js'
 import {
   detectMixedClusters,
   type EndpointViews,
@@ -12,11 +15,8 @@ import {
   placeholderAt,
   queryEndpoints,
   queryMembers,
-} from '../../../connection/diagnosis/cluster-view.js'
-import { confirmHealth } from '../../../connection/diagnosis/confirm-health.js'
-import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
-import { LoginTimeoutError } from '../../../connection/diagnosis/endpoint-query.js'
-import type { ReadCheck } from '../../../connection/diagnosis/read-check.js'
+} from '../../../health/cluster-view.js'
+import { confirmHealth } from '../../../health/confirm-health.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { type CommandContext, CommandError } from '../command.js'

@@ -3,8 +3,8 @@
 // put, del or txn is one RPC and does not need this check. Reads need no probe either, because
 // `single-cluster-channel.ts` checks their responses.
 
+import type { EndpointCluster } from '../../../connection/channel/single-cluster-channel.js'
 import type { EndpointIdentity } from '../../../connection/diagnosis/endpoint-query.js'
-import type { EndpointCluster } from '../../../connection/single-cluster-channel.js'
 import { type CommandContext, CommandError } from '../command.js'
 import type { MemberTimeout } from './member-timeout.js'
 
@@ -31,7 +31,7 @@ export async function requireSingleCluster(
 
 /** Names the cluster of each endpoint. Returns undefined if there is only one cluster. */
 export async function describeMixedClusters(ids: readonly EndpointCluster[]) {
-  const { compareClusterIds } = await import('../../../connection/diagnosis/cluster-view.js')
+  const { compareClusterIds } = await import('../../../health/cluster-view.js')
   const { diagnose } = await import('../../../connection/diagnosis/diagnosis.js')
   const mismatch = compareClusterIds(ids)
   return mismatch && diagnose(mismatch).cause

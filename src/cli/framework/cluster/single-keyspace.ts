@@ -2,9 +2,9 @@
 // cluster IDs do not show that. Other changes compare only the IDs, because they are how a member
 // with wrong data is replaced.
 
+import type { EndpointCluster } from '../../../connection/channel/single-cluster-channel.js'
 import type { Connection } from '../../../connection/connection.js'
-import { isKineHeader } from '../../../connection/known-server.js'
-import type { EndpointCluster } from '../../../connection/single-cluster-channel.js'
+import { isKineHeader } from '../../../connection/kine/known-server.js'
 import { type CommandContext, CommandError, type ConnectOverrides } from '../command.js'
 import { userNameOf } from './connect-options.js'
 import { slowMemberTimeoutMs } from './member-timeout.js'

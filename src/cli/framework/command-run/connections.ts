@@ -1,11 +1,11 @@
 // This module opens the connections of one run of a command on first use, and closes them at the
 // end. Callers share one connection for each cluster, unless they override an option.
 
-import type { Connection } from '../../../connection/connect.js'
 import {
   createSingleClusterCheck,
   type EndpointCluster,
-} from '../../../connection/single-cluster-channel.js'
+} from '../../../connection/channel/single-cluster-channel.js'
+import type { Connection } from '../../../connection/connect.js'
 import { OperatingError } from '../../../platform/operating-error.js'
 import type { CommandContext, ConnectOverrides, SecondCluster } from '../command.js'
 import { CommandError } from '../errors.js'

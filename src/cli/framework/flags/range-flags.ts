@@ -1,6 +1,6 @@
 // This module derives a key range from the positional arguments, --prefix and --from-key, as `get`
 // and `del` accept them.
-import { fromKeyRange, type KeyRange, prefixRange } from '../../../connection/key-range.js'
+import { fromKeyRange, type KeyRange, prefixRange } from '../../../protocol/etcd/key-range.js'
 import type { ArgsDeclaration } from '../arguments/declaration.js'
 import { argToBytes, UsageError } from '../command.js'
 

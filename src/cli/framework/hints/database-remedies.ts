@@ -1,19 +1,19 @@
 // This module fits the remedies for the database to the cluster, so that they work when they are
 // pasted. It finds out what fills the database, who may repair it, and how its members are reached.
 
+import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
+import { measureDirectory } from '../../../data/keyspace/listing/directory-usage.js'
+import { createClusterSource } from '../../../data/keyspace/sources/cluster-source.js'
+import type { Source } from '../../../data/keyspace/sources/source.js'
 import {
   type DatabaseSpace,
   estimateRecord,
   findSpaceCause,
   historyDepthMin,
   type KeySpace,
-} from '../../../connection/diagnosis/database-space.js'
-import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
-import { defragPrecaution, holdsSnapshot } from '../../../connection/metrics/assess-retention.js'
-import type { MemberReading } from '../../../connection/metrics/metrics-reader.js'
-import { measureDirectory } from '../../../data/keyspace/listing/directory-usage.js'
-import { createClusterSource } from '../../../data/keyspace/sources/cluster-source.js'
-import type { Source } from '../../../data/keyspace/sources/source.js'
+} from '../../../health/database-space.js'
+import { defragPrecaution, holdsSnapshot } from '../../../health/metrics/assess-retention.js'
+import type { MemberReading } from '../../../health/metrics/metrics-reader.js'
 import { formatNumber } from '../../../platform/plural.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { displayText } from '../../output/text/display-text.js'

@@ -3,24 +3,24 @@
 // error alone is not enough, and formats each symptom with `formatExplanation`. It is loaded only
 // after a failure and by `doctor`.
 
+import { diagnoseError, refineObservation } from '../../../connection/diagnosis/diagnose-failure.js'
+import { formatExplanation, type Observation } from '../../../connection/diagnosis/diagnosis.js'
+import { type EndpointView, isLoginTimeout } from '../../../connection/diagnosis/endpoint-query.js'
+import { routeThrough } from '../../../connection/proxy/tunnel.js'
 import {
   assessCluster,
   type ClusterHealth,
   diagnoseUnformedCluster,
   explainTimeout,
-} from '../../../connection/diagnosis/cluster-health.js'
+} from '../../../health/cluster-health.js'
 import {
   lacksLeader,
   type MemberView,
   queryEndpoints,
   queryKnownMembers,
-} from '../../../connection/diagnosis/cluster-view.js'
-import { diagnoseNoSpaceAlarm, spacesOf } from '../../../connection/diagnosis/database-space.js'
-import { diagnoseError, refineObservation } from '../../../connection/diagnosis/diagnose-failure.js'
-import { formatExplanation, type Observation } from '../../../connection/diagnosis/diagnosis.js'
-import { type EndpointView, isLoginTimeout } from '../../../connection/diagnosis/endpoint-query.js'
-import { isVoter } from '../../../connection/diagnosis/member-status.js'
-import { routeThrough } from '../../../connection/proxy/tunnel.js'
+} from '../../../health/cluster-view.js'
+import { diagnoseNoSpaceAlarm, spacesOf } from '../../../health/database-space.js'
+import { isVoter } from '../../../health/member-status.js'
 import { clusterOf, hasErrorCode } from '../../../platform/operating-error.js'
 import { CorruptionError } from '../../../storage/errors.js'
 import { hideSecretArguments } from '../arguments/secret-arguments.js'

@@ -1,10 +1,10 @@
 // This module tells a user who named a single key that there are keys below it, because a prefix is
 // easily mistaken for a key.
 
-import { prefixRange } from '../../../connection/key-range.js'
 import { childPrefix } from '../../../data/keyspace/key-directory.js'
 import type { KeyDirectory, Source } from '../../../data/keyspace/sources/source.js'
 import { formatCount } from '../../../platform/plural.js'
+import { prefixRange } from '../../../protocol/etcd/key-range.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { displayText } from '../../output/text/display-text.js'
 

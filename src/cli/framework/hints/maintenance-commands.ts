@@ -1,15 +1,15 @@
 // This module formats the commands that maintain a cluster's database, for a user who may run them
 // and for the members that can be reached.
 
-import { isAuthEnabled } from '../../../connection/auth-status.js'
+import { isAuthEnabled } from '../../../connection/auth/auth-status.js'
 import type { Connection } from '../../../connection/connection.js'
-import { assessCluster } from '../../../connection/diagnosis/cluster-health.js'
-import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
 import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
 import { hasNoId } from '../../../connection/diagnosis/endpoint-query.js'
-import { isBehindGrpcProxy } from '../../../connection/diagnosis/health-summary.js'
-import { memberLabel } from '../../../connection/diagnosis/member-status.js'
 import { routeAdvice } from '../../../connection/reach-member.js'
+import { assessCluster } from '../../../health/cluster-health.js'
+import type { MemberView } from '../../../health/cluster-view.js'
+import { isBehindGrpcProxy } from '../../../health/health-summary.js'
+import { memberLabel } from '../../../health/member-status.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { readCertificateUser } from '../cluster/caller.js'
 import type { CommandContext } from '../command.js'

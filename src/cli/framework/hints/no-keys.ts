@@ -1,9 +1,9 @@
 // This module explains why `get`, `del`, `watch` or `wait` has found no key: the
 // argument is a prefix or has a wildcard, or two arguments were meant as two keys.
 
-import { prefixRange } from '../../../connection/key-range.js'
 import { childPrefix } from '../../../data/keyspace/key-directory.js'
 import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
+import { prefixRange } from '../../../protocol/etcd/key-range.js'
 import { argToBytes, bytesToArg, type CommandContext, goQuote } from '../command.js'
 import type { KeyArgs } from '../flags/range-flags.js'
 import { withSource } from '../sources/sources.js'

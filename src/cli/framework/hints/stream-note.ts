@@ -1,8 +1,8 @@
 // This module suggests --stream after a `get` has timed out, if the members would accept the same
 // request as a stream. They then send the first keys while they read the next ones.
 
-import type { MemberView } from '../../../connection/diagnosis/cluster-view.js'
 import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
+import type { MemberView } from '../../../health/cluster-view.js'
 import type { DeepPartial, RangeRequest } from '../../../protocol/etcd/gen/rpc.js'
 import { compareVersions } from '../../../protocol/etcd/version-numbers.js'
 

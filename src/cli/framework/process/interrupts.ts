@@ -1,7 +1,7 @@
 // This module handles SIGINT and SIGTERM for commands that must clean up before they exit, such as
 // `lock` and `elect`. The first signal requests a graceful shutdown; a second one terminates the
 // process immediately.
-import { LinkedAbortController } from '../../../connection/linked-abort.js'
+import { LinkedAbortController } from '../../../platform/abort/linked-abort.js'
 import type { CommandContext } from '../command.js'
 
 export interface InterruptHandler {

@@ -1,6 +1,6 @@
 // This module implements the column `ttl` of keys, which is the time that a key's lease has left.
 import type { Connection } from '../../../connection/connection.js'
-import { fetchLeases } from '../../../connection/lease-lookup.js'
+import { fetchLeases } from '../../../connection/lease/lease-lookup.js'
 import type { Column } from '../../output/columns/column.js'
 import { type Batches, filterBatches } from '../../output/row-list.js'
 import type { RowSelection } from '../../output/selection/select-rows.js'

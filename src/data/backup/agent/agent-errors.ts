@@ -1,11 +1,12 @@
 // This module decides which errors end the backup agent: those that a retry cannot fix. An operator
 // then has to intervene, for example by granting permissions or stopping a second agent.
-import { UnsupportedError } from '../../../connection/errors.js'
+
 import {
   isAccessRefused,
   isAwaitingPassword,
   isPermissionDenied,
-} from '../../../connection/login.js'
+} from '../../../connection/auth/login.js'
+import { UnsupportedError } from '../../../connection/errors.js'
 import { GeneralError } from '../../../platform/operating-error.js'
 import { BucketError } from '../../s3/errors.js'
 import type { BackupConnection } from '../cluster/cluster-queries.js'

@@ -1,6 +1,6 @@
 // This module determines whether the cluster's users and roles are still those of a snapshot. No
 // watch reports them, so the backup agent polls.
-import { isAuthEnabled } from '../../../connection/auth-status.js'
+import { isAuthEnabled } from '../../../connection/auth/auth-status.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { readClusterAccess } from '../../access/cluster-access.js'
 import {

@@ -4,13 +4,13 @@
 // The agent works in sessions. When a `BackupSession` fails with an error that is not fatal, the
 // next one resumes where the backup ends. A `BackupMonitor` checks the files meanwhile.
 
-import { LinkedAbortController } from '../../../connection/linked-abort.js'
 import {
   awaitingPasswordMessage,
   isAwaitingPassword,
   isRenewable,
-} from '../../../connection/login.js'
+} from '../../../connection/auth/login.js'
 import { LargeAnswerError } from '../../../connection/watch/change-stream.js'
+import { LinkedAbortController } from '../../../platform/abort/linked-abort.js'
 import { backoffMs } from '../../../platform/backoff.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { pause } from '../../../platform/pause.js'

@@ -4,7 +4,7 @@
 
 import assert from 'node:assert'
 import { CompactedError } from '../../../connection/errors.js'
-import { LinkedAbortController } from '../../../connection/linked-abort.js'
+import { LinkedAbortController } from '../../../platform/abort/linked-abort.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { GeneralError, OperatingError } from '../../../platform/operating-error.js'
 import { pause } from '../../../platform/pause.js'

@@ -2,8 +2,8 @@
 // reconnects, so all of its changes come from the server process that accepted the watch, and
 // belong to one history.
 
-import { LinkedAbortController } from '../../../connection/linked-abort.js'
 import type { ChangeStream } from '../../../connection/watch/change-stream.js'
+import { LinkedAbortController } from '../../../platform/abort/linked-abort.js'
 import type { Clock } from '../../../platform/clock.js'
 import { GeneralError } from '../../../platform/operating-error.js'
 import { waitAtMost } from '../../../platform/pause.js'

@@ -3,10 +3,10 @@
 // role, and costs a few small reads. It is a sample: clusters with equal writes pass it.
 
 import type { Connection } from '../../../connection/connection.js'
-import type { KeyRange } from '../../../connection/key-range.js'
 import type { KeyValue } from '../../../protocol/etcd/gen/kv.js'
 import type { RangeRequest, RangeResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { openEnd } from '../../../protocol/etcd/key-order.js'
+import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import { type Change, KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { EtcdError, isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import type { Chain } from '../../backup/chain/chain.js'

@@ -1,8 +1,8 @@
 // This module finds the deleted keys that begin with a prefix but are outside its directory.
 // `del /db1 --prefix` also deletes `/db10`, which a search of the directory `/db1` does not cover.
 
-import { type KeyRange, prefixRange } from '../../../connection/key-range.js'
 import { keyAfter } from '../../../protocol/etcd/key-order.js'
+import { type KeyRange, prefixRange } from '../../../protocol/etcd/key-range.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { childPrefix, type KeyDirectory } from '../key-directory.js'
 import { KeySample } from '../key-sample.js'

@@ -4,7 +4,7 @@
 // The changes are read once for the deletions and at most once more for the last values, so the
 // time follows the number of changes that are searched. Memory is limited by `DeletionWindow`.
 
-import type { KeyRange } from '../../../connection/key-range.js'
+import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { directoryRanges, type KeyDirectory } from '../key-directory.js'
 import { KeySample } from '../key-sample.js'

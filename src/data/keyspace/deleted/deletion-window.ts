@@ -4,7 +4,7 @@
 // pass over the changes.
 //
 // An entry is an index into parallel arrays, and a hash table finds the entry of a key.
-import type { KeyRange } from '../../../connection/key-range.js'
+import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import { type Change, KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { varintSize, writeVarint } from '../../../protocol/etcd/varint.js'
 import { keyValueTag } from '../../../protocol/etcd/wire.js'

@@ -1,8 +1,8 @@
 // This module implements `Source` for an export, whether it is a file or a directory. An export
 // holds the keys of one key directory at one revision, and has no history.
 
-import type { KeyRange } from '../../../connection/key-range.js'
 import { openEnd } from '../../../protocol/etcd/key-order.js'
+import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import type { KeyDirectory } from '../key-directory.js'
 import { filterBatches } from '../key-values.js'

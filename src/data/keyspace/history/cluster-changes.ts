@@ -4,9 +4,9 @@
 // watch starts again after it.
 
 import { CompactedError } from '../../../connection/errors.js'
-import type { KeyRange } from '../../../connection/key-range.js'
 import type { PastSpan } from '../../../connection/watch/past-events.js'
 import type { Clock } from '../../../platform/clock.js'
+import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { Change, KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { lookUpKeys } from '../sources/key-lookup.js'
 import { compactedRevisionMessage, type Source, SourceError } from '../sources/source.js'

@@ -3,8 +3,8 @@
 // would take minutes, so a key's history uses only the newest part. To read the whole backup, the
 // user names it with --from.
 
-import type { KeyRange } from '../../../connection/key-range.js'
 import type { Clock } from '../../../platform/clock.js'
+import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
 import { readChain } from '../../backup/chain/chain.js'
 import { readKeyHistory, selectRecentCoverages } from '../../backup/read/key-history.js'

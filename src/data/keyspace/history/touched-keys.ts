@@ -4,10 +4,10 @@
 // those two keys are read at revisions 90 and 93, even if the store has 400,000 keys.
 
 import { CompactedError } from '../../../connection/errors.js'
-import type { KeyRange } from '../../../connection/key-range.js'
 import type { PastSpan } from '../../../connection/watch/past-events.js'
 import { ContextError } from '../../../platform/context-error.js'
 import { openEnd } from '../../../protocol/etcd/key-order.js'
+import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { lookUpKeys } from '../sources/key-lookup.js'

@@ -1,6 +1,6 @@
 // This module computes the plan of an import: the changes that bring the keys of a file into a
 // cluster.
-import type { KeyRange } from '../../../connection/key-range.js'
+import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import { destinationPrefix, directoryRanges, type KeyDirectory } from '../key-directory.js'
 import { KeySample } from '../key-sample.js'
 import { batchKeysMax } from '../key-values.js'

@@ -1,6 +1,6 @@
 // This module refuses an `import --prune` that would probably delete keys by mistake.
 
-import { prefixRange } from '../../../connection/key-range.js'
+import { prefixRange } from '../../../protocol/etcd/key-range.js'
 import { displayText } from '../../../protocol/etcd/quote.js'
 import { InputError } from '../../documents/file-text.js'
 import type { MistakeReporter } from '../../documents/likely-mistakes.js'

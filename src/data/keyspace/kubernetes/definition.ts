@@ -2,7 +2,7 @@
 // namespaces, and everything that they own, which the garbage collector deletes with them. If
 // they own a namespace or another definition, its contents are deleted too.
 
-import { prefixRange } from '../../../connection/key-range.js'
+import { prefixRange } from '../../../protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { isEncrypted } from '../../kubernetes/envelope.js'
 import { type JsonObject, stringAt } from '../../kubernetes/json.js'

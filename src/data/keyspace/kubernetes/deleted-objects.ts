@@ -1,8 +1,8 @@
 // This module finds deleted objects that an export with --deleted does not select by itself: the
 // dependents of a deleted object, and the objects that were deleted just before their container.
 
-import { prefixRange } from '../../../connection/key-range.js'
 import { errorMessage } from '../../../platform/error-message.js'
+import { prefixRange } from '../../../protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { isEncrypted } from '../../kubernetes/envelope.js'

@@ -1,7 +1,7 @@
 // This module computes the space used by each entry of a key directory, and of its subdirectories
 // down to a given depth, like `du`. Keys arrive in order, so an entry's total is final as soon as a
 // key outside it appears.
-import { prefixRange } from '../../../connection/key-range.js'
+import { prefixRange } from '../../../protocol/etcd/key-range.js'
 import { childPrefix, type KeyDirectory, segmentEnd, startsWith } from '../key-directory.js'
 import type { KeyUsage, Source } from '../sources/source.js'
 

@@ -9,7 +9,7 @@
 // A cluster is queried for the first keys of many ranges at once, which `ListingPlanner` chooses.
 // If the subdirectories have few keys each, the keys are read sequentially instead, because one
 // page then covers many subdirectories.
-import { type KeyRange, prefixRange } from '../../../connection/key-range.js'
+import { type KeyRange, prefixRange } from '../../../protocol/etcd/key-range.js'
 import { childPrefix, type KeyDirectory, segmentEnd, startsWith } from '../key-directory.js'
 import type { FirstKeys, Source } from '../sources/source.js'
 import {

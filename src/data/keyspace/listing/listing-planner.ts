@@ -15,8 +15,9 @@
 //
 // Narrow ranges also save work on the server. etcd counts all keys of a range for each response, so
 // with one wide range per entry it would count the same keys over and over.
-import type { KeyRange } from '../../../connection/key-range.js'
+
 import { keyAfter, openEnd, prefixEnd } from '../../../protocol/etcd/key-order.js'
+import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import { startsWith } from '../key-directory.js'
 import type { FirstKeys } from '../sources/source.js'
 

@@ -6,7 +6,7 @@
 // are skipped without reading their values. A cluster or a backup may also be able to list the keys
 // that changed (`Source.findChangedKeys`), and then only those are read.
 
-import type { KeyRange } from '../../../connection/key-range.js'
+import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { restrictToKeys } from '../history/touched-keys.js'
 import { lookUpKeys } from '../sources/key-lookup.js'

@@ -2,7 +2,7 @@
 import type { CallOptions } from '../../../connection/calls.js'
 import type { Connection } from '../../../connection/connection.js'
 import type { Guard, GuardError } from '../../../connection/guard.js'
-import type { KeyRange } from '../../../connection/key-range.js'
+import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import { displayText, quoteGoString } from '../../../protocol/etcd/quote.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { belongsToKubernetes } from '../../kubernetes/recognize.js'

@@ -1,6 +1,6 @@
 // This module plans the renaming of a key and of the keys under it within one cluster, and the undo
 // of that. Each key becomes one change of both names, which applies only if neither has changed.
-import { rangesOverlap } from '../../../connection/key-range.js'
+import { rangesOverlap } from '../../../protocol/etcd/key-range.js'
 import { directoryRanges, type KeyDirectory } from '../key-directory.js'
 import { lookUpKeys } from '../sources/key-lookup.js'
 import type { Source } from '../sources/source.js'

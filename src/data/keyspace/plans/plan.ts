@@ -11,8 +11,8 @@
 // `planChange` applies the lease rule. A key cannot gain a lease without a new mod revision, so
 // its decision still holds when the change is written. `LiveLeases` handles leases that have ended.
 
-import { type KeyRange, prefixRange } from '../../../connection/key-range.js'
 import { openEnd } from '../../../protocol/etcd/key-order.js'
+import { type KeyRange, prefixRange } from '../../../protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { createKeyValue } from '../key-values.js'
 import { lookUpKeys } from '../sources/key-lookup.js'

@@ -1,7 +1,7 @@
 // This module keeps the --prune of `import` and `copy` from deleting the keys of other applications
 // if the destination prefix contains a shell variable that is not set.
 
-import { prefixRange } from '../../../connection/key-range.js'
+import { prefixRange } from '../../../protocol/etcd/key-range.js'
 import { displayText } from '../../../protocol/etcd/quote.js'
 import type { MistakeReporter } from '../../documents/likely-mistakes.js'
 import { childPrefix, directoryRanges, type KeyDirectory } from '../key-directory.js'

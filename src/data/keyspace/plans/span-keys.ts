@@ -17,7 +17,7 @@
 //     d       14 and 15
 //
 // One watch finds the changed keys of all spans. After a compaction, the backup supplies them.
-import type { KeyRange } from '../../../connection/key-range.js'
+import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import {
   type ReadChanges,
   type RevisionSpan,

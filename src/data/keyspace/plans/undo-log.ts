@@ -14,11 +14,11 @@
 
 import { isUtf8 } from 'node:buffer'
 import path from 'node:path'
-import type { KeyRange } from '../../../connection/key-range.js'
 import type { Files } from '../../../platform/files.js'
 import { GeneralError } from '../../../platform/operating-error.js'
 import { withoutUserInfo } from '../../../platform/user-info.js'
 import { unsignedHexId } from '../../../protocol/etcd/ids.js'
+import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import { FileClaim } from '../../claim/file-claim.js'
 import { type Row, readJsonRows, rowBytes, rowLease } from '../export/export-file.js'
 import { compareToRange } from '../export/export-source.js'

@@ -5,7 +5,7 @@
 
 import type { CallOptions } from '../../../connection/calls.js'
 import type { Connection } from '../../../connection/connection.js'
-import { prefixRange } from '../../../connection/key-range.js'
+import { prefixRange } from '../../../protocol/etcd/key-range.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 
 /** The number of keys that are compared. It is small, because their values are read too. */

@@ -9,7 +9,7 @@
 //     a · · · · · · · b · · · c            three single-key ranges
 
 import type { CallOptions } from '../../../connection/calls.js'
-import type { PagePacer } from '../../../connection/page-pacer.js'
+import type { PagePacer } from '../../../connection/range/page-pacer.js'
 import type { DeepPartial, RangeRequest } from '../../../protocol/etcd/gen/rpc.js'
 import { keyAfter, openEnd } from '../../../protocol/etcd/key-order.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'

@@ -2,8 +2,8 @@
 // before revisions, so even a read that only tests a revision has to name such a key.
 import type { CallOptions } from '../../../connection/calls.js'
 import type { Connection } from '../../../connection/connection.js'
-import type { KeyRange } from '../../../connection/key-range.js'
 import { openEnd } from '../../../protocol/etcd/key-order.js'
+import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import { buildPermittedKeys } from '../../../storage/auth/permission-range.js'
 
 /**

@@ -1,6 +1,6 @@
 // This module reads the ranges of a directory without waiting a round trip for each of them.
 
-import type { KeyRange } from '../../../connection/key-range.js'
+import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { Source } from './source.js'
 
 /**

@@ -1,7 +1,8 @@
 // This module serves a Range request from any `Source`, as a server with those keys would.
-import type { KeyRange } from '../../../connection/key-range.js'
+
 import type { DeepPartial, RangeRequest } from '../../../protocol/etcd/gen/rpc.js'
 import { openEnd } from '../../../protocol/etcd/key-order.js'
+import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { Interval } from '../../snapshot/keys/interval.js'
 import { type RangeSource, serveRange } from '../../snapshot/keys/range.js'
 import type { Source } from './source.js'

@@ -12,8 +12,8 @@
 // it.
 
 import type { Connection } from '../../../connection/connection.js'
-import type { KeyRange } from '../../../connection/key-range.js'
 import { OperatingError } from '../../../platform/operating-error.js'
+import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { Change, KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import type { KeyUsage } from '../../snapshot/keys/key-reader.js'
 import type { ChangeFilter } from '../../snapshot/keys/record.js'

@@ -2,10 +2,10 @@
 // and then runs sessions until it is stopped or the mirror ends. Ownership only keeps two agents
 // from interrupting each other: the safety of the copy does not depend on it, or on any clock.
 
+import { awaitingPasswordMessage, isAwaitingPassword } from '../../../connection/auth/login.js'
 import { UnsupportedError } from '../../../connection/errors.js'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
 import { GuardError } from '../../../connection/guard.js'
-import { awaitingPasswordMessage, isAwaitingPassword } from '../../../connection/login.js'
 import { backoffMs } from '../../../platform/backoff.js'
 import { ContextError } from '../../../platform/context-error.js'
 import { errorMessage } from '../../../platform/error-message.js'

@@ -1,8 +1,9 @@
 // `ReachedTimes` keeps the `reachedMs` of a position true when the agent's clock is set back, which
 // would otherwise make the copy look newer than it is. The agent works with steady times: Unix
 // times plus all steps back so far. A jump forward is not corrected, because it may be a sleep.
-import { readClocks } from '../../../connection/clock-jumps.js'
+
 import type { Clock } from '../../../platform/clock.js'
+import { readClocks } from '../../../platform/time/clock-jumps.js'
 import type { Position } from '../position.js'
 
 /** The stored value is always a recent one, although the outcome of some writes may be unknown. */

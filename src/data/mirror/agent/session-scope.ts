@@ -2,7 +2,7 @@
 // first failure ends all of them, and becomes the reason of `signal`.
 import type { Watch, WatchCreate } from '../../../connection/connection.js'
 import { cancellationError, needsReread } from '../../../connection/errors.js'
-import { LinkedAbortController } from '../../../connection/linked-abort.js'
+import { LinkedAbortController } from '../../../platform/abort/linked-abort.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { waitAtMost } from '../../../platform/pause.js'
 import type { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'

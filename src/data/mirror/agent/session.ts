@@ -1,9 +1,10 @@
 // A session is the work of an agent between two interruptions. It takes over the position, verifies
 // the copy, writes the differences if changes were missed, and then follows the source. A watch of
 // each cluster is open from its start, so a restore of either cluster ends the session.
-import { ClockJumps } from '../../../connection/clock-jumps.js'
+
 import type { Log } from '../../../platform/log.js'
 import { pause } from '../../../platform/pause.js'
+import { ClockJumps } from '../../../platform/time/clock-jumps.js'
 import { WatchCreateRequest_FilterType as Filter } from '../../../protocol/etcd/gen/rpc.js'
 import {
   type ComparedRevisions,

@@ -8,7 +8,7 @@
 // While only other keys change, the feed advances by progress notifications. Old versions of etcd
 // and its gRPC proxy send no reliable ones, so reads then show that the prefix is unchanged.
 import type { Watch } from '../../../connection/connection.js'
-import { LinkedAbortController } from '../../../connection/linked-abort.js'
+import { LinkedAbortController } from '../../../platform/abort/linked-abort.js'
 import { pause } from '../../../platform/pause.js'
 import { Event_EventType } from '../../../protocol/etcd/gen/kv.js'
 import type { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'

@@ -1,9 +1,9 @@
 // Tests that an undo still works after compaction and on another machine, by reading the backup of
 // the context.
 import { expect, test } from 'vitest'
-import { prefixRange } from '../../../../src/connection/key-range.js'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
 import { type Files, systemFiles } from '../../../../src/platform/files.js'
+import { prefixRange } from '../../../../src/protocol/etcd/key-range.js'
 import { startTestAgent } from '../../../data/backup/test-agent.js'
 import { open } from '../../../data/keyspace/sample-history.js'
 import { temporaryDir } from '../../../storage/bbolt/databases.js'

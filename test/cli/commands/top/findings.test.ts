@@ -5,14 +5,14 @@ import { activityFindings } from '../../../../src/cli/commands/top/findings.js'
 import { type Activity, sumActivities } from '../../../../src/cli/commands/top/monitor.js'
 import type { CommandContext } from '../../../../src/cli/framework/command.js'
 import { resolveSettings } from '../../../../src/cli/framework/flags/settings.js'
-import { assessCluster } from '../../../../src/connection/diagnosis/cluster-health.js'
 import { WriteCounter } from '../../../../src/data/keyspace/writes/write-counter.js'
 import { WriteTally } from '../../../../src/data/keyspace/writes/write-tally.js'
+import { assessCluster } from '../../../../src/health/cluster-health.js'
 import { systemClock } from '../../../../src/platform/clock.js'
 import type { Change } from '../../../../src/protocol/etcd/key-value-view.js'
-import { memberViews } from '../../../connection/diagnosis/member-reports.js'
-import { periodsOf } from '../../../connection/metrics/sample-metrics.js'
 import { change, grouping } from '../../../data/keyspace/writes/sample-changes.js'
+import { memberViews } from '../../../health/member-reports.js'
+import { periodsOf } from '../../../health/metrics/sample-metrics.js'
 
 // The findings need only the clock, and the settings that a suggested command repeats.
 const parsed = { explicitFlags: new Set(['endpoints']), values: { endpoints: ['a:1'] } }

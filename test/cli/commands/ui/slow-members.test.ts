@@ -2,7 +2,7 @@
 // and a member that responds but cannot serve requests.
 import { expect, test } from 'vitest'
 import { summarizeHealth } from '../../../../src/cli/commands/ui/sessions.js'
-import type { MemberView } from '../../../../src/connection/diagnosis/cluster-view.js'
+import type { MemberView } from '../../../../src/health/cluster-view.js'
 import { Member, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 
 const member = Member.fromPartial({ ID: '7', name: 'm7', clientURLs: ['http://127.0.0.1:1'] })

@@ -1,12 +1,12 @@
 // Tests that a remedy does not change the cluster or restart a member that may only lack a route.
 import { expect, test } from 'vitest'
 import type { ConnectOptions } from '../../../../src/connection/connect.js'
-import { assessCluster } from '../../../../src/connection/diagnosis/cluster-health.js'
 import { diagnose } from '../../../../src/connection/diagnosis/diagnosis.js'
+import { assessCluster } from '../../../../src/health/cluster-health.js'
 import { systemClock } from '../../../../src/platform/clock.js'
 import { MemberListResponse, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
-import { type MemberReport, memberViews } from '../../../connection/diagnosis/member-reports.js'
+import { type MemberReport, memberViews } from '../../../health/member-reports.js'
 import { run } from '../run.js'
 
 const members = ['1', '2', '3'].map((ID) => ({

@@ -11,7 +11,7 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { prefixRange } from '../../../../src/connection/key-range.js'
+import { prefixRange } from '../../../../src/protocol/etcd/key-range.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
 import {
   type BackedUpCluster,

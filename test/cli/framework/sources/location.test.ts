@@ -11,10 +11,10 @@ import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { table } from '../../../../src/cli/commands/table.js'
 import { collectFlags } from '../../../../src/cli/framework/arguments/resolve-command.js'
-import { prefixRange } from '../../../../src/connection/key-range.js'
 import { openMoment } from '../../../../src/data/keyspace/backups/backup-moment.js'
 import { systemClock } from '../../../../src/platform/clock.js'
 import { systemFiles } from '../../../../src/platform/files.js'
+import { prefixRange } from '../../../../src/protocol/etcd/key-range.js'
 import {
   type BackedUpCluster,
   startBackedUpCluster,

@@ -2,8 +2,8 @@
 // --exit-code, --count-only and `wait`.
 import { Writable } from 'node:stream'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { replaceCalls } from '../../../../src/connection/channel/replace-calls.js'
 import { connect } from '../../../../src/connection/connect.js'
-import { replaceCalls } from '../../../../src/connection/replace-calls.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { freePorts } from '../../../support/free-ports.js'
 import { liveRun } from '../../framework/live-run.js'

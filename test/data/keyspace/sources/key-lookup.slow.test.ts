@@ -3,7 +3,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { CallOptions } from '../../../../src/connection/calls.js'
-import { PagePacer } from '../../../../src/connection/page-pacer.js'
+import { PagePacer } from '../../../../src/connection/range/page-pacer.js'
 import {
   ClusterKeyLookup,
   lookUpByScan,

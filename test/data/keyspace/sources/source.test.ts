@@ -8,7 +8,6 @@ import path from 'node:path'
 import fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Connection } from '../../../../src/connection/connect.js'
-import { type KeyRange, prefixRange } from '../../../../src/connection/key-range.js'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
 import {
   openClusterSource,
@@ -19,6 +18,7 @@ import { parseSourceSpec } from '../../../../src/data/keyspace/sources/source-sp
 import { systemClock as clock } from '../../../../src/platform/clock.js'
 import { systemFiles as files } from '../../../../src/platform/files.js'
 import { openEnd } from '../../../../src/protocol/etcd/key-order.js'
+import { type KeyRange, prefixRange } from '../../../../src/protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../../../src/protocol/etcd/key-value-view.js'
 import { run } from '../../../cli/framework/run.js'
 import { startEmbedded } from '../../../support/embedded.js'

@@ -1,9 +1,9 @@
 // Tests how writes are grouped, compared and kept in bounded memory, and how a watch notices that
 // it is behind.
 import { describe, expect, test } from 'vitest'
-import { prefixRange } from '../../../../src/connection/key-range.js'
 import { WriteCounter } from '../../../../src/data/keyspace/writes/write-counter.js'
 import { delayMsMax, WriteWatch } from '../../../../src/data/keyspace/writes/write-watch.js'
+import { prefixRange } from '../../../../src/protocol/etcd/key-range.js'
 import { eventually, withMember } from '../../../support/cluster.js'
 import { startEmbedded } from '../../../support/embedded.js'
 import { createManualClock } from '../../../support/manual-clock.js'

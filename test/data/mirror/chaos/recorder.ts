@@ -3,9 +3,9 @@
 import assert from 'node:assert'
 import { createHash } from 'node:crypto'
 import type { Connection } from '../../../../src/connection/connection.js'
-import { prefixRange } from '../../../../src/connection/key-range.js'
 import type { Position } from '../../../../src/data/mirror/position.js'
 import type { Event } from '../../../../src/protocol/etcd/gen/kv.js'
+import { prefixRange } from '../../../../src/protocol/etcd/key-range.js'
 
 export class Recorder {
   /** For each revision, the XOR of the digests of the keys of `/app` that have no lease. */

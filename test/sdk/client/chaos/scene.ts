@@ -1,6 +1,6 @@
 // A `Scene` is what the programs and the faults of a chaos run share: the cluster, and the records
 // that the programs are checked against.
-import { prefixRange } from '../../../../src/connection/key-range.js'
+import { prefixRange } from '../../../../src/protocol/etcd/key-range.js'
 import { Etcd, type EtcdOptions } from '../../../../src/sdk/client/client.js'
 import type { ChaosCluster } from './cluster.js'
 import { Journal } from './records/journal.js'

@@ -1,8 +1,8 @@
 // This module has the findings that say what is missing from a report of `top`.
 
-import type { KeyRange } from '../../../../connection/key-range.js'
-import type { MemberPeriod } from '../../../../connection/metrics/member-period.js'
+import type { MemberPeriod } from '../../../../health/metrics/member-period.js'
 import { keyAfter, prefixEnd } from '../../../../protocol/etcd/key-order.js'
+import type { KeyRange } from '../../../../protocol/etcd/key-range.js'
 import { isEtcdError } from '../../../../protocol/etcd/rpc-errors.js'
 import { displayText } from '../../../output/text/display-text.js'
 import type { Activity } from '../monitor.js'

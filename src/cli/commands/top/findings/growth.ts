@@ -4,19 +4,16 @@
 // next compaction frees. The metrics show only the sum. The watch tells the two apart, and
 // shows when the writes do not explain the growth, as with leases.
 
-import {
-  leaseRecordBytes,
-  recordOverheadBytes,
-} from '../../../../connection/diagnosis/database-space.js'
+import { segmentEnd } from '../../../../data/keyspace/key-directory.js'
+import type { WriteCounts } from '../../../../data/keyspace/writes/write-tally.js'
+import { leaseRecordBytes, recordOverheadBytes } from '../../../../health/database-space.js'
 import {
   forecastMsMax,
   growthPeriodMsMin,
   hasStalledSnapshot,
   outgrowsCompactions,
-} from '../../../../connection/metrics/assess-retention.js'
-import type { MemberPeriod } from '../../../../connection/metrics/member-period.js'
-import { segmentEnd } from '../../../../data/keyspace/key-directory.js'
-import type { WriteCounts } from '../../../../data/keyspace/writes/write-tally.js'
+} from '../../../../health/metrics/assess-retention.js'
+import type { MemberPeriod } from '../../../../health/metrics/member-period.js'
 import { formatRoughDuration } from '../../../../platform/durations.js'
 import { formatNumber } from '../../../../platform/plural.js'
 import { bytesToArg } from '../../../framework/command.js'

@@ -1,10 +1,10 @@
 // This module has the finding of `top` about a revision that deletes very many keys. A member
 // deletes them in one step, for which all other requests wait.
 
-import { countCalls } from '../../../../connection/metrics/call-counts.js'
-import type { MemberCounts } from '../../../../connection/metrics/member-metrics.js'
-import type { MemberPeriod } from '../../../../connection/metrics/member-period.js'
 import type { WriteTally } from '../../../../data/keyspace/writes/write-tally.js'
+import { countCalls } from '../../../../health/metrics/call-counts.js'
+import type { MemberCounts } from '../../../../health/metrics/member-metrics.js'
+import type { MemberPeriod } from '../../../../health/metrics/member-period.js'
 import { formatNumber } from '../../../../platform/plural.js'
 import { displayText } from '../../../output/text/display-text.js'
 import { type TopFinding, warning } from './finding.js'

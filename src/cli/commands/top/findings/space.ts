@@ -1,14 +1,14 @@
 // This module finds the alarms that block writes, and the databases that are nearly full. `top`
 // reads no keys, so only `doctor` can say whether current keys or history have filled a database.
 
+import type { Observation } from '../../../../connection/diagnosis/diagnosis.js'
 import {
   type DatabaseSpace,
   findSpaceCause,
   hasFreeSpace,
-} from '../../../../connection/diagnosis/database-space.js'
-import type { Observation } from '../../../../connection/diagnosis/diagnosis.js'
-import { quotaWarningPercent } from '../../../../connection/metrics/assess-metrics.js'
-import type { MemberPeriod } from '../../../../connection/metrics/member-period.js'
+} from '../../../../health/database-space.js'
+import { quotaWarningPercent } from '../../../../health/metrics/assess-metrics.js'
+import type { MemberPeriod } from '../../../../health/metrics/member-period.js'
 import { formatNumber } from '../../../../platform/plural.js'
 import type { Alarms } from '../alarms.js'
 

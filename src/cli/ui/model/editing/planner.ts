@@ -6,7 +6,6 @@
 
 import assert from 'node:assert'
 import type { GuardError } from '../../../../connection/guard.js'
-import { type KeyRange, prefixRange } from '../../../../connection/key-range.js'
 import { directoryRanges, type KeyDirectory } from '../../../../data/keyspace/key-directory.js'
 import { applyChanges, findDeniedKey } from '../../../../data/keyspace/plans/apply.js'
 import {
@@ -17,6 +16,7 @@ import {
 } from '../../../../data/keyspace/plans/plan.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import { formatCount } from '../../../../platform/plural.js'
+import { type KeyRange, prefixRange } from '../../../../protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
 import { argToBytes, bytesToArg } from '../../../framework/arguments/argument.js'
 import { formatKeyCount, type PluralForms } from '../../../framework/plans/plan-notices.js'

@@ -1,9 +1,9 @@
 // This module counts the keys that were added, changed or deleted below each of several prefixes
 // since a past revision. One pass over the differences serves all prefixes that the UI shows.
 
-import { prefixRange } from '../../../../connection/key-range.js'
 import { compareSources } from '../../../../data/keyspace/plans/compare.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
+import { prefixRange } from '../../../../protocol/etcd/key-range.js'
 import { argToBytes } from '../../../framework/arguments/argument.js'
 import { changeKindOf } from '../keys/rows.js'
 import type { ChangeCounts } from '../protocol.js'

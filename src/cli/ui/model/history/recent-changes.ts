@@ -1,8 +1,8 @@
 // This module finds the most recently changed keys below a prefix. Keys are ordered by name, so all
 // of them must be scanned. For a large directory only the key count is returned.
 
-import { prefixRange } from '../../../../connection/key-range.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
+import { prefixRange } from '../../../../protocol/etcd/key-range.js'
 import { argToBytes } from '../../../framework/arguments/argument.js'
 import { toRow } from '../keys/rows.js'
 import type { RecentChanges } from '../protocol.js'

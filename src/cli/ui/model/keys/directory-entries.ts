@@ -1,10 +1,10 @@
 // This module lists a directory, which is a key prefix that ends with `/`. It returns either only
 // the subdirectories, for a tree, or all entries in order and a page at a time, for a list.
 
-import { prefixRange } from '../../../../connection/key-range.js'
 import { listDirectory } from '../../../../data/keyspace/listing/list-directory.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import { keyAfter, prefixEnd } from '../../../../protocol/etcd/key-order.js'
+import { prefixRange } from '../../../../protocol/etcd/key-range.js'
 import { argToBytes, bytesToArg } from '../../../framework/arguments/argument.js'
 import type { DirectoryEntry, EntryPage, Methods } from '../protocol.js'
 import { compareKeys } from './listing.js'

@@ -2,7 +2,6 @@
 // keys below a prefix a page at a time, optionally compared with a past revision, and it searches
 // them for a text.
 
-import { type KeyRange, prefixRange } from '../../../../connection/key-range.js'
 import {
   compareSources,
   type Difference,
@@ -10,6 +9,7 @@ import {
 } from '../../../../data/keyspace/plans/compare.js'
 import type { ComparableSource, Source } from '../../../../data/keyspace/sources/source.js'
 import { keyAfter } from '../../../../protocol/etcd/key-order.js'
+import { type KeyRange, prefixRange } from '../../../../protocol/etcd/key-range.js'
 import { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
 import { argToBytes, bytesToArg } from '../../../framework/arguments/argument.js'
 import type { Row, RowPage, RowsParams, SearchBatch, StreamMethods } from '../protocol.js'

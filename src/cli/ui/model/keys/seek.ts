@@ -6,9 +6,10 @@
 //     range              offset     subranges      key count
 //     /a/0000 … /a/9999  7,250      /a/0 … /a/6    7,000
 //                                   /a/7           1,000 (contains the offset)
-import type { KeyRange } from '../../../../connection/key-range.js'
+
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import { keyAfter, openEnd, prefixEnd } from '../../../../protocol/etcd/key-order.js'
+import type { KeyRange } from '../../../../protocol/etcd/key-range.js'
 
 type CountableSource = Pick<Source, 'keyValues' | 'countKeys'>
 

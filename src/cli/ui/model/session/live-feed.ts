@@ -1,12 +1,12 @@
 // `LiveFeed` runs one watch on a cluster and broadcasts the changes in batches to every open UI. It
 // also records when each revision was observed, because etcd stores no timestamps.
 
+import { isAccessRefused, isPermissionDenied } from '../../../../connection/auth/login.js'
 import type { Connection } from '../../../../connection/connect.js'
 import { cancellationError, isHistoryChanged, needsReread } from '../../../../connection/errors.js'
-import type { KeyRange } from '../../../../connection/key-range.js'
-import { isAccessRefused, isPermissionDenied } from '../../../../connection/login.js'
 import type { Clock } from '../../../../platform/clock.js'
 import { pause } from '../../../../platform/pause.js'
+import type { KeyRange } from '../../../../protocol/etcd/key-range.js'
 import type { Change } from '../../../../protocol/etcd/key-value-view.js'
 import { isEtcdError } from '../../../../protocol/etcd/rpc-errors.js'
 import { LazyEvent } from '../../../../protocol/etcd/watch-response.js'

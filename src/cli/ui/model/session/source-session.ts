@@ -4,11 +4,11 @@
 // presentation.
 
 import assert from 'node:assert'
-import { prefixRange } from '../../../../connection/key-range.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import type { SourceSpec } from '../../../../data/keyspace/sources/source-spec.js'
 import type { Clock } from '../../../../platform/clock.js'
 import { causeChain, hasErrorCode } from '../../../../platform/operating-error.js'
+import { prefixRange } from '../../../../protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
 import { EtcdError } from '../../../../protocol/etcd/rpc-errors.js'
 import { argToBytes } from '../../../framework/arguments/argument.js'

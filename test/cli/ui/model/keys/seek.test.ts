@@ -2,9 +2,9 @@
 // directory from the beginning.
 import { expect, test } from 'vitest'
 import { seekToOffset } from '../../../../../src/cli/ui/model/keys/seek.js'
-import { type KeyRange, prefixRange } from '../../../../../src/connection/key-range.js'
 import type { Source } from '../../../../../src/data/keyspace/sources/source.js'
 import { openEnd } from '../../../../../src/protocol/etcd/key-order.js'
+import { type KeyRange, prefixRange } from '../../../../../src/protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../../../../src/protocol/etcd/key-value-view.js'
 
 /** Creates a fake source over the sorted `keys` that counts its calls. */

@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest'
 import { LiveFeed } from '../../../../../src/cli/ui/model/session/live-feed.js'
 import type { Connection } from '../../../../../src/connection/connect.js'
-import { prefixRange } from '../../../../../src/connection/key-range.js'
 import { WatchResponse } from '../../../../../src/protocol/etcd/gen/rpc.js'
+import { prefixRange } from '../../../../../src/protocol/etcd/key-range.js'
 import { EtcdError } from '../../../../../src/protocol/etcd/rpc-errors.js'
 import { createManualClock } from '../../../../support/manual-clock.js'
 

@@ -1,8 +1,8 @@
 // A `Ledger` is the only writer of the keys under one prefix, and records every change that it
 // makes. The record comes from the responses to the writes, so it depends on no watch.
 import assert from 'node:assert/strict'
-import { prefixRange } from '../../../../../src/connection/key-range.js'
 import type { DeepPartial, RequestOp } from '../../../../../src/protocol/etcd/gen/rpc.js'
+import { prefixRange } from '../../../../../src/protocol/etcd/key-range.js'
 import type { ChaosCluster } from '../cluster.js'
 import { type History, type KeyChange, stateAt } from './history.js'
 

@@ -1,11 +1,11 @@
 // This module finds the keys that a user may have meant by one that names no object. Not every key
 // can be derived from its resource: Services are below `services/specs`, and Nodes below `minions`.
 
-import { prefixRange } from '../../../../../connection/key-range.js'
 import { findDeletedKeys } from '../../../../../data/keyspace/deleted/deleted-keys.js'
 import { directoryRanges } from '../../../../../data/keyspace/key-directory.js'
 import { type ExportScope, possibleRoots } from '../../../../../data/keyspace/kubernetes/scope.js'
 import { SourceError } from '../../../../../data/keyspace/sources/source.js'
+import { prefixRange } from '../../../../../protocol/etcd/key-range.js'
 import { isEtcdError } from '../../../../../protocol/etcd/rpc-errors.js'
 import type { ManifestExportOptions } from '../options.js'
 

@@ -1,12 +1,12 @@
 // This module finds out which owners of the exported objects exist in the cluster now. A reference
 // has the owner's kind but not its key, so the keys are searched for the owner's name.
 
-import { prefixRange } from '../../../../../connection/key-range.js'
 import type { Source } from '../../../../../data/keyspace/sources/source.js'
 import type { EncryptionKeys } from '../../../../../data/kubernetes/encryption.js'
 import { stringAt } from '../../../../../data/kubernetes/json.js'
 import type { OwnerLookup } from '../../../../../data/kubernetes/manifest/owners.js'
 import { tryParseObject } from '../../../../../data/kubernetes/stored-object.js'
+import { prefixRange } from '../../../../../protocol/etcd/key-range.js'
 import { isEtcdError } from '../../../../../protocol/etcd/rpc-errors.js'
 import type { Candidate } from './candidates.js'
 
