@@ -17,7 +17,7 @@ import { isChangesFrame, lastRevisionIn } from '../../src/data/backup/format/rec
 import { decodeSample } from '../../src/data/backup/format/samples.js'
 import type { RevisionSample } from '../../src/data/backup/format/segment-header.js'
 import { createFolderStore, type Store } from '../../src/data/backup/store/store.js'
-import { systemFiles as files } from '../../src/platform/files.js'
+import { systemFiles as files } from '../../src/platform/files/files.js'
 import { KeyValue } from '../../src/protocol/etcd/gen/kv.js'
 import { type Change, KeyValueView } from '../../src/protocol/etcd/key-value-view.js'
 import { encodeRevision } from '../../src/storage/schema.js'

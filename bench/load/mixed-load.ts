@@ -6,7 +6,7 @@
 import { setTimeout } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { maintainHeapHeadroom } from '../../src/cli/commands/server/garbage-collection.js'
-import { systemClock } from '../../src/platform/clock.js'
+import { systemClock } from '../../src/platform/time/clock.js'
 import { Compare_CompareTarget } from '../../src/protocol/etcd/gen/rpc.js'
 import { seededRandom } from '../../test/server/raft/seeded-random.js'
 import { runTimeoutMs } from '../harness/processes.js'

@@ -5,7 +5,7 @@
 import '../../test/support/aws-isolation.mjs'
 import { setImmediate } from 'node:timers/promises'
 import { readDigest } from '../../src/data/snapshot/file/digest.js'
-import { systemFiles as files } from '../../src/platform/files.js'
+import { systemFiles as files } from '../../src/platform/files/files.js'
 import { KeyValue } from '../../src/protocol/etcd/gen/kv.js'
 import { type BucketStream, type Item, writeDatabase } from '../../src/storage/bbolt/writer.js'
 import { bucketNames, encodeMember, encodeRevision, metaKey } from '../../src/storage/schema.js'

@@ -2,8 +2,8 @@
 // it had moved the old files aside.
 import path from 'node:path'
 import { Replacement } from '../../src/data/snapshot/replace/replacement.js'
-import { systemClock } from '../../src/platform/clock.js'
-import { systemFiles } from '../../src/platform/files.js'
+import { systemFiles } from '../../src/platform/files/files.js'
+import { systemClock } from '../../src/platform/time/clock.js'
 import { packFolder, unpackArchive } from '../../test/released/backup-support.js'
 
 export async function recordRestoreJournal({

@@ -2,11 +2,11 @@
 // It is also where an error becomes a message and an exit code.
 
 import { errorMessage } from '../platform/error-message.js'
-import { ExitCode } from '../platform/exit-codes.js'
-import { setLocalZone } from '../platform/local-time.js'
 import { causeChain, hasErrorCode, OperatingError } from '../platform/operating-error.js'
+import { ExitCode } from '../platform/process/exit-codes.js'
 import { formatFileError, originalError } from '../platform/system-error.js'
-import { loadTimeZone } from '../platform/time-zone.js'
+import { setLocalZone } from '../platform/time/local-time.js'
+import { loadTimeZone } from '../platform/time/time-zone.js'
 import { table } from './commands/table.js'
 import {
   checkConflicts,

@@ -2,13 +2,13 @@
 // deadlines and retries, and converts errors. Its callers deal only in method paths and encoded
 // messages.
 
+import { toCallSignal } from '../platform/abort/call-signal.js'
+import { ContextError } from '../platform/abort/context-error.js'
 import { LinkedAbortController } from '../platform/abort/linked-abort.js'
-import { toCallSignal } from '../platform/call-signal.js'
-import type { Clock } from '../platform/clock.js'
-import { ContextError } from '../platform/context-error.js'
-import { waitAtMost } from '../platform/pause.js'
 import type { Random } from '../platform/random.js'
 import type { Secret } from '../platform/secret.js'
+import type { Clock } from '../platform/time/clock.js'
+import { waitAtMost } from '../platform/time/pause.js'
 import { apiVersion } from '../protocol/etcd/version.js'
 import type {
   Channel,

@@ -2,9 +2,9 @@
 // options for creating one. It offers etcd's services and streams, and hides endpoints, TLS, tokens
 // and retries.
 import type { LookupFunction } from 'node:net'
-import type { Clock } from '../platform/clock.js'
 import type { Random } from '../platform/random.js'
 import type { Secret } from '../platform/secret.js'
+import type { Clock } from '../platform/time/clock.js'
 import type {
   DeepPartial,
   LeaseKeepAliveResponse,

@@ -3,9 +3,9 @@
 // for the two in `codesUnknownToGo`. A call that timed out or was canceled locally becomes a
 // ContextError with Go's wording, which scripts match on. Anything else stays an RpcError.
 
-import { ContextError } from '../platform/context-error.js'
-import { ExitCode } from '../platform/exit-codes.js'
+import { ContextError } from '../platform/abort/context-error.js'
 import { OperatingError } from '../platform/operating-error.js'
+import { ExitCode } from '../platform/process/exit-codes.js'
 import type { WatchResponse } from '../protocol/etcd/gen/rpc.js'
 import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'

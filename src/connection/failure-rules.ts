@@ -13,7 +13,7 @@
 //
 // A rejected token is not covered here, because only the login knows whether it can be renewed.
 
-import { ContextError } from '../platform/context-error.js'
+import { ContextError } from '../platform/abort/context-error.js'
 import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
 import { isDeadlineExceeded, NoAddressError } from './errors.js'

@@ -2,8 +2,9 @@
 // point through which all requests pass. A read-only context sends only requests that are known to
 // change nothing. Protected keys cannot be deleted, whether by an overlapping range, in a branch of
 // a transaction, or by revoking their lease.
-import { ExitCode } from '../platform/exit-codes.js'
+
 import { OperatingError } from '../platform/operating-error.js'
+import { ExitCode } from '../platform/process/exit-codes.js'
 import * as rpc from '../protocol/etcd/gen/rpc.js'
 import { openEnd } from '../protocol/etcd/key-order.js'
 import { type KeyRange, rangesOverlap } from '../protocol/etcd/key-range.js'

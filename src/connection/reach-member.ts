@@ -4,8 +4,8 @@
 // therefore checked on the connection that is returned, and that connection never reconnects.
 
 import { setMaxListeners } from 'node:events'
-import type { Clock, Timer } from '../platform/clock.js'
 import { OperatingError } from '../platform/operating-error.js'
+import type { Clock, Timer } from '../platform/time/clock.js'
 import type { Member, ResponseHeader } from '../protocol/etcd/gen/rpc.js'
 import { EtcdError, isEtcdError } from '../protocol/etcd/rpc-errors.js'
 import { DialError } from '../protocol/grpc/client/channel.js'

@@ -5,12 +5,12 @@
 //
 // The number of attempts and the delay between them are those of etcd's Go client.
 
+import { ContextError, isTimeout } from '../platform/abort/context-error.js'
 import { LinkedAbortController } from '../platform/abort/linked-abort.js'
-import { backoffMs, withJitter } from '../platform/backoff.js'
-import type { Clock } from '../platform/clock.js'
-import { ContextError, isTimeout } from '../platform/context-error.js'
-import { pause } from '../platform/pause.js'
 import type { Random } from '../platform/random.js'
+import { backoffMs, withJitter } from '../platform/time/backoff.js'
+import type { Clock } from '../platform/time/clock.js'
+import { pause } from '../platform/time/pause.js'
 import { quorumSize } from '../protocol/etcd/quorum-size.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 import { RpcError } from '../protocol/grpc/status.js'

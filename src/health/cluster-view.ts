@@ -25,10 +25,10 @@ import {
   routeAdvice,
   withoutScheme,
 } from '../connection/reach-member.js'
-import { isTimeout } from '../platform/context-error.js'
+import { isTimeout } from '../platform/abort/context-error.js'
 import { errorMessage } from '../platform/error-message.js'
 import { GeneralError } from '../platform/operating-error.js'
-import { waitAtMost } from '../platform/pause.js'
+import { waitAtMost } from '../platform/time/pause.js'
 import type { Member } from '../protocol/etcd/gen/rpc.js'
 import { hexId } from '../protocol/etcd/ids.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'

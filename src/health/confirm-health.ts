@@ -3,8 +3,8 @@
 // `assessCluster` suspects a violation, so a healthy cluster costs no further request.
 
 import type { ReadCheck } from '../connection/diagnosis/read-check.js'
-import type { Clock } from '../platform/clock.js'
-import { pause } from '../platform/pause.js'
+import type { Clock } from '../platform/time/clock.js'
+import { pause } from '../platform/time/pause.js'
 import { assessCluster, type ClusterHealth } from './cluster-health.js'
 import type { MemberView } from './cluster-view.js'
 

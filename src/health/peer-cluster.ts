@@ -2,7 +2,7 @@
 // of an incomplete restore: etcd serves no client until its cluster has a quorum, and a restored
 // cluster does not know the client URLs of a member that has not joined it.
 
-import { waitAtMost } from '../platform/pause.js'
+import { waitAtMost } from '../platform/time/pause.js'
 import type { Member } from '../protocol/etcd/gen/rpc.js'
 import type { UrlOwner } from './cluster-view.js'
 import { type HttpGetOptions, httpGet } from './http-get.js'

@@ -15,10 +15,10 @@ import fs from 'node:fs'
 import path from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { createGzip } from 'node:zlib'
-import { absolutePath } from './absolute-path.js'
-import type { DescriptorOutput } from './descriptor-output.js'
-import { localIsoTime } from './local-time.js'
-import { openNonBlockingOutput } from './non-blocking-output.js'
+import { absolutePath } from './files/absolute-path.js'
+import type { DescriptorOutput } from './streams/descriptor-output.js'
+import { openNonBlockingOutput } from './streams/non-blocking-output.js'
+import { localIsoTime } from './time/local-time.js'
 
 export interface LogRotation {
   sizeMaxBytes: number

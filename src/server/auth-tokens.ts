@@ -2,7 +2,7 @@
 // keys that it needs.
 
 import { errorMessage } from '../platform/error-message.js'
-import type { Files } from '../platform/files.js'
+import type { Files } from '../platform/files/files.js'
 import { normalizePem } from '../protocol/grpc/tls/pem.js'
 import { JwtTokens } from '../storage/auth/jwt.js'
 import { SimpleTokens, type TokenProvider } from '../storage/auth/token.js'

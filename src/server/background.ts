@@ -2,8 +2,8 @@
 // leader, watcher synchronization, lease expiry, lease checkpoints, auto-compaction, corruption
 // checks, and the check of the data directory.
 
-import type { Clock, Timer } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'
+import type { Clock, Timer } from '../platform/time/clock.js'
 import { LeaseCheckpointRequest } from '../protocol/etcd/gen/raft_internal.js'
 import * as rpc from '../protocol/etcd/gen/rpc.js'
 import { hexId } from '../protocol/etcd/ids.js'

@@ -8,8 +8,8 @@
 // check of the caller.
 
 import { setMaxListeners } from 'node:events'
-import type { Clock } from '../platform/clock.js'
 import { errorMessage } from '../platform/error-message.js'
+import type { Clock } from '../platform/time/clock.js'
 import {
   type HttpListener,
   type HttpListenerOptions,

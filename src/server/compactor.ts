@@ -3,9 +3,9 @@
 // between. `startAutoCompaction` makes the leader compact periodically, by age or by number of
 // revisions.
 
-import type { Clock, Timer } from '../platform/clock.js'
-import { hourMs } from '../platform/durations.js'
 import type { Log, LogFields } from '../platform/log.js'
+import type { Clock, Timer } from '../platform/time/clock.js'
+import { hourMs } from '../platform/time/durations.js'
 import { formatMilliseconds } from '../protocol/etcd/duration.js'
 import { isEtcdError } from '../protocol/etcd/rpc-errors.js'
 import type { Store } from '../storage/mvcc/store.js'

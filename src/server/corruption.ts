@@ -8,9 +8,9 @@
 // If one of the leader's checks finds a mismatch, the leader raises the CORRUPT alarm, which stops
 // writes so that the difference cannot grow. The rules are the same as in etcd.
 
-import type { Clock } from '../platform/clock.js'
 import type { Log, LogFields } from '../platform/log.js'
 import { GeneralError } from '../platform/operating-error.js'
+import type { Clock } from '../platform/time/clock.js'
 import { hexId } from '../protocol/etcd/ids.js'
 import { quorumSize } from '../protocol/etcd/quorum-size.js'
 import { isEtcdError } from '../protocol/etcd/rpc-errors.js'

@@ -2,7 +2,7 @@
 // configuration including defaults. Names and formats match etcd's, because users and programs
 // compare members by that line.
 import { availableParallelism, cpus } from 'node:os'
-import type { Files } from '../platform/files.js'
+import type { Files } from '../platform/files/files.js'
 import type { LogFields, LogValue } from '../platform/log.js'
 import { formatMilliseconds } from '../protocol/etcd/duration.js'
 import { etcdVersion, tsctlVersion } from '../protocol/etcd/version.js'

@@ -7,7 +7,7 @@
 // (etcd does so since 3.5). There may also briefly be no leader, or a new leader that does not
 // track expiry yet, so requests are retried until the request timeout expires.
 
-import type { Clock } from '../platform/clock.js'
+import type { Clock } from '../platform/time/clock.js'
 import { EtcdError, isEtcdError } from '../protocol/etcd/rpc-errors.js'
 import { type Caller, isAborted } from '../protocol/grpc/server/server.js'
 import type { LeaseCheckpoint, Lessor, RenewalAttempt } from '../storage/lease/lessor.js'

@@ -3,8 +3,8 @@
 // specific error. It also transfers leadership, either at a client's request or before the leader
 // stops, so that the other members do not have to wait for an election timeout.
 
-import type { Clock } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'
+import type { Clock } from '../platform/time/clock.js'
 import { formatMilliseconds } from '../protocol/etcd/duration.js'
 import { hexId } from '../protocol/etcd/ids.js'
 import { quorumSize } from '../protocol/etcd/quorum-size.js'

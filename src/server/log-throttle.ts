@@ -1,6 +1,6 @@
 // `LogThrottle` decides when to log a problem that recurs on every attempt: when it first occurs,
 // periodically while it lasts, and when it ends.
-import type { Clock } from '../platform/clock.js'
+import type { Clock } from '../platform/time/clock.js'
 
 /** How often a lasting problem is logged again. */
 const intervalMs = 10 * 60 * 1000

@@ -13,8 +13,8 @@
 // member cannot refuse what the others have committed. If that does not fit, the member stops with
 // a `HeapTooSmallError` shortly before V8 would abort it.
 import { totalmem } from 'node:os'
-import { oldGenerationLimitBytes } from '../platform/heap-limit.js'
-import { watchLiveHeap } from '../platform/live-heap.js'
+import { oldGenerationLimitBytes } from '../platform/memory/heap-limit.js'
+import { watchLiveHeap } from '../platform/memory/live-heap.js'
 import { OperatingError } from '../platform/operating-error.js'
 import { connectionLimiter } from '../protocol/grpc/server/connection-limiter.js'
 import type { MemoryUse } from '../storage/memory-use.js'

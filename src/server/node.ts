@@ -23,9 +23,9 @@
 // it becomes read-only instead: it applies its whole log, which holds every acknowledged write, and
 // serves reads from that state. It needs no election for this, which it could not record.
 
-import type { Clock, Timer } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'
 import { isDiskFullError } from '../platform/system-error.js'
+import type { Clock, Timer } from '../platform/time/clock.js'
 import {
   type ConfChange,
   type Entry,

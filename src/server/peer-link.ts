@@ -3,9 +3,9 @@
 // created here at the time of sending, from the state that has been applied by then.
 // `createPeerHandlers` serves incoming messages and requests.
 
-import type { Clock } from '../platform/clock.js'
-import type { Files } from '../platform/files.js'
+import type { Files } from '../platform/files/files.js'
 import { GeneralError } from '../platform/operating-error.js'
+import type { Clock } from '../platform/time/clock.js'
 import * as raft from '../protocol/etcd/gen/raft.js'
 import { etcdVersion } from '../protocol/etcd/version.js'
 import { planDatabase } from '../storage/bbolt/writer.js'

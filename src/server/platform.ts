@@ -1,7 +1,7 @@
 // `Platform` bundles the effects that a member depends on (files, clock, randomness and log), so
 // that tests can replace them.
-import { type Clock, systemClock } from '../platform/clock.js'
-import { type Files, systemFiles } from '../platform/files.js'
+
+import { type Files, systemFiles } from '../platform/files/files.js'
 import {
   createLineLog,
   type Log,
@@ -10,6 +10,7 @@ import {
   type ProcessLog,
 } from '../platform/log.js'
 import { type Random, systemRandom } from '../platform/random.js'
+import { type Clock, systemClock } from '../platform/time/clock.js'
 
 export interface Platform {
   files: Files

@@ -8,7 +8,7 @@
 //
 // Membership changes and a leader's own decisions, such as the expiry of a lease, are not repeated.
 
-import type { Clock } from '../platform/clock.js'
+import type { Clock } from '../platform/time/clock.js'
 import { bytesFieldSize, writeBytesField } from '../protocol/etcd/field-writer.js'
 import type { ConfChange } from '../protocol/etcd/gen/raft.js'
 import { type InternalRaftRequest, RequestHeader } from '../protocol/etcd/gen/raft_internal.js'

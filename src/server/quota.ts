@@ -2,8 +2,8 @@
 // of the database file is not measured, but estimated from the in-memory state. Like the size of a
 // real bbolt file, the estimate only grows until a defragmentation releases the freed pages.
 
-import type { Clock } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'
+import type { Clock } from '../platform/time/clock.js'
 import {
   AlarmRequest_AlarmAction as AlarmAction,
   AlarmRequest,

@@ -15,8 +15,8 @@
 // context is pending, and it counts a late heartbeat response for an earlier request with the same
 // context as a confirmation, which can make a read stale.
 
-import type { Clock } from '../platform/clock.js'
 import type { Log } from '../platform/log.js'
+import type { Clock } from '../platform/time/clock.js'
 import { formatMilliseconds } from '../protocol/etcd/duration.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 

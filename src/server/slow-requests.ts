@@ -8,8 +8,8 @@
 // The caller measures the duration and compares it with `applyThresholdMs` or `callThresholdMs`, so
 // fast requests cause no work here.
 
-import type { Clock } from '../platform/clock.js'
 import type { Log, LogFields } from '../platform/log.js'
+import type { Clock } from '../platform/time/clock.js'
 import { formatMilliseconds } from '../protocol/etcd/duration.js'
 import type { InternalRaftRequest } from '../protocol/etcd/gen/raft_internal.js'
 import {

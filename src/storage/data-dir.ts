@@ -13,7 +13,7 @@
 // the server checks that the database matches the WAL, because only the server has the index at
 // which the database was written.
 import path from 'node:path'
-import type { Files } from '../platform/files.js'
+import type { Files } from '../platform/files/files.js'
 import type { Log } from '../platform/log.js'
 import { hasErrorCode } from '../platform/operating-error.js'
 import { isDiskFullError } from '../platform/system-error.js'

@@ -10,9 +10,9 @@
 // From then on, every change through `files` fails. A false alarm would stop a healthy server, so
 // whatever cannot be determined counts as no mismatch.
 import path from 'node:path'
-import { systemClock } from '../platform/clock.js'
-import type { FileHandle, FileStat, Files } from '../platform/files.js'
+import type { FileHandle, FileStat, Files } from '../platform/files/files.js'
 import type { Log } from '../platform/log.js'
+import { systemClock } from '../platform/time/clock.js'
 import { DataDirLostError, DirInUseError } from './errors.js'
 import { findSegmentLockedByEtcd, lockSegmentAgainstEtcd } from './etcd-lock.js'
 import { guardFiles } from './guarded-files.js'

@@ -4,15 +4,15 @@
 // the file also has the start time and the boot ID, and elsewhere the owner holds a file lock
 // on it. A process in another container can be seen only through a lock that the kernel holds.
 import path from 'node:path'
-import type { FlockOptions } from '../platform/file-locks.js'
-import type { Files } from '../platform/files.js'
+import type { FlockOptions } from '../platform/files/file-locks.js'
+import type { Files } from '../platform/files/files.js'
 import { GeneralError } from '../platform/operating-error.js'
 import {
   processExists,
   readProcessIdentity,
   readTrimmedFile,
   waitForExit,
-} from '../platform/process-state.js'
+} from '../platform/process/process-state.js'
 import { isDiskFullError } from '../platform/system-error.js'
 import { DataDirError, DirInUseError, toDataDirError } from './errors.js'
 

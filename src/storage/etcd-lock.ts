@@ -2,9 +2,9 @@
 // Linux, etcd has a flock(2) lock on its database, and an OFD lock on each WAL segment in use.
 // /proc/locks lists both by inode, but hides the first from other containers. Elsewhere,
 // `FileLocks.isHeld` tests etcd's locks.
-import type { LockState } from '../platform/file-locks.js'
-import type { FileHandle, FileStat, Files } from '../platform/files.js'
-import { readTrimmedFile, waitForExit } from '../platform/process-state.js'
+import type { LockState } from '../platform/files/file-locks.js'
+import type { FileHandle, FileStat, Files } from '../platform/files/files.js'
+import { readTrimmedFile, waitForExit } from '../platform/process/process-state.js'
 
 export interface LockedFile {
   file: string

@@ -1,5 +1,5 @@
 // This module wraps `Files`, so that no code can change a file without the consent of a guard.
-import type { FileHandle, Files } from '../platform/files.js'
+import type { FileHandle, Files } from '../platform/files/files.js'
 
 interface Checks {
   /** Rejects if the paths must no longer be used. */

@@ -4,9 +4,10 @@
 //
 // The lock file of dir-lock.ts is always taken too. Earlier releases know only that file, and it is
 // the fallback where the kernel's lock is not available.
-import { systemClock } from '../platform/clock.js'
-import type { KernelLock } from '../platform/file-locks.js'
-import type { Files } from '../platform/files.js'
+
+import type { KernelLock } from '../platform/files/file-locks.js'
+import type { Files } from '../platform/files/files.js'
+import { systemClock } from '../platform/time/clock.js'
 import { acquireLock, findLiveHolder, inUseError, type LockOwner, type Unlock } from './dir-lock.js'
 
 export interface MemberLock {

@@ -4,7 +4,7 @@
 // etcd finds a WAL and does not bootstrap a new member. Because it is a directory, etcd can neither
 // read nor repair that WAL, and exits.
 import path from 'node:path'
-import type { Files } from '../platform/files.js'
+import type { Files } from '../platform/files/files.js'
 import { DataDirError } from './errors.js'
 
 /** Persisted format: the name of the marker in the WAL directory. */

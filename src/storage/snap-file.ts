@@ -16,10 +16,10 @@
 // not round them.
 
 import { errorMessage } from '../platform/error-message.js'
-import type { Files } from '../platform/files.js'
+import type { Files } from '../platform/files/files.js'
+import { replaceFileWith } from '../platform/files/replace-file.js'
 import type { Log } from '../platform/log.js'
 import { GeneralError } from '../platform/operating-error.js'
-import { replaceFileWith } from '../platform/replace-file.js'
 import { type ConfState, Snapshot } from '../protocol/etcd/gen/raft.js'
 import { SnapFile as SnapFileMessage } from '../protocol/etcd/gen/wal.js'
 import { hexId } from '../protocol/etcd/ids.js'

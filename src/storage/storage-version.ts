@@ -2,7 +2,7 @@
 // written for. Databases have recorded it since etcd 3.6. An older etcd refuses to open a newer
 // database, because it could misinterpret data that it does not support.
 
-import type { Files } from '../platform/files.js'
+import type { Files } from '../platform/files/files.js'
 import { clusterVersion } from '../protocol/etcd/version.js'
 import { type Database, openDatabase } from './bbolt/reader.js'
 import { DataDirError } from './errors.js'

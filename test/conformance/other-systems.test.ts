@@ -2,7 +2,7 @@
 // files. `npm run check:wine` runs the same steps with Windows' Node.
 import { chmod, readdir, stat, writeFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
-import type { Files } from '../../src/platform/files.js'
+import type { Files } from '../../src/platform/files/files.js'
 import { acquireLock, currentProcessOwner } from '../../src/storage/dir-lock.js'
 import { lastLine, type RunOptions, run } from '../cli/framework/run.js'
 import { temporaryDir } from '../storage/bbolt/databases.js'

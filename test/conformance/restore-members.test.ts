@@ -2,7 +2,7 @@
 // same backup by a command of its own, while the backup grows, and etcd is started on the results.
 import { expect, test } from 'vitest'
 import { createFolderStore } from '../../src/data/backup/store/store.js'
-import { systemFiles } from '../../src/platform/files.js'
+import { systemFiles } from '../../src/platform/files/files.js'
 import { run } from '../cli/framework/run.js'
 import { startTestAgent } from '../data/backup/test-agent.js'
 import { startBackedUpCluster } from '../data/keyspace/deleted/backed-up-cluster.js'

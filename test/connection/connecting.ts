@@ -1,8 +1,8 @@
 // This module opens connections for tests. They use the default values of the flags, except for a
 // long dial timeout that lets a busy machine log in.
 import { type ConnectDeps, type Connection, connect } from '../../src/connection/connect.js'
-import { systemClock } from '../../src/platform/clock.js'
 import { systemRandom } from '../../src/platform/random.js'
+import { systemClock } from '../../src/platform/time/clock.js'
 import { type ConnectOptions, withSecrets } from '../../src/sdk/client/connect.js'
 import { createManualClock, type ManualClock } from '../support/manual-clock.js'
 

@@ -2,8 +2,8 @@
 // produce on demand.
 
 import { probes } from '../../src/connection/channel/probes.js'
-import { systemClock } from '../../src/platform/clock.js'
 import { silentLog } from '../../src/platform/log.js'
+import { systemClock } from '../../src/platform/time/clock.js'
 import {
   createGrpcServer,
   type ServerCall,

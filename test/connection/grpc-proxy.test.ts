@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import type { Connection } from '../../src/connection/connect.js'
 import { openChangeFeed } from '../../src/data/backup/agent/change-feed.js'
-import { systemClock } from '../../src/platform/clock.js'
+import { systemClock } from '../../src/platform/time/clock.js'
 import { openEnd } from '../../src/protocol/etcd/key-order.js'
 import { prefixRange } from '../../src/protocol/etcd/key-range.js'
 import { run } from '../cli/framework/run.js'

@@ -2,10 +2,10 @@
 
 import { expect, test } from 'vitest'
 import { withRetry } from '../../src/connection/retry.js'
-import { withJitter } from '../../src/platform/backoff.js'
-import { ContextError } from '../../src/platform/context-error.js'
-import { pause } from '../../src/platform/pause.js'
+import { ContextError } from '../../src/platform/abort/context-error.js'
 import type { Random } from '../../src/platform/random.js'
+import { withJitter } from '../../src/platform/time/backoff.js'
+import { pause } from '../../src/platform/time/pause.js'
 import { RpcError, Status } from '../../src/protocol/grpc/status.js'
 import { createManualClock } from '../support/manual-clock.js'
 import { failure } from './connecting.js'

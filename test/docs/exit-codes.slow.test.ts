@@ -2,7 +2,7 @@
 // built program exits as the page says.
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { ExitCode } from '../../src/platform/exit-codes.js'
+import { ExitCode } from '../../src/platform/process/exit-codes.js'
 import { repetitions } from '../support/repetitions.js'
 import { needsBash } from '../support/system-programs.js'
 import { recordTranscripts } from './transcript.js'

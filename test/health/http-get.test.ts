@@ -5,7 +5,7 @@ import { createServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import { httpGet } from '../../src/health/http-get.js'
-import { systemClock } from '../../src/platform/clock.js'
+import { systemClock } from '../../src/platform/time/clock.js'
 import { defaults } from '../connection/connecting.js'
 import { tlsFixture } from '../support/tls-fixture.js'
 

@@ -18,7 +18,7 @@ import {
   writeVerification,
 } from '../../src/data/backup/format/verification-record.js'
 import { createFolderStore } from '../../src/data/backup/store/store.js'
-import { systemFiles } from '../../src/platform/files.js'
+import { systemFiles } from '../../src/platform/files/files.js'
 import { currentProcessOwner } from '../../src/storage/dir-lock.js'
 import { liveRun } from '../cli/framework/live-run.js'
 import { run } from '../cli/framework/run.js'

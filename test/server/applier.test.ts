@@ -2,9 +2,9 @@
 // when replayed after a restart, and entries whose request ID matches a different pending local
 // request.
 import { expect, test } from 'vitest'
-import { systemClock } from '../../src/platform/clock.js'
 import { silentLog } from '../../src/platform/log.js'
 import { systemRandom as random } from '../../src/platform/random.js'
+import { systemClock } from '../../src/platform/time/clock.js'
 import { ConfChange, type Entry, EntryType } from '../../src/protocol/etcd/gen/raft.js'
 import { InternalRaftRequest } from '../../src/protocol/etcd/gen/raft_internal.js'
 import { PutRequest } from '../../src/protocol/etcd/gen/rpc.js'

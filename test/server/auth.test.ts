@@ -4,7 +4,7 @@
 import { cp, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { systemClock } from '../../src/platform/clock.js'
+import { systemClock } from '../../src/platform/time/clock.js'
 import { Permission_Type as Type } from '../../src/protocol/etcd/gen/auth.js'
 import * as rpc from '../../src/protocol/etcd/gen/rpc.js'
 import { AdvancingClock } from '../../src/sdk/test-server/clock.js'

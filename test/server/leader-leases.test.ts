@@ -3,7 +3,7 @@
 // client's request must retry while the leader changes. The other member responds over a real peer
 // port.
 import { describe, expect, test } from 'vitest'
-import { systemClock } from '../../src/platform/clock.js'
+import { systemClock } from '../../src/platform/time/clock.js'
 import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
 import { LeaderLeases } from '../../src/server/leader-leases.js'
 import { Lessor } from '../../src/storage/lease/lessor.js'

@@ -1,7 +1,7 @@
 // A scaled-down version of the watcher benchmark. It holds watchers and leases during a stream of
 // writes, includes a client that does not read, and checks what remains in memory afterwards.
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { systemClock } from '../../src/platform/clock.js'
+import { systemClock } from '../../src/platform/time/clock.js'
 import { AdvancingClock } from '../../src/sdk/test-server/clock.js'
 import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
 import {

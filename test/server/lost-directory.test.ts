@@ -1,7 +1,7 @@
 // Tests what a single member still does after it has lost its data directory.
 import { cp, readFile, rename } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
-import { type Clock, systemClock } from '../../src/platform/clock.js'
+import { type Clock, systemClock } from '../../src/platform/time/clock.js'
 import { liveTsctl } from '../cli/framework/live-tsctl.js'
 import { eventually } from '../support/cluster.js'
 import { startEmbedded } from '../support/embedded.js'

@@ -1,10 +1,10 @@
 // Replays the WAL of a stopped server from its start, entry by entry. This shows the revision at
 // which each request was really applied, independently of the responses that clients received.
 
-import { systemClock } from '../../src/platform/clock.js'
-import { systemFiles } from '../../src/platform/files.js'
+import { systemFiles } from '../../src/platform/files/files.js'
 import { silentLog } from '../../src/platform/log.js'
 import { systemRandom } from '../../src/platform/random.js'
+import { systemClock } from '../../src/platform/time/clock.js'
 import { EntryType } from '../../src/protocol/etcd/gen/raft.js'
 import { InternalRaftRequest } from '../../src/protocol/etcd/gen/raft_internal.js'
 import { Applier, type Outcome } from '../../src/server/apply.js'

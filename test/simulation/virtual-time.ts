@@ -1,7 +1,7 @@
 // `VirtualTime` is the scheduler of a simulation. It runs events one at a time in time order, and
 // lets all resulting promises settle before the next event. Nothing in a simulation waits for real
 // I/O, so the same calls always produce the same order.
-import type { Clock, Timer } from '../../src/platform/clock.js'
+import type { Clock, Timer } from '../../src/platform/time/clock.js'
 
 interface ScheduledEvent {
   readonly at: number

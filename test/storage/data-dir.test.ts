@@ -7,7 +7,7 @@ import { mkdtemp, readFile, rm, stat, symlink, writeFile } from 'node:fs/promise
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { type Files, systemFiles } from '../../src/platform/files.js'
+import { type Files, systemFiles } from '../../src/platform/files/files.js'
 import { type LogFields, silentLog } from '../../src/platform/log.js'
 import { type DataDir, openDataDir } from '../../src/storage/data-dir.js'
 import { currentProcessOwner, type LockOwner } from '../../src/storage/dir-lock.js'

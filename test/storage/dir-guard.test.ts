@@ -1,7 +1,7 @@
 // Tests what `DirGuard` takes for the loss of a data directory, and what it does not.
 import fs from 'node:fs/promises'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { type FileStat, type Files, systemFiles } from '../../src/platform/files.js'
+import { type FileStat, type Files, systemFiles } from '../../src/platform/files/files.js'
 import { openDataDir } from '../../src/storage/data-dir.js'
 import { DataDirLostError } from '../../src/storage/errors.js'
 import { createWal } from '../../src/storage/wal/open.js'

@@ -3,7 +3,7 @@ import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { type Files, systemFiles } from '../../src/platform/files.js'
+import { type Files, systemFiles } from '../../src/platform/files/files.js'
 import { silentLog } from '../../src/platform/log.js'
 import { openDataDir } from '../../src/storage/data-dir.js'
 

@@ -1,6 +1,6 @@
 // Tests how a lock in /proc/locks is attributed to a file. data-dir.test.ts uses real locks.
 import { expect, test } from 'vitest'
-import { type FileStat, type Files, systemFiles } from '../../src/platform/files.js'
+import { type FileStat, type Files, systemFiles } from '../../src/platform/files/files.js'
 import { findFileLockedByEtcd, isDatabaseVisiblyLocked } from '../../src/storage/etcd-lock.js'
 
 test.for([

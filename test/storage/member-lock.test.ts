@@ -9,9 +9,9 @@ import {
   rewriteDatabase,
   withLockedDatabase,
 } from '../../src/data/snapshot/member/stopped-member.js'
-import { systemClock } from '../../src/platform/clock.js'
-import { systemFiles as files } from '../../src/platform/files.js'
+import { systemFiles as files } from '../../src/platform/files/files.js'
 import { silentLog } from '../../src/platform/log.js'
+import { systemClock } from '../../src/platform/time/clock.js'
 import { saveDatabase } from '../../src/storage/bbolt/writer.js'
 import { lockMember, memberLockFile } from '../../src/storage/member-lock.js'
 import { holdLock, needsFlock } from '../support/kernel-locks.js'

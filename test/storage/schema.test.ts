@@ -2,7 +2,7 @@
 // 64-bit IDs that do not fit in a JavaScript number.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { systemFiles } from '../../src/platform/files.js'
+import { systemFiles } from '../../src/platform/files/files.js'
 import { hexId } from '../../src/protocol/etcd/ids.js'
 import { openDatabase } from '../../src/storage/bbolt/reader.js'
 import {

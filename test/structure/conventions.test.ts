@@ -39,18 +39,19 @@ const bans: readonly Ban[] = [
   {
     pattern:
       /\.(get(Date|Day|FullYear|Hours|Minutes|Month|TimezoneOffset)|setHours|to(Date|Time)String)\(/,
-    advice: 'the runtimes misread TZ, so use src/platform/local-time.ts',
-    appliesTo: (file) => isSource(file) && file.name !== 'src/platform/local-time.ts',
+    advice: 'the runtimes misread TZ, so use src/platform/time/local-time.ts',
+    appliesTo: (file) => isSource(file) && file.name !== 'src/platform/time/local-time.ts',
   },
   {
     pattern: /\bstd(out|err)\.(columns|rows)\b/,
-    advice: 'a terminal may report 0, so use src/platform/terminal-size.ts',
+    advice: 'a terminal may report 0, so use src/platform/streams/terminal-size.ts',
     appliesTo: inInnerSource,
   },
   {
     pattern: /\bpath\.resolve\(/,
-    advice: 'it is wrong in a deleted working directory, so use src/platform/absolute-path.ts',
-    appliesTo: (file) => isSource(file) && file.name !== 'src/platform/absolute-path.ts',
+    advice:
+      'it is wrong in a deleted working directory, so use src/platform/files/absolute-path.ts',
+    appliesTo: (file) => isSource(file) && file.name !== 'src/platform/files/absolute-path.ts',
   },
   { pattern: /\bconsole\./, advice: 'write through the command context', appliesTo: isSource },
   {
@@ -124,7 +125,7 @@ const bareErrorPattern = /(?<!Object\.assign\()\bnew (Range)?Error\((?!\s*['`]in
 
 /** These errors of the libraries are released, and programs may compare their classes. */
 const hasReleasedErrors = (name: string): boolean =>
-  name === 'src/platform/url-scheme.ts' || name.startsWith('src/sdk/test-server/')
+  name === 'src/platform/files/url-scheme.ts' || name.startsWith('src/sdk/test-server/')
 
 function bareErrors({ name, text }: SourceFile): string[] {
   if (hasReleasedErrors(name)) return []

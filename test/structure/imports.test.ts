@@ -69,7 +69,7 @@ const finerRules: readonly FinerRule[] = [
   {
     from: /^cli\/ui\/web\/(?!assets\.ts)/,
     forbidden:
-      /^(?!cli\/ui\/(web|model)\/|cli\/framework\/hints\/shell-quote|cli\/output\/(tables\/fitting|text\/numbers)|data\/values\/(json-|invisible)|platform\/(plural|durations|operating-error))/,
+      /^(?!cli\/ui\/(web|model)\/|cli\/framework\/hints\/shell-quote|cli\/output\/(tables\/fitting|text\/numbers)|data\/values\/(json-|invisible)|platform\/(plural|time\/durations|operating-error))/,
     reason: 'the web UI runs in a browser',
   },
   {

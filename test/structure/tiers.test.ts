@@ -15,7 +15,7 @@ test.each([
   ['cli/output/golden.test.ts', 'core test scheduled'],
   ['cli/ui/web/page.costly.test.ts', 'costly remaining test scheduled'],
   // These skip tests without GNU's `date` and without root.
-  ['platform/time-zone.test.ts', 'core remaining test scheduled'],
+  ['platform/time/time-zone.test.ts', 'core remaining test scheduled'],
   ['data/claim/claim.test.ts', 'core remaining test scheduled'],
   ['server/load.scheduled.test.ts', 'scheduled'],
 ])('%s runs in the modes: %s', (file, expected) => {

@@ -2,10 +2,10 @@
 // is several times cheaper than a process for each member. A stall of the machine also stops all
 // these members alike, and counts as one Raft tick, so it causes no election among them.
 import { parseServerSettings } from '../../src/cli/commands/server/flags.js'
-import { systemClock } from '../../src/platform/clock.js'
-import { systemFiles } from '../../src/platform/files.js'
+import { systemFiles } from '../../src/platform/files/files.js'
 import { createLineLog } from '../../src/platform/log.js'
 import { systemRandom } from '../../src/platform/random.js'
+import { systemClock } from '../../src/platform/time/clock.js'
 import { resolveServerConfig, type ServerConfig } from '../../src/server/config.js'
 import { type Server, startServer } from '../../src/server/server.js'
 import {

@@ -1,6 +1,6 @@
 // This module waits for the Raft snapshots of a real etcd. etcd writes them in the background, so
 // the writes that cause one can be acknowledged long before it is on disk.
-import { systemFiles } from '../../src/platform/files.js'
+import { systemFiles } from '../../src/platform/files/files.js'
 import { silentLog } from '../../src/platform/log.js'
 import { readWalSnapshots } from '../../src/storage/wal/reader.js'
 import { eventually } from './cluster.js'

@@ -11,7 +11,7 @@
 // always survives. Handles opened before a crash are invalid after it. Ranges that were never
 // written are not stored, so preallocated files use no memory.
 import path from 'node:path'
-import type { FileHandle, FileStat, Files, OpenMode } from '../../src/platform/files.js'
+import type { FileHandle, FileStat, Files, OpenMode } from '../../src/platform/files/files.js'
 import { FakeDir, FakeFile, wholeSectors } from './fake-disk.js'
 
 export interface FakeFilesOptions {

@@ -1,6 +1,6 @@
 // This module wraps a file system so that a test can simulate a full disk. While `isFull` is set,
 // every write fails with ENOSPC.
-import type { FileHandle, Files } from '../../src/platform/files.js'
+import type { FileHandle, Files } from '../../src/platform/files/files.js'
 
 export interface FillingFiles extends Files {
   isFull: boolean

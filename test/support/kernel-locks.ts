@@ -1,6 +1,6 @@
 // This module lets a test hold one of Linux's locks, as another program would.
 import { expect, onTestFinished } from 'vitest'
-import { systemFiles } from '../../src/platform/files.js'
+import { systemFiles } from '../../src/platform/files/files.js'
 import { findProgram } from './find-program.js'
 import { needsInstalled, needsLinux } from './skipping.js'
 

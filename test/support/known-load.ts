@@ -1,7 +1,7 @@
 // This module writes a load with known rates, against which the figures of `tsctl top` are checked.
 import type { Connection } from '../../src/connection/connect.js'
-import { systemClock as clock } from '../../src/platform/clock.js'
-import { pause } from '../../src/platform/pause.js'
+import { systemClock as clock } from '../../src/platform/time/clock.js'
+import { pause } from '../../src/platform/time/pause.js'
 
 export interface Writer {
   readonly perSecond: number

@@ -1,5 +1,5 @@
 // This clock runs in real time, and a test can set its wall time or suspend its process.
-import { type Clock, repeatAfter, systemClock } from '../../src/platform/clock.js'
+import { type Clock, repeatAfter, systemClock } from '../../src/platform/time/clock.js'
 
 export interface MachineClock extends Clock {
   /** Sets the wall clock. A sleep of the machine looks like a step forward. */

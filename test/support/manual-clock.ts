@@ -1,6 +1,6 @@
 // `ManualClock` is a clock that moves only when a test calls `advance()`, which runs the due
 // callbacks in time order.
-import { type Clock, repeatAfter, type Timer } from '../../src/platform/clock.js'
+import { type Clock, repeatAfter, type Timer } from '../../src/platform/time/clock.js'
 
 export interface ManualClock extends Clock {
   advance(ms: number): void

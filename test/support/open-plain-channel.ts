@@ -1,8 +1,8 @@
 // This module opens a minimal gRPC channel for tests: no size limits, keepalive pings or TLS, and
 // the system clock.
 
-import { systemClock } from '../../src/platform/clock.js'
 import { systemRandom } from '../../src/platform/random.js'
+import { systemClock } from '../../src/platform/time/clock.js'
 import {
   type Address,
   type ChannelOptions,

@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs'
 import { symlink } from 'node:fs/promises'
 import { onTestFinished, type TestContext } from 'vitest'
-import { createFileLocks, type OpenWithFlags } from '../../src/platform/file-locks.js'
-import { type Files, systemFiles } from '../../src/platform/files.js'
+import { createFileLocks, type OpenWithFlags } from '../../src/platform/files/file-locks.js'
+import { type Files, systemFiles } from '../../src/platform/files/files.js'
 
 export const isWindows = process.platform === 'win32'
 

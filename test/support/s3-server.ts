@@ -17,7 +17,7 @@ import {
   S3Client,
 } from '@aws-sdk/client-s3'
 import { describe } from 'vitest'
-import { withEnvironmentVariables } from '../../src/platform/environment.js'
+import { withEnvironmentVariables } from '../../src/platform/process/environment.js'
 import { findProgram } from './find-program.js'
 import { freePorts } from './free-ports.js'
 import { skipWhen } from './skipping.js'

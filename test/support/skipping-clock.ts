@@ -1,5 +1,5 @@
 // This clock skips each delay instead of waiting for it, for code that calls only stubs.
-import { type Clock, systemClock } from '../../src/platform/clock.js'
+import { type Clock, systemClock } from '../../src/platform/time/clock.js'
 
 export function skippingClock(): Clock {
   let nowMs = 0

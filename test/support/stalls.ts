@@ -4,7 +4,7 @@
 //
 // Other processes keep the real time, so a lease on a real etcd still needs a long TTL.
 import { beforeAll } from 'vitest'
-import { type Clock, repeatAfter, systemClock } from '../../src/platform/clock.js'
+import { type Clock, repeatAfter, systemClock } from '../../src/platform/time/clock.js'
 
 /** An idle process reads the clock at this interval, so a longer gap means that it did not run. */
 const sampleIntervalMs = 20

@@ -1,6 +1,6 @@
 // This helper lets a test set the wall clock of the code that runs in the test process.
 import { beforeAll } from 'vitest'
-import { systemClock } from '../../src/platform/clock.js'
+import { systemClock } from '../../src/platform/time/clock.js'
 
 /**
  * Returns a function that steps the wall time of `systemClock`, for the tests of the calling file.

@@ -2,7 +2,7 @@
 // saved under a name.
 
 import { parseS3Location } from '../../data/s3/location.js'
-import { absolutePath } from '../../platform/absolute-path.js'
+import { absolutePath } from '../../platform/files/absolute-path.js'
 import { listWithoutUserInfo } from '../../platform/user-info.js'
 import type { ArgsDeclaration } from '../framework/arguments/declaration.js'
 import { emptyMeans, textOf } from '../framework/arguments/flag-values.js'

@@ -3,7 +3,7 @@
 // --data-dir, the command defragments the file of a stopped member.
 
 import { errorMessage } from '../../platform/error-message.js'
-import { ExitCode } from '../../platform/exit-codes.js'
+import { ExitCode } from '../../platform/process/exit-codes.js'
 import { formatGoDuration } from '../../protocol/etcd/duration.js'
 import {
   elapsedNs,

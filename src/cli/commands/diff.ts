@@ -14,7 +14,7 @@ import { withReplacedPrefix } from '../../data/keyspace/plans/plan.js'
 import { readRanges } from '../../data/keyspace/sources/read-ranges.js'
 import type { Source } from '../../data/keyspace/sources/source.js'
 import type { SourceSpec } from '../../data/keyspace/sources/source-spec.js'
-import { ExitCode } from '../../platform/exit-codes.js'
+import { ExitCode } from '../../platform/process/exit-codes.js'
 import { anyText } from '../framework/arguments/flag-values.js'
 import { argToBytes, CommandExit, defineCommand, UsageError } from '../framework/command.js'
 import {

@@ -4,7 +4,7 @@
 import { planChange } from '../../data/keyspace/plans/plan.js'
 import { indentForEditing } from '../../data/values/json-layout.js'
 import { textOf } from '../../data/values/value-kind.js'
-import { startChild } from '../../platform/child-process.js'
+import { startChild } from '../../platform/process/child-process.js'
 import {
   argToBytes,
   type CommandContext,

@@ -6,7 +6,7 @@ import { ConnectionError, UnsupportedError } from '../../connection/errors.js'
 import type { ReachedMember } from '../../connection/reach-member.js'
 import { shortageOf } from '../../health/member-status.js'
 import { errorMessage } from '../../platform/error-message.js'
-import { ExitCode } from '../../platform/exit-codes.js'
+import { ExitCode } from '../../platform/process/exit-codes.js'
 import type {
   AlarmMember,
   HashKVResponse,

@@ -16,9 +16,9 @@ import {
   type TimedSession,
 } from '../../connection/concurrency/session.js'
 import type { Connection } from '../../connection/connect.js'
-import type { ChildExit } from '../../platform/child-process.js'
-import { ContextError } from '../../platform/context-error.js'
-import { ExitCode } from '../../platform/exit-codes.js'
+import { ContextError } from '../../platform/abort/context-error.js'
+import type { ChildExit } from '../../platform/process/child-process.js'
+import { ExitCode } from '../../platform/process/exit-codes.js'
 import { describeEmpty } from '../framework/arguments/declaration.js'
 import { anyText, parseSafeInt, parseShortDurationMs } from '../framework/arguments/flag-values.js'
 import { durationToSeconds } from '../framework/arguments/ttl-argument.js'

@@ -5,14 +5,14 @@
 // in a short form on a terminal. The client endpoints are printed to standard output once the
 // server is ready, unless that would mix with the log.
 
-import { startChild } from '../../platform/child-process.js'
-import { systemClock } from '../../platform/clock.js'
-import { ExitCode } from '../../platform/exit-codes.js'
-import { systemFiles } from '../../platform/files.js'
+import { systemFiles } from '../../platform/files/files.js'
 import type { Log } from '../../platform/log.js'
 import { OperatingError } from '../../platform/operating-error.js'
+import { startChild } from '../../platform/process/child-process.js'
+import { ExitCode } from '../../platform/process/exit-codes.js'
 import { systemRandom } from '../../platform/random.js'
 import { formatSystemError } from '../../platform/system-error.js'
+import { systemClock } from '../../platform/time/clock.js'
 import { etcdVersion } from '../../protocol/etcd/version.js'
 import { resolveServerConfig, type ServerConfig } from '../../server/config.js'
 import { effectiveConfigLogFields } from '../../server/effective-config.js'

@@ -10,7 +10,7 @@ import {
   summarizeCluster,
 } from '../../health/health-summary.js'
 import { nameOrId } from '../../health/member-status.js'
-import { pause } from '../../platform/pause.js'
+import { pause } from '../../platform/time/pause.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { parseShortDurationMs } from '../framework/arguments/flag-values.js'
 import { surveyHealth } from '../framework/cluster/member-survey.js'

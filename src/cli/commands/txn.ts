@@ -9,7 +9,7 @@
 //   put key1 "created-key1"
 //   put key2 "some extra key"
 
-import { ExitCode } from '../../platform/exit-codes.js'
+import { ExitCode } from '../../platform/process/exit-codes.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
 import { readLines } from '../framework/arguments/input-lines.js'
 import {

@@ -4,9 +4,9 @@
 import { waitForLogin } from '../../connection/auth/login.js'
 import type { Connection } from '../../connection/connection.js'
 import { ConnectionError, needsReread } from '../../connection/errors.js'
+import { ContextError } from '../../platform/abort/context-error.js'
 import { LinkedAbortController } from '../../platform/abort/linked-abort.js'
-import type { Timer } from '../../platform/clock.js'
-import { ContextError } from '../../platform/context-error.js'
+import type { Timer } from '../../platform/time/clock.js'
 import { Event_EventType } from '../../protocol/etcd/gen/kv.js'
 import { prefixRange } from '../../protocol/etcd/key-range.js'
 import {

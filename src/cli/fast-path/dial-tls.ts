@@ -1,9 +1,9 @@
 // This module opens the TLS connection for the fast path, which runs the simplest commands without
 // loading the full CLI. It is loaded lazily, together with the TLS code.
 
-import type { Clock } from '../../platform/clock.js'
+import { isRegularFile, readSmallFile } from '../../platform/files/small-file.js'
 import { GeneralError } from '../../platform/operating-error.js'
-import { isRegularFile, readSmallFile } from '../../platform/small-file.js'
+import type { Clock } from '../../platform/time/clock.js'
 import type { Address } from '../../protocol/grpc/address.js'
 import type { SecureSocket } from '../../protocol/grpc/client/client-socket.js'
 import { SecureDialer } from '../../protocol/grpc/tls/secure-dial.js'

@@ -3,7 +3,7 @@
 // distant cluster ties, and the read is waited for. A frozen or cut-off member loses. The module is
 // loaded lazily, because a read on a healthy cluster does not need it.
 
-import type { Clock, Timer } from '../../platform/clock.js'
+import type { Clock, Timer } from '../../platform/time/clock.js'
 import { encodeBytesField } from '../../protocol/etcd/field-writer.js'
 import type { Address } from '../../protocol/grpc/address.js'
 import { Status } from '../../protocol/grpc/status.js'

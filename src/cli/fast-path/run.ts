@@ -2,8 +2,8 @@
 // request and prints a successful response. Error messages, retries and hints are left to the full
 // CLI.
 
-import type { Clock } from '../../platform/clock.js'
-import type { OutputStream } from '../../platform/descriptor-output.js'
+import type { OutputStream } from '../../platform/streams/descriptor-output.js'
+import type { Clock } from '../../platform/time/clock.js'
 import type { FastPathResult } from '../framework/fast-path-result.js'
 import type { FastCommand } from './commands.js'
 import { callOnce } from './single-call.js'

@@ -13,8 +13,8 @@
 // If there are other endpoints, a write also waits for the response to a probe, as in the full CLI
 // (see `server-probe.ts`). That response arrives in the same round trip as the SETTINGS.
 
-import type { Clock, Timer } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
+import type { Clock, Timer } from '../../platform/time/clock.js'
 import { probePath } from '../../protocol/etcd/probe-path.js'
 import { apiVersion } from '../../protocol/etcd/version.js'
 import { type Address, formatAddress } from '../../protocol/grpc/address.js'

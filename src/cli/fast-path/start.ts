@@ -6,9 +6,9 @@
 // falls back to the full CLI without having changed anything; or it passes the result of its call
 // to the full CLI, which reports it.
 
-import { systemClock } from '../../platform/clock.js'
-import { ignoreSignalsAsGoDoes } from '../../platform/ignored-signals.js'
-import { createStdoutStream, isTerminal } from '../../platform/own-output.js'
+import { ignoreSignalsAsGoDoes } from '../../platform/process/ignored-signals.js'
+import { createStdoutStream, isTerminal } from '../../platform/streams/own-output.js'
+import { systemClock } from '../../platform/time/clock.js'
 import type { FastPathResult } from '../framework/fast-path-result.js'
 import { programName } from '../framework/process/program.js'
 import { parseFastCommand } from './commands.js'

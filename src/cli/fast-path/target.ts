@@ -9,7 +9,7 @@
 //
 // TLS is supported only with --cacert.
 
-import { isRegularFile } from '../../platform/small-file.js'
+import { isRegularFile } from '../../platform/files/small-file.js'
 import type { Address } from '../../protocol/grpc/address.js'
 import type { Environment } from '../framework/command.js'
 import { loadSelectedContext, selectContext } from '../framework/contexts/current.js'

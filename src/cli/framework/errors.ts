@@ -1,7 +1,7 @@
 // This module defines the errors of commands, and decides the exit code of every error.
 
-import { ExitCode } from '../../platform/exit-codes.js'
 import { OperatingError, type OperatingErrorOptions } from '../../platform/operating-error.js'
+import { ExitCode } from '../../platform/process/exit-codes.js'
 
 /** The name of an exit code other than 0. */
 export type FailureCode = Exclude<keyof typeof ExitCode, 'success'>

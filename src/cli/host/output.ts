@@ -1,6 +1,6 @@
 // This module connects the output of a command to the standard streams or a pager, and flushes it.
 
-import { terminalColumns } from '../../platform/terminal-size.js'
+import { terminalColumns } from '../../platform/streams/terminal-size.js'
 import { argToBytes } from '../framework/command.js'
 import { isTsctl } from '../framework/command-run/appearance.js'
 import type { Io, OutputState } from '../framework/command-run/io.js'

@@ -4,9 +4,9 @@
 // standard error are held back until it exits.
 import type { ChildProcess } from 'node:child_process'
 import { Writable } from 'node:stream'
-import type { OutputStream } from '../../platform/descriptor-output.js'
-import { isDumbTerminal } from '../../platform/environment.js'
-import { spawn } from '../../platform/spawn.js'
+import { isDumbTerminal } from '../../platform/process/environment.js'
+import { spawn } from '../../platform/process/spawn.js'
+import type { OutputStream } from '../../platform/streams/descriptor-output.js'
 import type { Environment } from '../framework/command.js'
 import type { Io, OutputState } from '../framework/command-run/io.js'
 import { createOutputWriter, type OutputWriter } from '../framework/terminal/output-writer.js'

@@ -2,19 +2,19 @@
 
 import { fstatSync } from 'node:fs'
 import { isatty } from 'node:tty'
-import { systemClock } from '../../platform/clock.js'
-import type { OutputStream } from '../../platform/descriptor-output.js'
-import { blockingFiles } from '../../platform/files.js'
-import { ignoreSignalsAsGoDoes } from '../../platform/ignored-signals.js'
-import { setProcessTitle } from '../../platform/process-title.js'
+import { blockingFiles } from '../../platform/files/files.js'
+import { ignoreSignalsAsGoDoes } from '../../platform/process/ignored-signals.js'
+import { setProcessTitle } from '../../platform/process/process-title.js'
 import { systemRandom } from '../../platform/random.js'
-import { openStdin, readStdinChunks } from '../../platform/standard-input.js'
+import type { OutputStream } from '../../platform/streams/descriptor-output.js'
+import { openStdin, readStdinChunks } from '../../platform/streams/standard-input.js'
 import {
   exitWaitsForWrites,
   interceptRuntimeStderr,
   openStderr,
   openStdout,
-} from '../../platform/standard-streams.js'
+} from '../../platform/streams/standard-streams.js'
+import { systemClock } from '../../platform/time/clock.js'
 import { recoverRawArgs } from '../framework/arguments/argument.js'
 import { titleWithoutSecrets } from '../framework/arguments/secret-arguments.js'
 import type { Io } from '../framework/command-run/io.js'
@@ -61,12 +61,12 @@ function exitWithoutFlush(code: number, signal: NodeJS.Signals): void {
 let shortCommandStderr: OutputStream | undefined
 
 /** It is loaded only for a long-running command. */
-let nonBlockingOutput: typeof import('../../platform/non-blocking-output.js') | undefined
+let nonBlockingOutput: typeof import('../../platform/streams/non-blocking-output.js') | undefined
 
 const nonBlockingStreams: { stdout?: OutputStream; stderr?: OutputStream } = {}
 
 async function useNonBlockingOutput(): Promise<void> {
-  nonBlockingOutput = await import('../../platform/non-blocking-output.js')
+  nonBlockingOutput = await import('../../platform/streams/non-blocking-output.js')
   // Only the runtime's streams convert text for a Windows console.
   const isConsole = (descriptor: number) => process.platform === 'win32' && isatty(descriptor)
   if (!isConsole(1)) nonBlockingStreams.stdout = nonBlockingOutput.openNonBlockingOutput(1)
@@ -128,7 +128,7 @@ export function processIo(fromEntryPoint: EntryPointIo = {}): ProcessIo {
     onInterrupt,
     useNonBlockingOutput,
     recordInheritance: async () =>
-      (await import('../../platform/inheritance.js')).recordInheritance(),
+      (await import('../../platform/process/inheritance.js')).recordInheritance(),
     stayAwake() {
       const timer = setInterval(() => undefined, 2 ** 30)
       ignoreSignalsAsGoDoes()

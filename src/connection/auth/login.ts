@@ -22,9 +22,10 @@
 // `Login` never retries. A call that needs a token starts an attempt or joins the current one, and
 // treats a failure as a failed attempt of its own. A login therefore has the deadline and the
 // retries of the call that needs it.
-import type { Clock } from '../../platform/clock.js'
-import { waitAtMost } from '../../platform/pause.js'
+
 import { Secret } from '../../platform/secret.js'
+import type { Clock } from '../../platform/time/clock.js'
+import { waitAtMost } from '../../platform/time/pause.js'
 import { EtcdError, etcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
 import { DialError, type DialFault } from '../../protocol/grpc/client/dial-error.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'

@@ -3,9 +3,10 @@
 // A simple token ends with the log index of its login, and a member holds every call until it has
 // applied that index. With a token from another cluster, or from before a restore, a call that has
 // no deadline may therefore wait forever.
-import type { Clock } from '../../platform/clock.js'
-import { waitAtMost } from '../../platform/pause.js'
+
 import type { Secret } from '../../platform/secret.js'
+import type { Clock } from '../../platform/time/clock.js'
+import { waitAtMost } from '../../platform/time/pause.js'
 import { RangeRequest } from '../../protocol/etcd/gen/rpc.js'
 import { etcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
 import type { Channel } from '../../protocol/grpc/client/channel.js'

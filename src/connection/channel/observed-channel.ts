@@ -1,7 +1,7 @@
 // This module wraps a gRPC channel so that every attempt of every call is reported: its endpoint,
 // duration, sizes and outcome. A stream counts as one attempt and is reported when it ends.
 
-import type { Clock } from '../../platform/clock.js'
+import type { Clock } from '../../platform/time/clock.js'
 import type { Channel, ClientStream } from '../../protocol/grpc/client/channel.js'
 import { replaceCalls } from './replace-calls.js'
 

@@ -1,6 +1,7 @@
 // This module describes a unary RPC: its message codecs, and whether it may be retried.
-import type { Clock } from '../../platform/clock.js'
+
 import type { Random } from '../../platform/random.js'
+import type { Clock } from '../../platform/time/clock.js'
 import type { MessageFns } from '../../protocol/etcd/gen/rpc.js'
 
 /**

@@ -12,7 +12,7 @@
 
 import { LinkedAbortController } from '../../platform/abort/linked-abort.js'
 import { OperatingError } from '../../platform/operating-error.js'
-import { pause, waitAtMost } from '../../platform/pause.js'
+import { pause, waitAtMost } from '../../platform/time/pause.js'
 import { ifAbsent } from '../../protocol/etcd/comparisons.js'
 import { Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { PutRequest, RangeRequest, ResponseHeader } from '../../protocol/etcd/gen/rpc.js'

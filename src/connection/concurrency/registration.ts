@@ -3,10 +3,10 @@
 // its lease, the key is written again as soon as etcd responds. A key that another client has
 // overwritten is left to that client, and is written again only after it has been deleted.
 
+import { ContextError } from '../../platform/abort/context-error.js'
 import { LinkedAbortController } from '../../platform/abort/linked-abort.js'
-import { ContextError } from '../../platform/context-error.js'
 import { OperatingError } from '../../platform/operating-error.js'
-import { pause } from '../../platform/pause.js'
+import { pause } from '../../platform/time/pause.js'
 import { Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'

@@ -2,8 +2,8 @@
 // lease are deleted when the session is lost, so a lock or leadership that they represent passes to
 // the next client automatically.
 
-import { waitAtMost } from '../../platform/pause.js'
 import { readClocks } from '../../platform/time/clock-jumps.js'
+import { waitAtMost } from '../../platform/time/pause.js'
 import { unsignedHexId } from '../../protocol/etcd/ids.js'
 import { EtcdError, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { CallOptions } from '../calls.js'

@@ -3,8 +3,8 @@
 // probed. The module is loaded only after a failure.
 
 import type { X509Certificate } from 'node:crypto'
-import { ExitCode } from '../../platform/exit-codes.js'
 import { OperatingError } from '../../platform/operating-error.js'
+import { ExitCode } from '../../platform/process/exit-codes.js'
 import {
   DeleteRangeRequest,
   PutRequest,

@@ -2,10 +2,10 @@
 // user first, because a login needs a leader and a write to the log.
 
 import { setMaxListeners } from 'node:events'
-import type { Clock } from '../../platform/clock.js'
-import { ContextError, isTimeout } from '../../platform/context-error.js'
+import { ContextError, isTimeout } from '../../platform/abort/context-error.js'
 import { OperatingError } from '../../platform/operating-error.js'
-import { waitAtMost } from '../../platform/pause.js'
+import type { Clock } from '../../platform/time/clock.js'
+import { waitAtMost } from '../../platform/time/pause.js'
 import type { Member, StatusResponse } from '../../protocol/etcd/gen/rpc.js'
 import { etcdErrorCode, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { isAccessRefused } from '../auth/login.js'

@@ -3,7 +3,7 @@
 import type { X509Certificate } from 'node:crypto'
 import net from 'node:net'
 import tls from 'node:tls'
-import type { Clock } from '../../platform/clock.js'
+import type { Clock } from '../../platform/time/clock.js'
 import type { Address, TlsOptions } from '../../protocol/grpc/client/channel.js'
 import { type Route, socketOptions } from '../../protocol/grpc/client/dial.js'
 

@@ -1,7 +1,7 @@
 // This module checks that a member serves a linearizable read. A member whose disk or log hangs, or
 // whose messages do not reach the leader, still returns its status and names the leader.
 
-import { isTimeout } from '../../platform/context-error.js'
+import { isTimeout } from '../../platform/abort/context-error.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { Connection } from '../connection.js'
 

@@ -16,7 +16,7 @@
 //   only if forward jumps count     unconfirmed: held again after a renewal that was sent since the
 //                                   jump, and over one second after the jump was detected
 //   by the monotonic clock          over
-import type { Clock, Timer } from '../../platform/clock.js'
+import type { Clock, Timer } from '../../platform/time/clock.js'
 import { ClockJumps, type ClockReading, readClocks } from '../../platform/time/clock-jumps.js'
 
 const defaultConfirmationTimeoutMs = 1000

@@ -10,11 +10,11 @@
 //   40 s   a renewal fails and is retried
 //   80 s   the lease counts as lost, unless a retry has succeeded
 
+import { toCallSignal } from '../../platform/abort/call-signal.js'
+import { ContextError, isTimeout } from '../../platform/abort/context-error.js'
 import { LinkedAbortController } from '../../platform/abort/linked-abort.js'
-import { toCallSignal } from '../../platform/call-signal.js'
-import { ContextError, isTimeout } from '../../platform/context-error.js'
-import { pause } from '../../platform/pause.js'
 import { ClockJumps, type ClockReading } from '../../platform/time/clock-jumps.js'
+import { pause } from '../../platform/time/pause.js'
 import type { LeaseKeepAliveResponse } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError, etcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'

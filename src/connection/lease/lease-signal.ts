@@ -1,7 +1,7 @@
 // This module recognizes the `lost` signal of a lease when a program passes it to a call. Reading
 // that signal gives up a lease that is unconfirmed after a jump of the clock. A call can wait for
 // the confirmation instead, so it uses a form of the signal that is safe to read.
-import { registerCallSignal } from '../../platform/call-signal.js'
+import { registerCallSignal } from '../../platform/abort/call-signal.js'
 
 export interface SignaledLease {
   /** Aborted when the lease has been given up. Reading it does not give the lease up. */

@@ -12,7 +12,7 @@
 // A renewal is harmless, so silence may repeat it. It must not cancel it, because every attempt on
 // a slow cluster would then be canceled, and the lease lost.
 
-import type { Timer } from '../../platform/clock.js'
+import type { Timer } from '../../platform/time/clock.js'
 import { type ClockReading, readClocks } from '../../platform/time/clock-jumps.js'
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../protocol/etcd/gen/rpc.js'
 import { etcdErrorCode } from '../../protocol/etcd/rpc-errors.js'

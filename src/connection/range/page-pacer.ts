@@ -2,8 +2,8 @@
 // times out while its response is still arriving is halved, and later pages get more time. Any
 // other timeout is a failure, because a smaller page would not help with a cluster that is down.
 
-import type { Clock } from '../../platform/clock.js'
-import { isTimeout } from '../../platform/context-error.js'
+import { isTimeout } from '../../platform/abort/context-error.js'
+import type { Clock } from '../../platform/time/clock.js'
 import type { CallOptions } from '../calls.js'
 
 /**

@@ -6,7 +6,7 @@
 // times out wastes the data that is still in the link.
 
 import { LinkedAbortController } from '../../platform/abort/linked-abort.js'
-import type { Clock } from '../../platform/clock.js'
+import type { Clock } from '../../platform/time/clock.js'
 import { keyAfter } from '../../protocol/etcd/key-order.js'
 import type { KeyRange } from '../../protocol/etcd/key-range.js'
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'

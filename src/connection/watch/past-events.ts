@@ -30,8 +30,8 @@
 // Fragments are therefore requested only after a response has exceeded the size limit, and only
 // until one of them stalls.
 
-import { ContextError } from '../../platform/context-error.js'
-import { pause, waitAtMost } from '../../platform/pause.js'
+import { ContextError } from '../../platform/abort/context-error.js'
+import { pause, waitAtMost } from '../../platform/time/pause.js'
 import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import { openEnd } from '../../protocol/etcd/key-order.js'
 import type { KeyRange } from '../../protocol/etcd/key-range.js'

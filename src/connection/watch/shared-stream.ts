@@ -3,8 +3,8 @@
 // slow reader only while no other watch would be delayed. It never reconnects: when it fails, all
 // of its subscriptions end with the error.
 
-import type { Timer } from '../../platform/clock.js'
 import { OperatingError } from '../../platform/operating-error.js'
+import type { Timer } from '../../platform/time/clock.js'
 import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import { decodeLazyWatchResponse } from '../../protocol/etcd/watch-response.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'

@@ -9,8 +9,8 @@
 // that catches up on such a server therefore starts one revision early and drops that revision's
 // events. If the next revision has been compacted, the server then reports the compaction.
 
-import { backoffMs, withJitter } from '../../platform/backoff.js'
-import { pause, waitAtMost } from '../../platform/pause.js'
+import { backoffMs, withJitter } from '../../platform/time/backoff.js'
+import { pause, waitAtMost } from '../../platform/time/pause.js'
 import { type ResponseHeader, WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { LazyEvent } from '../../protocol/etcd/watch-response.js'

@@ -1,6 +1,6 @@
 // This module reads the passwords that an access file refers to with `passwordFrom`.
-import { absolutePath } from '../../platform/absolute-path.js'
-import type { Files } from '../../platform/files.js'
+import { absolutePath } from '../../platform/files/absolute-path.js'
+import type { Files } from '../../platform/files/files.js'
 import { Secret } from '../../platform/secret.js'
 import { systemErrorText } from '../../platform/system-error.js'
 import { passwordBytesMax } from '../../storage/auth/bcrypt.js'

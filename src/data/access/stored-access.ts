@@ -1,6 +1,6 @@
 // This module reads the users and roles of a snapshot, a stopped member or a continuous backup.
 
-import type { Files } from '../../platform/files.js'
+import type { Files } from '../../platform/files/files.js'
 import { hasErrorCode } from '../../platform/operating-error.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { applyRequest } from '../../storage/apply/request.js'

@@ -6,7 +6,7 @@
 //     .NAME.tsctl-lock   names the process that writes NAME
 //     .NAME.tsctl-new    the temporary entry, which the next run replaces if this one is killed
 import path from 'node:path'
-import type { FileOwner, Files } from '../../platform/files.js'
+import type { FileOwner, Files } from '../../platform/files/files.js'
 import { GeneralError } from '../../platform/operating-error.js'
 import { lockTarget, type TargetLock } from './lock.js'
 import { listMissingDirs, withOwner } from './owner.js'

@@ -1,7 +1,7 @@
 // `FileClaim` replaces one file, so that a reader or a crash finds the old or the new content.
 import { fstatSync } from 'node:fs'
 import path from 'node:path'
-import type { FileHandle, Files } from '../../platform/files.js'
+import type { FileHandle, Files } from '../../platform/files/files.js'
 import { hasErrorCode } from '../../platform/operating-error.js'
 import { rethrowWithPath } from '../../platform/system-error.js'
 import { Claim, hiddenSibling, lockSuffix, tempSuffix } from './claim.js'

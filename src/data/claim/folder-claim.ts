@@ -2,7 +2,7 @@
 // appears with one rename. An existing one may be a mount point or the working directory, so it
 // stays, and has the temporary folder and the lock inside.
 import path from 'node:path'
-import type { Files } from '../../platform/files.js'
+import type { Files } from '../../platform/files/files.js'
 import { Claim, hiddenSibling, lockSuffix, tempSuffix } from './claim.js'
 import { findInheritedOwner } from './owner.js'
 import { resolveTarget, type TargetOptions } from './target.js'

@@ -1,11 +1,11 @@
 // This module keeps two runs from writing one target. It uses the lock of data directories, which
 // is void once its process has ended, and adapts it to many short runs of different users.
-import { absolutePath } from '../../platform/absolute-path.js'
-import { systemClock } from '../../platform/clock.js'
-import type { Files } from '../../platform/files.js'
+import { absolutePath } from '../../platform/files/absolute-path.js'
+import type { Files } from '../../platform/files/files.js'
 import { hasErrorCode } from '../../platform/operating-error.js'
-import { readTrimmedFile } from '../../platform/process-state.js'
+import { readTrimmedFile } from '../../platform/process/process-state.js'
 import { originalError } from '../../platform/system-error.js'
+import { systemClock } from '../../platform/time/clock.js'
 import { acquireLock, currentProcessOwner, type LockOwner } from '../../storage/dir-lock.js'
 import { DataDirError, DirInUseError } from '../../storage/errors.js'
 import { ClaimError } from './target.js'

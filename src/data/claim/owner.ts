@@ -1,6 +1,6 @@
 // This module keeps what root writes usable by the user to whom the old file or the folder belongs.
 import path from 'node:path'
-import type { FileOwner, Files } from '../../platform/files.js'
+import type { FileOwner, Files } from '../../platform/files/files.js'
 
 /**
  * Returns the owner of `target`, or else of the nearest folder above it that exists. Returns

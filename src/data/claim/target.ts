@@ -1,8 +1,8 @@
 // This module decides which path a name that the user gave stands for, and whether a command may
 // write there. It changes nothing.
 import path from 'node:path'
-import { absolutePath } from '../../platform/absolute-path.js'
-import type { FileStat, Files } from '../../platform/files.js'
+import { absolutePath } from '../../platform/files/absolute-path.js'
+import type { FileStat, Files } from '../../platform/files/files.js'
 import { OperatingError } from '../../platform/operating-error.js'
 
 type Refusal = 'emptyName' | 'isFolder' | 'isNoFolder' | 'isSpecial' | 'isProtected' | 'inUse'

@@ -6,7 +6,7 @@
 //     membership.ts                  the members, and whether this one was removed
 //     alarms.ts                      the alarms, with which etcd refuses writes
 //     free-space.ts, file-access.ts  whether etcd can write its files
-import type { FileHandle, Files } from '../../platform/files.js'
+import type { FileHandle, Files } from '../../platform/files/files.js'
 import type { Random } from '../../platform/random.js'
 import type { AlarmRecord } from '../../storage/schema.js'
 import { segmentPaths } from '../../storage/wal/segment.js'

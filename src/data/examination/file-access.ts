@@ -1,8 +1,8 @@
 // This module finds the files of a member that etcd's user cannot use. A directory does not record
 // that user. It is taken to be an owner of the files other than root, which can use them all.
 import path from 'node:path'
-import { absolutePath } from '../../platform/absolute-path.js'
-import type { Files } from '../../platform/files.js'
+import { absolutePath } from '../../platform/files/absolute-path.js'
+import type { Files } from '../../platform/files/files.js'
 import { parseSegmentName } from '../../storage/wal/segment.js'
 
 export interface OwnedFile {

@@ -4,7 +4,7 @@
 // one as 0.tmp. It exits if the first allocation fails, and after a failure of the second one it
 // exits when the current segment is full.
 import path from 'node:path'
-import type { Files } from '../../platform/files.js'
+import type { Files } from '../../platform/files/files.js'
 import { defaultSegmentBytes, segmentPaths, tempSegmentName } from '../../storage/wal/segment.js'
 
 export interface VolumeSpace {

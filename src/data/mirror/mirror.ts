@@ -5,9 +5,9 @@
 
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connection.js'
-import type { Clock } from '../../platform/clock.js'
 import { OperatingError } from '../../platform/operating-error.js'
 import type { Random } from '../../platform/random.js'
+import type { Clock } from '../../platform/time/clock.js'
 import { type KeyRange, prefixRange } from '../../protocol/etcd/key-range.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
 import { childPrefix, directoryRanges, startsWith } from '../keyspace/key-directory.js'

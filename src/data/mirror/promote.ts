@@ -1,6 +1,6 @@
 // This module ends a mirror. The state `promoted` makes every later transaction of an agent fail,
 // so applications may then write to the copy.
-import { pause } from '../../platform/pause.js'
+import { pause } from '../../platform/time/pause.js'
 import { findDifference, isUnchanged, type KeyCounts } from './comparison.js'
 import {
   type Mirror,

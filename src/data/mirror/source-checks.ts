@@ -4,7 +4,7 @@
 // records only lower bounds, and believes only a member that is known to be up to date.
 
 import { appliedIndexOffsetOf } from '../../connection/cluster-position.js'
-import { pause } from '../../platform/pause.js'
+import { pause } from '../../platform/time/pause.js'
 import { rangesOverlap } from '../../protocol/etcd/key-range.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { fetchHeader } from './comparison.js'

@@ -2,7 +2,7 @@
 // which cluster has data at risk, and what the operator can do next. Every `mirror` command and the
 // agent pass through `assessMirror`.
 
-import { formatDuration } from '../../platform/durations.js'
+import { formatDuration } from '../../platform/time/durations.js'
 import { maxClockStepMs } from '../backup/chain/clock-jumps.js'
 import { maxClockSkewMs } from '../backup/read/timeline.js'
 import { isInDirectory } from '../keyspace/key-directory.js'

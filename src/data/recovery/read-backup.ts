@@ -1,7 +1,7 @@
 // This module describes a continuous backup as sources for a recovery: the end of its newest
 // history, and of each earlier one that may be the right one instead.
 import { join } from 'node:path'
-import { isBucketPath } from '../../platform/url-scheme.js'
+import { isBucketPath } from '../../platform/files/url-scheme.js'
 import { clusterId as deriveClusterId } from '../../storage/initial-cluster.js'
 import { highestRevisionOf, lastSegment, readChain } from '../backup/chain/chain.js'
 import { type History, isRestorable, type RestorableRange } from '../backup/chain/ranges.js'

@@ -1,7 +1,7 @@
 // `CredentialCache` keeps the credentials of a source and renews them before they expire.
 //
 // The SDK's own cache is not used, because it never rereads keys that are stored in a file.
-import type { Clock } from '../../platform/clock.js'
+import type { Clock } from '../../platform/time/clock.js'
 import type { CredentialSource } from './credential-sources.js'
 import type { Credentials } from './credentials.js'
 import { BucketError } from './errors.js'

@@ -1,9 +1,9 @@
 // This module runs a `credential_process` as botocore does. The SDK's provider uses a shell, which
 // would interpret `&` or `$` in an argument, so a shell is only the second attempt.
 import path from 'node:path'
-import { captureOutput } from '../../platform/child-process.js'
-import type { Clock } from '../../platform/clock.js'
 import { GeneralError } from '../../platform/operating-error.js'
+import { captureOutput } from '../../platform/process/child-process.js'
+import type { Clock } from '../../platform/time/clock.js'
 import { type Credentials, createCredentials } from './credentials.js'
 import type { Env } from './profile.js'
 

@@ -2,7 +2,7 @@
 // `expanduser`. A service unit or a container's manifest passes `$HOME` and `~` on unexpanded.
 import path from 'node:path'
 import { getHomeDir } from '@smithy/core/config'
-import type { Files } from '../../platform/files.js'
+import type { Files } from '../../platform/files/files.js'
 
 interface PathDeps {
   readonly env: Readonly<Record<string, string | undefined>>

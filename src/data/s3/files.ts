@@ -3,7 +3,7 @@
 // objects whose names start with `NAME/`. With a trailing slash, the folder takes precedence.
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import type { FileHandle, FileStat, Files } from '../../platform/files.js'
+import type { FileHandle, FileStat, Files } from '../../platform/files/files.js'
 import type { Random } from '../../platform/random.js'
 import type { Bucket, StoredObject } from './bucket.js'
 import { BucketError, ignoreDenial, isDenied } from './errors.js'

@@ -2,9 +2,9 @@
 // file operations on them to S3. URLs that tsctl builds internally may also name the server:
 // `s3://BUCKET/NAME?endpoint=http://10.0.0.7:9000`, followed by `&virtual-hosted` if it
 // expects the bucket in the host name.
-import type { Files } from '../../platform/files.js'
+import type { Files } from '../../platform/files/files.js'
+import { urlSchemeOf } from '../../platform/files/url-scheme.js'
 import { InvalidDataError } from '../../platform/operating-error.js'
-import { urlSchemeOf } from '../../platform/url-scheme.js'
 import { withoutUserInfo } from '../../platform/user-info.js'
 
 export interface S3Location {

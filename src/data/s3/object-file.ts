@@ -2,7 +2,7 @@
 // particular order and often in full, so downloaded blocks are cached in a temporary file. This
 // keeps memory use low and avoids downloading any byte twice. Blocks are fetched on demand, with
 // read-ahead for sequential reads.
-import type { FileHandle } from '../../platform/files.js'
+import type { FileHandle } from '../../platform/files/files.js'
 
 interface ObjectFileDeps {
   readonly sizeBytes: number

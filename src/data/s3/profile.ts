@@ -2,7 +2,7 @@
 // also by the more lenient rules of the AWS SDK.
 import querystring from 'node:querystring'
 import { externalDataInterceptor, parseKnownFiles } from '@smithy/core/config'
-import type { Files } from '../../platform/files.js'
+import type { Files } from '../../platform/files/files.js'
 import { GeneralError } from '../../platform/operating-error.js'
 import { formatSystemError } from '../../platform/system-error.js'
 import { BucketError } from './errors.js'

@@ -3,10 +3,10 @@
 
 import { Readable } from 'node:stream'
 import { HeadBucketCommand, S3Client } from '@aws-sdk/client-s3'
-import { backoffMs, withJitter } from '../../platform/backoff.js'
-import { withEnvironmentVariables } from '../../platform/environment.js'
 import { OperatingError } from '../../platform/operating-error.js'
-import { pause } from '../../platform/pause.js'
+import { withEnvironmentVariables } from '../../platform/process/environment.js'
+import { backoffMs, withJitter } from '../../platform/time/backoff.js'
+import { pause } from '../../platform/time/pause.js'
 import { revealCredentials } from './credentials.js'
 import {
   BucketError,

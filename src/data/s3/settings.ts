@@ -1,10 +1,10 @@
 // This module resolves the settings of a bucket as the AWS CLI does: tsctl's own options first,
 // then the environment variables, then the profile.
 
-import type { Clock } from '../../platform/clock.js'
-import { setEnvironmentVariables } from '../../platform/environment.js'
+import { setEnvironmentVariables } from '../../platform/process/environment.js'
 import type { Random } from '../../platform/random.js'
 import { formatSystemError } from '../../platform/system-error.js'
+import type { Clock } from '../../platform/time/clock.js'
 import { maskUserInfo, withoutUserInfo } from '../../platform/user-info.js'
 import { CredentialCache } from './credential-cache.js'
 import { serviceTimeoutMs } from './credential-services.js'

@@ -2,7 +2,7 @@
 // the single executable: there it ends slow uploads and misses stalled ones.
 import { addAbortSignal, Readable } from 'node:stream'
 import type { NodeHttpHandler } from '@smithy/node-http-handler'
-import type { Clock, Timer } from '../../platform/clock.js'
+import type { Clock, Timer } from '../../platform/time/clock.js'
 
 export type RequestHandler = Pick<NodeHttpHandler, 'handle'>
 

@@ -5,7 +5,7 @@
 // A slow upload is silent too, because socket buffers hide its progress. Silence therefore starts a
 // cheap probe, and every success moves the deadline: a bucket that works may take any time.
 
-import type { Clock, Timer } from '../../platform/clock.js'
+import type { Clock, Timer } from '../../platform/time/clock.js'
 import { BucketError, noResponseStatus } from './errors.js'
 
 interface StopDeadlineDeps {

@@ -5,7 +5,7 @@
 // A salvage gives up whatever it cannot verify. Here, a revision counts as wrong only on positive
 // evidence, because a healthy member must pass.
 import path from 'node:path'
-import type { Files } from '../../platform/files.js'
+import type { Files } from '../../platform/files/files.js'
 import type { Random } from '../../platform/random.js'
 import { proposerIdentity } from '../../storage/apply/request.js'
 import { type Candidate, compareLastCommits } from './candidates.js'

@@ -1,5 +1,5 @@
 // This module reads a database and its WAL once, and collects the `Evidence` that they hold.
-import type { FileHandle, Files } from '../../platform/files.js'
+import type { FileHandle, Files } from '../../platform/files/files.js'
 import type { Random } from '../../platform/random.js'
 import { splitVersion } from '../../protocol/etcd/version-numbers.js'
 import { metaKey } from '../../storage/schema.js'

@@ -1,6 +1,6 @@
 // This module recovers a data directory or a single file, and adds the losses that follow from the
 // kind of source: a log that may lack its end, or a snapshot that fails its checksum.
-import type { Files } from '../../platform/files.js'
+import type { Files } from '../../platform/files/files.js'
 import { blockSize, hasDigest, readDigest } from '../snapshot/file/digest.js'
 import { chooseRecovery, withLostRange, withUnknownEnd } from './choose.js'
 import { SuspectValues } from './database/suspect-values.js'

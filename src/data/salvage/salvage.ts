@@ -13,8 +13,8 @@
 // two, so even a purged log can be replayed across a lost page.
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { cancelableFiles } from '../../platform/cancelable-files.js'
-import type { FileHandle, Files } from '../../platform/files.js'
+import { cancelableFiles } from '../../platform/files/cancelable-files.js'
+import type { FileHandle, Files } from '../../platform/files/files.js'
 import type { Random } from '../../platform/random.js'
 import { createFileAnew } from '../claim/file-claim.js'
 import { SnapshotError } from '../snapshot/errors.js'

@@ -1,6 +1,6 @@
 // This module checks the paths of a salvage before anything is read or written.
 import path from 'node:path'
-import type { Files } from '../../platform/files.js'
+import type { Files } from '../../platform/files/files.js'
 import { refuseSources } from '../claim/target.js'
 import { SnapshotError } from '../snapshot/errors.js'
 import { checkSnapshotTarget, toSnapshotError } from '../snapshot/file/part-file.js'

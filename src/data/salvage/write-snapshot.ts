@@ -1,5 +1,5 @@
 // This module turns a recovered state into a snapshot file from which a cluster can start.
-import type { Files } from '../../platform/files.js'
+import type { Files } from '../../platform/files/files.js'
 import type { User } from '../../protocol/etcd/gen/auth.js'
 import type { Bucket, BucketStream, Item } from '../../storage/bbolt/writer.js'
 import { encodeAuthBuckets, encodeLeaseBucket, sortByKey } from '../../storage/bucket-items.js'

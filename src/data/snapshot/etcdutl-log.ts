@@ -1,8 +1,9 @@
 // This module provides the log that the CLI writes when it is invoked as etcdutl. etcdutl reports
 // what it did only in its log, so scripts search standard error for those lines. Under any other
 // name, the CLI prints messages for an interactive user instead.
-import type { Clock } from '../../platform/clock.js'
+
 import { createLineLog, type Log } from '../../platform/log.js'
+import type { Clock } from '../../platform/time/clock.js'
 
 interface EtcdutlLogDeps {
   readonly program: string

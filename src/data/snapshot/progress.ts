@@ -1,5 +1,5 @@
 // This module reports the progress of a pass over a snapshot file.
-import type { Files } from '../../platform/files.js'
+import type { Files } from '../../platform/files/files.js'
 import type { Leaf } from '../../storage/bbolt/leaf.js'
 
 export type Progress = (amount: { doneBytes: number; totalBytes: number }) => void

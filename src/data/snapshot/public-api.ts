@@ -1,8 +1,8 @@
 // This module is the public API for snapshot files. It binds the snapshot functions to the local
 // file system.
 
-import { type Files, systemFiles as files } from '../../platform/files.js'
-import { requireLocalPaths } from '../../platform/url-scheme.js'
+import { type Files, systemFiles as files } from '../../platform/files/files.js'
+import { requireLocalPaths } from '../../platform/files/url-scheme.js'
 import type { DeepPartial, RangeRequest, RangeResponse } from '../../protocol/etcd/gen/rpc.js'
 import { snapshotHashKv as hashKv, type SnapshotHashKv } from './checks/hashkv.js'
 import { type SnapshotStatus, snapshotStatus as status } from './checks/status.js'

@@ -5,8 +5,8 @@
 // certain and a busy but healthy cluster has none.
 
 import type { Observation } from '../../connection/diagnosis/diagnosis.js'
-import { formatRoughDuration, hourMs } from '../../platform/durations.js'
 import { formatCount } from '../../platform/plural.js'
+import { formatRoughDuration, hourMs } from '../../platform/time/durations.js'
 import { assessLeaks } from './assess-leaks.js'
 import { assessLoad } from './assess-load.js'
 import { assessSnapshot } from './assess-retention.js'

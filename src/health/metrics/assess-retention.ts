@@ -5,7 +5,7 @@
 // reused, and a defragmentation waits for it while it blocks all requests.
 
 import type { Observation } from '../../connection/diagnosis/diagnosis.js'
-import { formatRoughDuration } from '../../platform/durations.js'
+import { formatRoughDuration } from '../../platform/time/durations.js'
 import { formatFigure } from './assess-load.js'
 import type { MemberPeriod } from './member-period.js'
 import type { MemberReading } from './metrics-reader.js'

@@ -1,7 +1,7 @@
 // This module combines abort signals. It replaces `AbortSignal.any`, which leaves some memory
 // attached to each of its sources for as long as that source lives. The signal of a connection
 // lives as long as the program, and may be combined millions of times.
-import { toCallSignal } from '../call-signal.js'
+import { toCallSignal } from './call-signal.js'
 
 /**
  * The controllers that are linked to each source signal. They share one listener, because adding a

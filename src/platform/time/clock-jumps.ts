@@ -1,7 +1,7 @@
 // `ClockJumps` detects jumps of the wall clock against the monotonic clock. A jump forward means
 // that the clock was set, or that the machine slept or was paused while its monotonic clock stood
 // still. A process cannot tell these apart.
-import type { Clock, Timer } from '../clock.js'
+import type { Clock, Timer } from './clock.js'
 
 export interface ClockReading {
   /** The monotonic time. */

@@ -2,7 +2,7 @@
 // if nothing is received after that either, it reports the connection as dead. It observes traffic
 // through the socket's byte count, which costs nothing per message, and it runs no timer while the
 // connection is unused.
-import type { Clock, Timer } from '../../platform/clock.js'
+import type { Clock, Timer } from '../../platform/time/clock.js'
 
 // Captured at load time, so that fake timers installed later by a test affect only the test's own
 // code.

@@ -8,9 +8,9 @@
 
 import type { CallOptions } from '../../connection/calls.js'
 import type { Connection, Watch } from '../../connection/connection.js'
-import type { Clock } from '../../platform/clock.js'
-import { waitAtMost } from '../../platform/pause.js'
+import type { Clock } from '../../platform/time/clock.js'
 import { readClocks } from '../../platform/time/clock-jumps.js'
+import { waitAtMost } from '../../platform/time/pause.js'
 
 /** The interval at which the cache expects a response from etcd. */
 export const heartbeatIntervalMs = 1000

@@ -10,7 +10,7 @@ import { type Checkpoint, parseCheckpoint } from '../../connection/watch/watch-c
 import { type Baseline, BaselineBuilder } from '../../connection/watch/watch-history.js'
 import { createClusterSource } from '../../data/keyspace/sources/cluster-source.js'
 import { LinkedAbortController } from '../../platform/abort/linked-abort.js'
-import { systemClock } from '../../platform/clock.js'
+import { systemClock } from '../../platform/time/clock.js'
 import type { KeyRange } from '../../protocol/etcd/key-range.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'

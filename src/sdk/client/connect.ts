@@ -14,10 +14,10 @@ import type {
   ConnectOptions as InternalOptions,
 } from '../../connection/connection.js'
 import { ProxyUrl, parseProxyUrl, proxyUrlRule } from '../../connection/proxy/proxy-url.js'
-import { systemClock } from '../../platform/clock.js'
-import { systemEnvironment } from '../../platform/environment.js'
+import { systemEnvironment } from '../../platform/process/environment.js'
 import { systemRandom } from '../../platform/random.js'
 import { Secret } from '../../platform/secret.js'
+import { systemClock } from '../../platform/time/clock.js'
 import { CallReport } from './call-report.js'
 import { warnOnError } from './callbacks.js'
 

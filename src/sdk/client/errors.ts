@@ -13,7 +13,7 @@
 import { ConnectionError, withUnknownOutcome } from '../../connection/errors.js'
 import { classifyFailure, isTransientFailure } from '../../connection/failure-rules.js'
 import { SourceError } from '../../data/keyspace/sources/source.js'
-import { ContextError } from '../../platform/context-error.js'
+import { ContextError } from '../../platform/abort/context-error.js'
 import { OperatingError } from '../../platform/operating-error.js'
 import { EtcdError, type EtcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
 import { DialError } from '../../protocol/grpc/client/channel.js'

@@ -2,10 +2,10 @@
 // once, only one would succeed in each round, and they would need n²/2 attempts.
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { CallOptions } from '../../connection/calls.js'
-import { systemClock } from '../../platform/clock.js'
-import { ContextError } from '../../platform/context-error.js'
+import { ContextError } from '../../platform/abort/context-error.js'
 import { GeneralError } from '../../platform/operating-error.js'
-import { waitAtMost } from '../../platform/pause.js'
+import { systemClock } from '../../platform/time/clock.js'
+import { waitAtMost } from '../../platform/time/pause.js'
 
 /** The time limit of a call, which the queue may extend. */
 export interface CallDeadline extends CallOptions {

@@ -2,8 +2,8 @@
 // completely or as one page.
 
 import { createClusterSource } from '../../data/keyspace/sources/cluster-source.js'
-import { toCallSignal } from '../../platform/call-signal.js'
-import { systemClock } from '../../platform/clock.js'
+import { toCallSignal } from '../../platform/abort/call-signal.js'
+import { systemClock } from '../../platform/time/clock.js'
 import {
   type DeepPartial,
   RangeRequest_SortOrder as Order,

@@ -2,8 +2,8 @@
 // in `ClientLink.releases` until etcd has confirmed its release, so that a release that failed or
 // is still in progress is completed by `close()`.
 import { ConnectionError } from '../../connection/errors.js'
-import { systemClock } from '../../platform/clock.js'
-import { pause } from '../../platform/pause.js'
+import { systemClock } from '../../platform/time/clock.js'
+import { pause } from '../../platform/time/pause.js'
 import { isTransient } from './errors.js'
 import type { ClientLink, Release } from './link.js'
 

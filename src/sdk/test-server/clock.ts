@@ -1,6 +1,6 @@
 // `AdvancingClock` follows a base clock but can be moved forward, so that a test does not have to
 // wait for a lease to expire.
-import { type Clock, repeatAfter, type Timer } from '../../platform/clock.js'
+import { type Clock, repeatAfter, type Timer } from '../../platform/time/clock.js'
 
 interface PendingTimer {
   dueAtMs: number

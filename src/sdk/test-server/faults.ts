@@ -2,7 +2,7 @@
 // its client handles them. Faults select RPCs by a method name such as 'Put' or 'KV/Put'; '*'
 // matches all methods.
 
-import type { Clock } from '../../platform/clock.js'
+import type { Clock } from '../../platform/time/clock.js'
 import { toMilliseconds } from '../../protocol/etcd/duration.js'
 import type { Handler, ServerCall, ServerStream } from '../../protocol/grpc/server/server.js'
 import { RpcError, type StatusCode, statusName } from '../../protocol/grpc/status.js'

@@ -11,13 +11,13 @@
 // The server runs in this process on its own timers, and does not keep the process alive. A server
 // that was not stopped is reported when the process exits.
 
-import { absolutePath } from '../../platform/absolute-path.js'
-import { type Clock, systemClock } from '../../platform/clock.js'
-import { systemEnvironment } from '../../platform/environment.js'
-import { systemFiles } from '../../platform/files.js'
+import { absolutePath } from '../../platform/files/absolute-path.js'
+import { systemFiles } from '../../platform/files/files.js'
+import { requireLocalPaths } from '../../platform/files/url-scheme.js'
 import { createLineLog, silentLog } from '../../platform/log.js'
+import { systemEnvironment } from '../../platform/process/environment.js'
 import { systemRandom } from '../../platform/random.js'
-import { requireLocalPaths } from '../../platform/url-scheme.js'
+import { type Clock, systemClock } from '../../platform/time/clock.js'
 import { toMilliseconds } from '../../protocol/etcd/duration.js'
 import type { ServerTls } from '../../protocol/grpc/server/server.js'
 import { resolveServerConfig, type ServerConfig } from '../../server/config.js'

@@ -22,10 +22,10 @@ import {
   planChange,
 } from '../../data/keyspace/plans/plan.js'
 import { createClusterSource } from '../../data/keyspace/sources/cluster-source.js'
-import type { Files } from '../../platform/files.js'
+import type { Files } from '../../platform/files/files.js'
+import { requireLocalPaths } from '../../platform/files/url-scheme.js'
 import { formatCount } from '../../platform/plural.js'
 import { Secret } from '../../platform/secret.js'
-import { requireLocalPaths } from '../../platform/url-scheme.js'
 import type { ServerTls } from '../../protocol/grpc/server/server.js'
 import { connect } from '../client/connect.js'
 import type { KeysInput, LoadOptions } from './running-server.js'

@@ -1,8 +1,8 @@
 // This module defines the options for starting a test server and the handle that controls a running
 // one.
 import type { Etcd3, IOptions } from 'etcd3'
-import type { Clock } from '../../platform/clock.js'
 import type { LogLevel } from '../../platform/log.js'
+import type { Clock } from '../../platform/time/clock.js'
 import type { ServerTls } from '../../protocol/grpc/server/server.js'
 import type { ServerConfig } from '../../server/config.js'
 import type { Etcd, EtcdOptions } from '../client/client.js'

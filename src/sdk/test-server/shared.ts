@@ -7,7 +7,7 @@
 // advantages of a shared server are that any client or program that the tests start can use it, and
 // that no file has to start a server.
 
-import { systemEnvironment } from '../../platform/environment.js'
+import { systemEnvironment } from '../../platform/process/environment.js'
 import { systemRandom } from '../../platform/random.js'
 import type { Etcd } from '../client/client.js'
 import { keyRestorersOf } from '../client/key-restorers.js'

@@ -5,7 +5,7 @@
 // synchronous methods (faults and `clock.now`) the calling thread blocks until the response
 // arrives, so that a fault is in effect when the next line of the test runs.
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from 'node:worker_threads'
-import { setEnvironmentVariables } from '../../platform/environment.js'
+import { setEnvironmentVariables } from '../../platform/process/environment.js'
 import { serverEnvironment } from './client.js'
 import type { Faults } from './faults.js'
 import {

@@ -7,8 +7,8 @@
 // "Bearer, TOKEN" or in the `token` cookie, as with the WebSocket proxy in front of etcd's gateway.
 import type { IncomingMessage } from 'node:http'
 import type { Duplex } from 'node:stream'
-import type { Clock } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
+import type { Clock } from '../../platform/time/clock.js'
 import {
   findGatewayMethod,
   type GatewayMethod,

@@ -3,8 +3,8 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Duplex } from 'node:stream'
-import type { Clock } from '../../platform/clock.js'
 import { ownValue } from '../../platform/own-value.js'
+import type { Clock } from '../../platform/time/clock.js'
 import { hexId } from '../../protocol/etcd/ids.js'
 import { clusterVersion, etcdVersion } from '../../protocol/etcd/version.js'
 import type { HttpRequest } from '../../protocol/grpc/h2/http1-adapter.js'

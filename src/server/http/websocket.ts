@@ -5,7 +5,7 @@
 import type { IncomingMessage } from 'node:http'
 import type { Duplex } from 'node:stream'
 import type { WebSocket } from 'ws'
-import type { Clock, Timer } from '../../platform/clock.js'
+import type { Clock, Timer } from '../../platform/time/clock.js'
 import { MessageQueue } from '../../protocol/grpc/message-queue.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
 

@@ -9,8 +9,9 @@
 // others and one of them is the leader.
 //
 // A downgrade changes no files, because this server writes the same format for all versions.
-import type { Clock, Timer } from '../../platform/clock.js'
+
 import type { Log } from '../../platform/log.js'
+import type { Clock, Timer } from '../../platform/time/clock.js'
 import { addToMinor, compareVersions, majorMinor } from '../../protocol/etcd/version-numbers.js'
 import type { DowngradeRecord, MemberRecord } from '../../storage/schema.js'
 import type { VersionJson } from '../peer/transport.js'

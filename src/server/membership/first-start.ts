@@ -9,8 +9,8 @@
 // peers confirm that it is new, it takes part in neither elections nor writes. That costs little,
 // because neither could succeed without a running peer anyway.
 
-import type { Clock, Timer } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
+import type { Clock, Timer } from '../../platform/time/clock.js'
 import { hexId } from '../../protocol/etcd/ids.js'
 import type { Store } from '../../storage/mvcc/store.js'
 import type { MemberRecord } from '../../storage/schema.js'

@@ -2,7 +2,7 @@
 // decides what the entry may contain. This is normally the cluster version. That version is
 // undecided until every member has responded to the leader once, and the peers are then queried
 // directly. A single member has no peers, so only `--max-cluster-version` counts for it.
-import type { Clock } from '../../platform/clock.js'
+import type { Clock } from '../../platform/time/clock.js'
 import { compareVersions } from '../../protocol/etcd/version-numbers.js'
 import type { MemberRecord } from '../../storage/schema.js'
 import { isDecided } from './cluster-version.js'

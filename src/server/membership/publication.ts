@@ -6,9 +6,9 @@
 // This module also publishes the cluster version for `VersionMonitor`, because both kinds of entry
 // have a v2 and a v3 format, which is chosen by the same rule.
 
-import type { Clock } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
 import type { Log } from '../../platform/log.js'
+import type { Clock } from '../../platform/time/clock.js'
 import { formatMilliseconds } from '../../protocol/etcd/duration.js'
 import { encodeJsonString } from '../../protocol/etcd/exact-json.js'
 import {

@@ -4,8 +4,8 @@
 // `Membership.check` validates the change itself again when it is applied, where all members see
 // the same state.
 
-import type { Clock } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
+import type { Clock } from '../../platform/time/clock.js'
 import { ConfChangeType } from '../../protocol/etcd/gen/raft.js'
 import { MemberUrlError, parseMemberUrl } from '../../protocol/etcd/member-url.js'
 import { quorumSize } from '../../protocol/etcd/quorum-size.js'

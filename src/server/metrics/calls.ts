@@ -1,7 +1,7 @@
 // `CallMetrics` wraps every gRPC handler to count and time calls, messages and their outcomes for
 // Prometheus.
 
-import type { Clock } from '../../platform/clock.js'
+import type { Clock } from '../../platform/time/clock.js'
 import { methods as schemas } from '../../protocol/etcd/gen/schema.js'
 import { messagePrefixBytes } from '../../protocol/grpc/message-framing.js'
 import { type Handler, type ServerStream, toRpcError } from '../../protocol/grpc/server/server.js'

@@ -2,8 +2,8 @@
 // `registerMemberMetrics` exposes them to Prometheus. The statistics never influence the replicated
 // state, so it is safe for this class to read the clock while entries are applied.
 
-import type { Clock } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
+import type { Clock } from '../../platform/time/clock.js'
 import { formatMilliseconds } from '../../protocol/etcd/duration.js'
 import { type Message, MessageType } from '../../protocol/etcd/gen/raft.js'
 import { hexId } from '../../protocol/etcd/ids.js'

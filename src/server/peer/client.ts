@@ -2,9 +2,9 @@
 // Raft: member lists, versions, promotions, leases and hashes. IDs in JSON bodies are 64-bit
 // numbers, so they are parsed without rounding.
 
-import { type Clock, systemClock } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
 import { GeneralError } from '../../platform/operating-error.js'
+import { type Clock, systemClock } from '../../platform/time/clock.js'
 import { type Json, parseJson } from '../../protocol/etcd/exact-json.js'
 import { LeaseInternalRequest, LeaseInternalResponse } from '../../protocol/etcd/gen/lease.js'
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../protocol/etcd/gen/rpc.js'

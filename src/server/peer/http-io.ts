@@ -1,7 +1,7 @@
 // This module reads request bodies and writes responses on the peer port, with exactly the headers
 // that etcd sends.
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import type { Clock } from '../../platform/clock.js'
+import type { Clock } from '../../platform/time/clock.js'
 import { IdleTimeout, operationTimeoutMs } from './request.js'
 
 /** Sends an error as a line of plain text, as Go's `http.Error` does. */

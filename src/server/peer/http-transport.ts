@@ -5,8 +5,8 @@
 // streams: each message to it is a separate POST request, sent by a `Pipeline`.
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import type { Duplex } from 'node:stream'
-import type { Clock } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
+import type { Clock } from '../../platform/time/clock.js'
 import { type Message, MessageType } from '../../protocol/etcd/gen/raft.js'
 import { hexId } from '../../protocol/etcd/ids.js'
 import { type HttpListener, listenHttp } from '../../protocol/grpc/server/http1.js'

@@ -4,7 +4,7 @@
 // A renewal is sent as etcd's single request instead if the leader has no batches, as etcd does
 // not, or if the leader would have to wait for that lease. Single requests have their own
 // connections, so slow ones cannot hold up a batch.
-import type { Clock, Timer } from '../../platform/clock.js'
+import type { Clock, Timer } from '../../platform/time/clock.js'
 import type { RenewalAttempt } from '../../storage/lease/lessor.js'
 import {
   fetchLeaseTimeToLive,

@@ -2,8 +2,8 @@
 // promotion, lease requests forwarded to the leader, and hashes for corruption checks.
 
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import type { Clock } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
+import type { Clock } from '../../platform/time/clock.js'
 import { parseJson } from '../../protocol/etcd/exact-json.js'
 import { LeaseInternalRequest, LeaseInternalResponse } from '../../protocol/etcd/gen/lease.js'
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../protocol/etcd/gen/rpc.js'

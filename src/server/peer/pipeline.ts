@@ -2,8 +2,8 @@
 // is the fallback while the peer has not dialed a stream, and the only way to reach a destination
 // that is not a member yet.
 
-import type { Clock } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
+import type { Clock } from '../../platform/time/clock.js'
 import type { Message } from '../../protocol/etcd/gen/raft.js'
 import { ConnectionPool } from './connection-pool.js'
 import { buildIdentityHeaders, type PeerIdentity, removedSenderText } from './identity.js'

@@ -1,9 +1,10 @@
 // `Prober` periodically checks the health and clock of a peer, over both a pooled connection and a
 // new one. The results are only diagnostic: they go to the log and the metrics. The pooled probe
 // also keeps the connections for messages from idling out.
-import type { Timer } from '../../platform/clock.js'
+
 import { errorMessage } from '../../platform/error-message.js'
 import { GeneralError } from '../../platform/operating-error.js'
+import type { Timer } from '../../platform/time/clock.js'
 import { hexId } from '../../protocol/etcd/ids.js'
 import type { ConnectionPool } from './connection-pool.js'
 import type { PeerContext } from './pipeline.js'

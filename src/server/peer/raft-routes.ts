@@ -3,8 +3,8 @@
 // responses. This matters because the sender decides from the response whether to redial, and
 // learns from it that it was removed.
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import type { Clock } from '../../platform/clock.js'
 import { GeneralError } from '../../platform/operating-error.js'
+import type { Clock } from '../../platform/time/clock.js'
 import { type Message, MessageType } from '../../protocol/etcd/gen/raft.js'
 import { hexId } from '../../protocol/etcd/ids.js'
 import {

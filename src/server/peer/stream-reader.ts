@@ -3,9 +3,9 @@
 // stops it permanently is 410, which means that this member was removed.
 import http from 'node:http'
 import https from 'node:https'
-import type { Timer } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
 import { GeneralError } from '../../platform/operating-error.js'
+import type { Timer } from '../../platform/time/clock.js'
 import { hexId } from '../../protocol/etcd/ids.js'
 import { buildIdentityHeaders, clusterIdMismatch, headerName } from './identity.js'
 import { ByteFeed, type ByteParser } from './message-stream.js'

@@ -3,7 +3,7 @@
 // they are queued, up to a limit. A write that blocks for too long ends the stream, and the peer
 // redials.
 import type { ServerResponse } from 'node:http'
-import type { Clock, Timer } from '../../platform/clock.js'
+import type { Clock, Timer } from '../../platform/time/clock.js'
 import type { Message } from '../../protocol/etcd/gen/raft.js'
 import type { StreamEncoder } from './message-stream.js'
 import { operationTimeoutMs } from './request.js'

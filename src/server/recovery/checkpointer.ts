@@ -17,9 +17,9 @@
 // Rewriting a large database never delays a shutdown: whatever cannot be written within half a
 // second remains only in the WAL.
 import { setImmediate } from 'node:timers/promises'
-import type { Timer } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
 import { isDiskFullError, originalError } from '../../platform/system-error.js'
+import type { Timer } from '../../platform/time/clock.js'
 import type { Entry } from '../../protocol/etcd/gen/raft.js'
 import { DataDirLostError, DirInUseError, NoSpaceError } from '../../storage/errors.js'
 import type { Applier } from '../apply.js'

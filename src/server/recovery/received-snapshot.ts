@@ -8,7 +8,7 @@
 // A crash between the last two steps leaves a log that starts after the last entry in db. Recovery
 // then finds INDEX.snap.db and renames it to db.
 
-import type { Files } from '../../platform/files.js'
+import type { Files } from '../../platform/files/files.js'
 import { GeneralError } from '../../platform/operating-error.js'
 import type { Message, Snapshot } from '../../protocol/etcd/gen/raft.js'
 import { fromRaftSnapshot, writeRaftSnapshot } from '../../storage/snap-file.js'

@@ -5,7 +5,7 @@
 // index. Entries between the two have already taken effect, and later entries are applied once Raft
 // reports them as committed.
 
-import type { Files } from '../../platform/files.js'
+import type { Files } from '../../platform/files/files.js'
 import * as raft from '../../protocol/etcd/gen/raft.js'
 import { createAppliedState } from '../../storage/apply/state.js'
 import { createBcryptThreads } from '../../storage/auth/bcrypt-thread.js'

@@ -1,7 +1,7 @@
 // This module loads the state of a member from a database file, which either etcd or this server
 // may have written.
 
-import type { Files } from '../../platform/files.js'
+import type { Files } from '../../platform/files/files.js'
 import {
   attachKeysToLeases,
   decodeBucket,

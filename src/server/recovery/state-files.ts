@@ -12,10 +12,10 @@
 // compaction.
 
 import assert from 'node:assert'
-import type { Clock } from '../../platform/clock.js'
-import type { Files } from '../../platform/files.js'
+import type { Files } from '../../platform/files/files.js'
 import type { Log } from '../../platform/log.js'
 import { OperatingError } from '../../platform/operating-error.js'
+import type { Clock } from '../../platform/time/clock.js'
 import { appendDatabase } from '../../storage/bbolt/append.js'
 import { openDatabase } from '../../storage/bbolt/reader.js'
 import { planDatabase, saveDatabase, type WriteOptions } from '../../storage/bbolt/writer.js'

@@ -3,7 +3,7 @@
 //
 // A response can become stale while it waits for an earlier one: a client counts a TTL from its
 // arrival. Its request is then handled again, so requests must be idempotent.
-import type { Clock } from '../../platform/clock.js'
+import type { Clock } from '../../platform/time/clock.js'
 import type { ServerStream } from '../../protocol/grpc/server/server.js'
 
 /** The limit of a stream's requests in progress. Further ones wait in the stream's own queue. */

@@ -1,7 +1,7 @@
 // `ServiceDeps` holds the components of a member that its RPC services share.
 
-import type { Clock } from '../../platform/clock.js'
 import type { Log } from '../../platform/log.js'
+import type { Clock } from '../../platform/time/clock.js'
 import type { Alarms } from '../../storage/apply/alarm.js'
 import type { AuthStore } from '../../storage/auth/store.js'
 import type { Bucket } from '../../storage/bbolt/writer.js'

@@ -5,7 +5,7 @@
 import { createPrivateKey, type X509Certificate } from 'node:crypto'
 import { createSecureContext } from 'node:tls'
 import { errorMessage } from '../../platform/error-message.js'
-import type { Files } from '../../platform/files.js'
+import type { Files } from '../../platform/files/files.js'
 import type { Log } from '../../platform/log.js'
 import {
   explainKeyUsageError,

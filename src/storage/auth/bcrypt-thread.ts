@@ -3,10 +3,10 @@
 // process alive, so nothing has to close it.
 import { availableParallelism } from 'node:os'
 import { Worker } from 'node:worker_threads'
-import { type Clock, systemClock, type Timer } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
 import type { Log } from '../../platform/log.js'
 import { GeneralError } from '../../platform/operating-error.js'
+import { type Clock, systemClock, type Timer } from '../../platform/time/clock.js'
 import { createBlowfish, type KeySchedule } from './blowfish.js'
 
 /** Each worker takes about 15 MB, and four file descriptors of the server's reserve. */

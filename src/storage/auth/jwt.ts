@@ -7,8 +7,8 @@
 // requests that access keys are rejected because the token's revision is old, and the client logs
 // in again.
 import * as crypto from 'node:crypto'
-import type { Clock } from '../../platform/clock.js'
 import { errorMessage } from '../../platform/error-message.js'
+import type { Clock } from '../../platform/time/clock.js'
 import { type Identity, type Login, TokenError, type TokenProvider } from './token.js'
 
 export interface JwtOptions {

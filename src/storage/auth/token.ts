@@ -12,9 +12,9 @@
 // Up to etcd 3.5.2, a simple token ends with the index of the login. Since 3.5.3, it ends with the
 // index before that. Each etcd accepts only its own form. This server accepts both.
 
-import type { Clock } from '../../platform/clock.js'
 import { OperatingError } from '../../platform/operating-error.js'
 import type { Random } from '../../platform/random.js'
+import type { Clock } from '../../platform/time/clock.js'
 
 /**
  * The authenticated user who makes a request, and the auth revision at which the user was

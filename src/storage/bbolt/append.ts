@@ -12,7 +12,7 @@
 // rewritten.
 //
 // Because pages are never reused, there is no freelist to maintain and no reader to wait for.
-import type { FileHandle, Files } from '../../platform/files.js'
+import type { FileHandle, Files } from '../../platform/files/files.js'
 import { PageBuilder } from './builder.js'
 import { readEdge } from './edge.js'
 import { type Meta, writeMeta } from './meta.js'

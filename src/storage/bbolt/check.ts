@@ -2,7 +2,7 @@
 // once, be at the right position, have its keys in order, and be either in use or free. The check
 // records each problem and continues past it. A caller that also needs the contents receives every
 // intact leaf, so that one pass serves both purposes.
-import type { FileHandle, Files } from '../../platform/files.js'
+import type { FileHandle, Files } from '../../platform/files/files.js'
 import { CorruptionError } from '../errors.js'
 import type { Leaf } from './leaf.js'
 import { pageFlag, pageHeaderSize, readPageId } from './page.js'

@@ -4,7 +4,7 @@
 // takes few rounds of I/O.
 //
 // The file is never mapped into memory, so that reading needs the same memory for any file size.
-import type { FileHandle } from '../../platform/files.js'
+import type { FileHandle } from '../../platform/files/files.js'
 import { CorruptionError } from '../errors.js'
 import type { CorruptionErrorFactory } from './leaf.js'
 import type { Meta } from './meta.js'

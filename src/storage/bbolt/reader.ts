@@ -1,7 +1,7 @@
 // This module opens a bbolt file of any size for reading. It supports the structure that etcd uses:
 // top-level buckets without nested buckets. It never writes, does not need a freelist, and ignores
 // any bytes after the last used page, such as a snapshot's digest or preallocated space.
-import type { FileHandle, Files } from '../../platform/files.js'
+import type { FileHandle, Files } from '../../platform/files/files.js'
 import { CorruptionError } from '../errors.js'
 import { Leaf } from './leaf.js'
 import { type Meta, type MetaReadResult, metaSize, readMeta } from './meta.js'

@@ -9,8 +9,8 @@
 // about every thousand items, so that a server keeps handling requests while it writes its state.
 import assert from 'node:assert'
 import { setImmediate } from 'node:timers/promises'
-import type { FileHandle, Files } from '../../platform/files.js'
-import { replaceFile } from '../../platform/replace-file.js'
+import type { FileHandle, Files } from '../../platform/files/files.js'
+import { replaceFile } from '../../platform/files/replace-file.js'
 import { createMeta, PageBuilder } from './builder.js'
 import type { TreeEdge } from './edge.js'
 import { PageIdAllocator, TreeLayout } from './layout.js'

@@ -9,7 +9,7 @@
 //
 // A key is attached to at most one lease, the one from its latest put.
 import assert from 'node:assert'
-import type { Clock } from '../../platform/clock.js'
+import type { Clock } from '../../platform/time/clock.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { MemoryUse } from '../memory-use.js'
 import type { LeaseRecord } from '../schema.js'

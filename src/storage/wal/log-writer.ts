@@ -17,7 +17,7 @@
 // lost), so the WAL is marked as broken and rejects all further operations except `close()`.
 import assert from 'node:assert/strict'
 import { errorMessage } from '../../platform/error-message.js'
-import type { FileHandle } from '../../platform/files.js'
+import type { FileHandle } from '../../platform/files/files.js'
 import { GeneralError } from '../../platform/operating-error.js'
 import { isDiskFullError } from '../../platform/system-error.js'
 import type { ConfState, Entry, HardState } from '../../protocol/etcd/gen/raft.js'

@@ -1,7 +1,7 @@
 // This module creates a new write-ahead log (WAL), or opens an existing one for appending and
 // repairs a torn write at its end.
 import path from 'node:path'
-import type { FileHandle, Files } from '../../platform/files.js'
+import type { FileHandle, Files } from '../../platform/files/files.js'
 import type { Entry, HardState } from '../../protocol/etcd/gen/raft.js'
 import { CorruptionError, DataDirError, toDataDirError } from '../errors.js'
 import { LogWriter, type Wal } from './log-writer.js'

@@ -10,7 +10,7 @@
 // A sector is 512 bytes, aligned to the start of the file. These are etcd's rules, except that etcd
 // 3.4 also rejects a length of 10 MiB or more, which later versions treat as a torn write.
 
-import type { FileHandle } from '../../platform/files.js'
+import type { FileHandle } from '../../platform/files/files.js'
 import { GeneralError } from '../../platform/operating-error.js'
 import { crc32c } from '../crc32c.js'
 import { CorruptionError } from '../errors.js'

@@ -8,7 +8,7 @@
 // The second number in a name is the index of the first entry that the file may contain. A segment
 // is extended to its full length when it is created, and reads as zeros after its last record. The
 // file is sparse, so creating it is fast.
-import type { FileHandle, Files } from '../../platform/files.js'
+import type { FileHandle, Files } from '../../platform/files/files.js'
 import type { Log } from '../../platform/log.js'
 
 /** etcd's segment size, which is 64 million bytes and not 64 MiB. */

@@ -3,8 +3,8 @@ import { writeFile } from 'node:fs/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { readChain } from '../../../src/data/backup/chain/chain.js'
 import { createFolderStore } from '../../../src/data/backup/store/store.js'
-import { systemClock } from '../../../src/platform/clock.js'
-import { systemFiles } from '../../../src/platform/files.js'
+import { systemFiles } from '../../../src/platform/files/files.js'
+import { systemClock } from '../../../src/platform/time/clock.js'
 import {
   type BackedUpCluster,
   startBackedUpCluster,

@@ -2,7 +2,7 @@
 // server that stops in the middle of a listing.
 import { Writable } from 'node:stream'
 import { expect, test } from 'vitest'
-import type { Clock } from '../../../src/platform/clock.js'
+import type { Clock } from '../../../src/platform/time/clock.js'
 import { frozenClock } from '../../connection/timeout-clocks.js'
 import { open } from '../../data/keyspace/sample-history.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'

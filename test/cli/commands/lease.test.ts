@@ -1,7 +1,7 @@
 // Tests the `lease` commands: their arguments, output and exit codes, and the life cycle of a lease
 // on a real etcd.
 import { expect, test } from 'vitest'
-import { ContextError } from '../../../src/platform/context-error.js'
+import { ContextError } from '../../../src/platform/abort/context-error.js'
 import {
   LeaseGrantResponse,
   LeaseKeepAliveResponse,

@@ -2,7 +2,7 @@
 // members are stubs; `test/conformance/routes/outages.costly.test.ts` uses real ones.
 import { expect, test } from 'vitest'
 import { ConnectionError } from '../../../src/connection/errors.js'
-import { ContextError } from '../../../src/platform/context-error.js'
+import { ContextError } from '../../../src/platform/abort/context-error.js'
 import { HashKVResponse, StatusResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import { skippingClock } from '../../support/skipping-clock.js'

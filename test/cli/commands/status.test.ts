@@ -1,7 +1,7 @@
 // Tests `status`, the overview of a cluster: which members it queries, with which timeouts, and how
 // it summarizes the responses.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { ContextError } from '../../../src/platform/context-error.js'
+import { ContextError } from '../../../src/platform/abort/context-error.js'
 import { MemberListResponse, StatusResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { type RunningCluster, startCluster } from '../../../src/sdk/test-server/cluster.js'
 import { describeWithEtcd, freePorts, startRealEtcd } from '../../support/real-etcd.js'

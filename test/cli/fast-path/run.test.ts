@@ -3,7 +3,7 @@
 import { closeSync, openSync } from 'node:fs'
 import { constants } from 'node:http2'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { DescriptorOutput } from '../../../src/platform/descriptor-output.js'
+import { DescriptorOutput } from '../../../src/platform/streams/descriptor-output.js'
 import { PutResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
 import { deadPort, rawServer, serve } from '../../protocol/grpc/harness.js'

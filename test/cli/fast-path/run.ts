@@ -3,8 +3,8 @@
 // streams.
 import { Writable } from 'node:stream'
 import { tryFastPath } from '../../../src/cli/fast-path/start.js'
-import { type Clock, systemClock } from '../../../src/platform/clock.js'
-import type { OutputStream } from '../../../src/platform/descriptor-output.js'
+import type { OutputStream } from '../../../src/platform/streams/descriptor-output.js'
+import { type Clock, systemClock } from '../../../src/platform/time/clock.js'
 import { createManualClock } from '../../support/manual-clock.js'
 import { run } from '../framework/run.js'
 

@@ -10,7 +10,7 @@ import { UnsupportedFormatError } from '../../../src/cli/output/result.js'
 import { ConnectionError } from '../../../src/connection/errors.js'
 import { GuardError } from '../../../src/connection/guard.js'
 import { MirrorError, ResetRequiredError } from '../../../src/data/mirror/mirror.js'
-import { ContextError } from '../../../src/platform/context-error.js'
+import { ContextError } from '../../../src/platform/abort/context-error.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
 

@@ -3,9 +3,9 @@
 import { PassThrough, Writable } from 'node:stream'
 import type { Io } from '../../../src/cli/framework/command-run/io.js'
 import { main } from '../../../src/cli/main.js'
-import { type Clock, systemClock } from '../../../src/platform/clock.js'
-import { systemFiles } from '../../../src/platform/files.js'
+import { systemFiles } from '../../../src/platform/files/files.js'
 import { systemRandom } from '../../../src/platform/random.js'
+import { type Clock, systemClock } from '../../../src/platform/time/clock.js'
 import { longTimeoutEnv } from './run.js'
 
 export interface LiveRun {

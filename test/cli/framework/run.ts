@@ -10,9 +10,9 @@ import {
   type ConnectOptions,
   connect,
 } from '../../../src/connection/connect.js'
-import { type Clock, systemClock } from '../../../src/platform/clock.js'
-import { type Files, systemFiles } from '../../../src/platform/files.js'
+import { type Files, systemFiles } from '../../../src/platform/files/files.js'
 import { systemRandom } from '../../../src/platform/random.js'
+import { type Clock, systemClock } from '../../../src/platform/time/clock.js'
 import { findUnfilledPlaceholder } from '../../connection/diagnosis/unfilled-placeholders.js'
 import { allAbilities } from '../../support/all-abilities.js'
 

@@ -6,7 +6,7 @@ import { PassThrough, Writable } from 'node:stream'
 import { setTimeout as nextTurn } from 'node:timers/promises'
 import { main } from '../../../src/cli/main.js'
 import { type Connection, connect } from '../../../src/connection/connect.js'
-import { systemFiles } from '../../../src/platform/files.js'
+import { systemFiles } from '../../../src/platform/files/files.js'
 import { systemRandom } from '../../../src/platform/random.js'
 import { createManualClock } from '../../support/manual-clock.js'
 

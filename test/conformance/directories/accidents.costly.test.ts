@@ -4,7 +4,7 @@
 import { readdir, rename, rm, stat } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
 import { findRelease } from '../../../bench/harness/last-release.js'
-import { systemFiles } from '../../../src/platform/files.js'
+import { systemFiles } from '../../../src/platform/files/files.js'
 import { openDatabase } from '../../../src/storage/bbolt/reader.js'
 import { eventually } from '../../support/cluster.js'
 import { installedVersion } from '../../support/etcd-version.js'

@@ -5,7 +5,7 @@
 // lines before a signal.
 
 import { bytesToArg } from '../../../src/cli/framework/command.js'
-import { systemClock } from '../../../src/platform/clock.js'
+import { systemClock } from '../../../src/platform/time/clock.js'
 import { startResponseCountingProxy } from '../../support/response-counting-proxy.js'
 import type { GoldenClient, RunningClient } from './clients.js'
 import type { Command, GoldenCase, Outcome, Step } from './recording.js'

@@ -1,7 +1,7 @@
 // This module starts the servers of a golden group in the recorded topology: one member, one with a
 // small quota, two independent members, or a cluster of three. Each is a real etcd or the bundled
 // server. They use free ports, and `addresses` maps the recorded addresses to them.
-import { type Clock, systemClock } from '../../../src/platform/clock.js'
+import { type Clock, systemClock } from '../../../src/platform/time/clock.js'
 import { AdvancingClock } from '../../../src/sdk/test-server/clock.js'
 import { startEmbedded } from '../../support/embedded.js'
 import { freePorts, startRealEtcd } from '../../support/real-etcd.js'

@@ -11,7 +11,7 @@ import {
 } from '../../../src/connection/concurrency/lease-queue.js'
 import { openSession, type Session } from '../../../src/connection/concurrency/session.js'
 import type { Connection } from '../../../src/connection/connect.js'
-import { systemClock } from '../../../src/platform/clock.js'
+import { systemClock } from '../../../src/platform/time/clock.js'
 import { LeaseKeepAliveResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { allAbilities } from '../../support/all-abilities.js'
 import { startCuttingProxy } from '../../support/cutting-proxy.js'

@@ -1,8 +1,8 @@
 // This module defines the failure scenarios that arise after a server is reached: users, the
 // database and clocks. Scenarios that depend on etcd's responses also run against a real etcd.
 
-import { type Clock, systemClock } from '../../../src/platform/clock.js'
-import { systemFiles } from '../../../src/platform/files.js'
+import { systemFiles } from '../../../src/platform/files/files.js'
+import { type Clock, systemClock } from '../../../src/platform/time/clock.js'
 import {
   AlarmResponse,
   type DeepPartial,

@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { diagnoseDialError } from '../../../src/connection/diagnosis/diagnose-failure.js'
-import { systemClock } from '../../../src/platform/clock.js'
+import { systemClock } from '../../../src/platform/time/clock.js'
 import { toDialError } from '../../../src/protocol/grpc/client/dial-error.js'
 import { serve } from '../../protocol/grpc/harness.js'
 import { startEmbedded } from '../../support/embedded.js'

@@ -1,7 +1,7 @@
 // Tests the note about HTTPS_PROXY. The table has the results of Go's `http.ProxyFromEnvironment`.
 import { expect, test } from 'vitest'
 import { findProxyVariable } from '../../../src/connection/diagnosis/etcdctl-proxy.js'
-import { ContextError } from '../../../src/platform/context-error.js'
+import { ContextError } from '../../../src/platform/abort/context-error.js'
 import { DialError } from '../../../src/protocol/grpc/client/channel.js'
 import { failing, lastLine, run } from '../../cli/framework/run.js'
 

@@ -5,7 +5,7 @@ import type { CallOptions } from '../../../src/connection/calls.js'
 import { PagePacer } from '../../../src/connection/range/page-pacer.js'
 import { readRangePages, readWholeRange } from '../../../src/connection/range/whole-range.js'
 import { ClusterKeyLookup } from '../../../src/data/keyspace/sources/key-lookup.js'
-import { ContextError } from '../../../src/platform/context-error.js'
+import { ContextError } from '../../../src/platform/abort/context-error.js'
 import {
   type DeepPartial,
   type RangeRequest,

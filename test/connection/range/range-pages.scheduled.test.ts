@@ -2,7 +2,7 @@
 // larger than planned, even when large values follow small ones.
 import { expect, test } from 'vitest'
 import { readRangePages } from '../../../src/connection/range/whole-range.js'
-import { systemClock as clock } from '../../../src/platform/clock.js'
+import { systemClock as clock } from '../../../src/platform/time/clock.js'
 import { openEnd } from '../../../src/protocol/etcd/key-order.js'
 import { open } from '../../data/keyspace/sample-history.js'
 import { startEmbedded } from '../../support/embedded.js'

@@ -2,8 +2,8 @@
 // without server support for RangeStream, and when streams fail or time out.
 import { expect, test } from 'vitest'
 import { readWholeRange } from '../../../src/connection/range/whole-range.js'
-import { systemClock as clock } from '../../../src/platform/clock.js'
-import { ContextError } from '../../../src/platform/context-error.js'
+import { ContextError } from '../../../src/platform/abort/context-error.js'
+import { systemClock as clock } from '../../../src/platform/time/clock.js'
 import {
   type DeepPartial,
   type RangeRequest,

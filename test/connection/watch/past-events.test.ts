@@ -5,7 +5,7 @@ import type { CallStream, Calls } from '../../../src/connection/calls.js'
 import type { Connection } from '../../../src/connection/connect.js'
 import { CompactedError } from '../../../src/connection/errors.js'
 import { type PastSpan, pastEvents } from '../../../src/connection/watch/past-events.js'
-import { type Clock, systemClock } from '../../../src/platform/clock.js'
+import { type Clock, systemClock } from '../../../src/platform/time/clock.js'
 import {
   type DeepPartial,
   StatusResponse,

@@ -2,8 +2,8 @@
 // kind of source is tested against this same history.
 import type { Connection } from '../../../src/connection/connect.js'
 import { connect } from '../../../src/connection/connect.js'
-import { systemClock as clock } from '../../../src/platform/clock.js'
 import { systemRandom as random } from '../../../src/platform/random.js'
+import { systemClock as clock } from '../../../src/platform/time/clock.js'
 
 /** The state of a key at a revision. The key and value are Latin-1 strings. */
 export interface KeyState {

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import type { Mirror } from '../../../src/data/mirror/mirror.js'
 import { requireNoOverlap } from '../../../src/data/mirror/overlap.js'
-import { ContextError } from '../../../src/platform/context-error.js'
+import { ContextError } from '../../../src/platform/abort/context-error.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 
 test.each([

@@ -1,7 +1,7 @@
 // Tests how the histories of a continuous backup are compared with the writes of the members.
 import { expect, test } from 'vitest'
 import { createFolderStore } from '../../../src/data/backup/store/store.js'
-import { systemFiles as files } from '../../../src/platform/files.js'
+import { systemFiles as files } from '../../../src/platform/files/files.js'
 import { withContexts } from '../../cli/framework/contexts/with-contexts.js'
 import { connected } from '../../connection/connecting.js'
 import { frozenClock, longTimeoutClock } from '../../connection/timeout-clocks.js'

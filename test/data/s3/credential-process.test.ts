@@ -5,7 +5,7 @@ import {
   splitPosixCommand,
   splitWindowsCommand,
 } from '../../../src/data/s3/credential-process.js'
-import { systemClock } from '../../../src/platform/clock.js'
+import { systemClock } from '../../../src/platform/time/clock.js'
 import { skipWhen } from '../../support/skipping.js'
 
 test('a command is split by the rules of its system', () => {

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { type Bucket, openBucket } from '../../../src/data/s3/bucket.js'
 import type { BucketOptions } from '../../../src/data/s3/settings.js'
 import { stallCode } from '../../../src/data/s3/stall-timeout.js'
-import { type Clock, systemClock } from '../../../src/platform/clock.js'
+import { type Clock, systemClock } from '../../../src/platform/time/clock.js'
 import {
   listing,
   type ScriptedResponse,

@@ -3,9 +3,9 @@ import { CredentialCache } from '../../../src/data/s3/credential-cache.js'
 import type { CredentialSource } from '../../../src/data/s3/credential-sources.js'
 import { createCredentials, type PlainCredentials } from '../../../src/data/s3/credentials.js'
 import { type BucketOptions, loadBucketSettings } from '../../../src/data/s3/settings.js'
-import { type Clock, systemClock } from '../../../src/platform/clock.js'
-import { systemFiles } from '../../../src/platform/files.js'
+import { systemFiles } from '../../../src/platform/files/files.js'
 import { systemRandom } from '../../../src/platform/random.js'
+import { type Clock, systemClock } from '../../../src/platform/time/clock.js'
 
 /** The delays of this clock are 1,000 times shorter, so that retries take no time. */
 const fastClock: Clock = {

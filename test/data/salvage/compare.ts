@@ -1,6 +1,6 @@
 // This module compares a member of member.ts with its WAL, and fails if that writes a file.
 import { compareWithLog } from '../../../src/data/salvage/compare-with-log.js'
-import { type Files, systemFiles } from '../../../src/platform/files.js'
+import { type Files, systemFiles } from '../../../src/platform/files/files.js'
 import { systemRandom as random } from '../../../src/platform/random.js'
 import type { Member } from './member.js'
 

@@ -10,7 +10,7 @@ import {
   createReplayState,
   loadStateWithoutKeys,
 } from '../../../src/data/snapshot/wal/replay.js'
-import { systemFiles as files } from '../../../src/platform/files.js'
+import { systemFiles as files } from '../../../src/platform/files/files.js'
 import { systemRandom as random } from '../../../src/platform/random.js'
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
 import { InternalRaftRequest } from '../../../src/protocol/etcd/gen/raft_internal.js'

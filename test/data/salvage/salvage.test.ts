@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { salvage } from '../../../src/data/salvage/salvage.js'
 import { verifySnapshot } from '../../../src/data/snapshot/checks/verify.js'
 import { SnapshotError } from '../../../src/data/snapshot/errors.js'
-import { systemFiles as files } from '../../../src/platform/files.js'
+import { systemFiles as files } from '../../../src/platform/files/files.js'
 import { systemRandom as random } from '../../../src/platform/random.js'
 import { repetitions } from '../../support/repetitions.js'
 import {

@@ -1,5 +1,5 @@
 // `ManualClock` is a fake clock that advances only when a test calls `advance`.
-import type { Clock, Timer } from '../../../src/platform/clock.js'
+import type { Clock, Timer } from '../../../src/platform/time/clock.js'
 
 export class ManualClock implements Clock {
   #now = 0

@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connection.js'
 import { bugsOfVersion } from '../../../src/connection/watch/server-bugs.js'
-import { systemClock } from '../../../src/platform/clock.js'
+import { systemClock } from '../../../src/platform/time/clock.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import { CacheProgress } from '../../../src/sdk/client/cache-progress.js'
 import { eventually } from '../../support/cluster.js'

@@ -1,7 +1,7 @@
 // These tests check that the concurrent conditional writes of one client take turns, so that their
 // number of RPCs is linear, and that a call which waits keeps its timeout and its signal.
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { systemClock } from '../../../src/platform/clock.js'
+import { systemClock } from '../../../src/platform/time/clock.js'
 import { Etcd, TimeoutError } from '../../../src/sdk/client/client.js'
 import { type CallDeadline, KeyQueue } from '../../../src/sdk/client/key-queue.js'
 import { startEmbedded } from '../../support/embedded.js'

@@ -1,7 +1,7 @@
 // Table tests for the cluster version that the members should agree on next.
 import { expect, test } from 'vitest'
-import { systemClock } from '../../../src/platform/clock.js'
 import { silentLog } from '../../../src/platform/log.js'
+import { systemClock } from '../../../src/platform/time/clock.js'
 import { addToMinor } from '../../../src/protocol/etcd/version-numbers.js'
 import {
   nextClusterVersion,

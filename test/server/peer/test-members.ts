@@ -1,8 +1,8 @@
 // Test members for the peer transport. Each has a real transport on its own port and records the
 // messages and reports that it receives.
 
-import { type Clock, systemClock } from '../../../src/platform/clock.js'
 import type { Log } from '../../../src/platform/log.js'
+import { type Clock, systemClock } from '../../../src/platform/time/clock.js'
 import { Message, MessageType } from '../../../src/protocol/etcd/gen/raft.js'
 import { HttpTransport, type PeerTransportDeps } from '../../../src/server/peer/http-transport.js'
 import { buildIdentityHeaders } from '../../../src/server/peer/identity.js'

@@ -3,9 +3,9 @@
 // write may be, and the state must be consistent with the history.
 import { afterEach, describe, expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
-import { systemClock } from '../../../src/platform/clock.js'
 import { silentLog } from '../../../src/platform/log.js'
 import { systemRandom } from '../../../src/platform/random.js'
+import { systemClock } from '../../../src/platform/time/clock.js'
 import { resolveServerConfig } from '../../../src/server/config.js'
 import { type Server, startServer } from '../../../src/server/server.js'
 import { connected, failure } from '../../connection/connecting.js'

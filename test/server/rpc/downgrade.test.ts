@@ -2,7 +2,7 @@
 // persistence.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
-import { systemFiles } from '../../../src/platform/files.js'
+import { systemFiles } from '../../../src/platform/files/files.js'
 import type { StatusResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { startCluster } from '../../../src/sdk/index.js'
 import { openDatabase } from '../../../src/storage/bbolt/reader.js'

@@ -20,7 +20,7 @@ import { type VerifyResult, verifyBackup } from '../../../src/data/backup/mainte
 import { maxSampleAgeMs } from '../../../src/data/backup/read/timeline.js'
 import { openStore } from '../../../src/data/backup/store/open-store.js'
 import { hasDigest } from '../../../src/data/snapshot/file/digest.js'
-import type { Clock } from '../../../src/platform/clock.js'
+import type { Clock } from '../../../src/platform/time/clock.js'
 import type { Damage } from './damage.js'
 import type { ModelCluster, ModelPosition } from './model-cluster.js'
 import { checkMixedRead } from './other-cluster.js'

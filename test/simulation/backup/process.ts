@@ -1,6 +1,6 @@
 // `SimulatedProcess` is one run of a command in the backup simulation. Each of its file operations
 // and requests takes some time, and it can be killed at any of them.
-import type { Clock } from '../../../src/platform/clock.js'
+import type { Clock } from '../../../src/platform/time/clock.js'
 import { clockOf, Lifetime, type VirtualTime } from '../virtual-time.js'
 
 /** The machine on which all processes run. */

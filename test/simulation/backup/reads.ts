@@ -10,7 +10,7 @@ import {
 } from '../../../src/data/keyspace/backups/backup-moment.js'
 import { openBackupSource } from '../../../src/data/keyspace/backups/backup-source.js'
 import type { Records } from '../../../src/data/snapshot/keys/records.js'
-import type { Clock } from '../../../src/platform/clock.js'
+import type { Clock } from '../../../src/platform/time/clock.js'
 import { openEnd } from '../../../src/protocol/etcd/key-order.js'
 import type { Change } from '../../../src/protocol/etcd/key-value-view.js'
 import type { ModelCluster, ModelPosition, Write } from './model-cluster.js'

@@ -1,7 +1,7 @@
 // `ModelConnection` is a connection to one simulated member. Its responses share a link, on which
 // they arrive in order and in chunks.
 import { probes } from '../../../src/connection/channel/probes.js'
-import type { Clock } from '../../../src/platform/clock.js'
+import type { Clock } from '../../../src/platform/time/clock.js'
 import type { Address } from '../../../src/protocol/grpc/address.js'
 import type { ProbeRequest, ProbeResult } from '../../../src/protocol/grpc/client/server-probe.js'
 import { RpcError, Status } from '../../../src/protocol/grpc/status.js'

@@ -7,7 +7,7 @@
 //   traffic delays it by a few round trips.
 // - A healthy member is kept, however long other responses delay that to the probe.
 import { probes } from '../../../src/connection/channel/probes.js'
-import type { Clock } from '../../../src/platform/clock.js'
+import type { Clock } from '../../../src/platform/time/clock.js'
 import {
   type PendingCall,
   SilenceMonitor,

@@ -1,8 +1,8 @@
 // This module lists every command and method of the client that holds a lease, and translates what
 // each tells its user into "held" and "lost".
 import type { Connection } from '../../../src/connection/connect.js'
-import type { Clock } from '../../../src/platform/clock.js'
 import type { Random } from '../../../src/platform/random.js'
+import type { Clock } from '../../../src/platform/time/clock.js'
 import { openLease } from '../../../src/sdk/client/lease.js'
 import { ClientLink } from '../../../src/sdk/client/link.js'
 import { acquireLock, campaign } from '../../../src/sdk/client/lock.js'

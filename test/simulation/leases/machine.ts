@@ -1,6 +1,6 @@
 // `Machine` is the clock of a simulated client. Its wall clock can be set, and it can be suspended
 // with its monotonic clock stopped (a sleep) or running (SIGSTOP).
-import { type Clock, repeatAfter, type Timer } from '../../../src/platform/clock.js'
+import { type Clock, repeatAfter, type Timer } from '../../../src/platform/time/clock.js'
 import type { VirtualTime } from '../virtual-time.js'
 
 export class Machine implements Clock {

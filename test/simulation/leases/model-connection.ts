@@ -2,7 +2,7 @@
 // connection on a simulated channel, and the other calls go directly to the model.
 import { type Connection, connect } from '../../../src/connection/connect.js'
 import type { WatchCreate } from '../../../src/connection/connection.js'
-import { ContextError } from '../../../src/platform/context-error.js'
+import { ContextError } from '../../../src/platform/abort/context-error.js'
 import type { Random } from '../../../src/platform/random.js'
 import {
   LeaseKeepAliveRequest,

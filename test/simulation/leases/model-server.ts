@@ -1,6 +1,6 @@
 // `ModelServer` has the keys and leases of a cluster. It expires each lease at the earliest time
 // that etcd may, by the true time.
-import type { Timer } from '../../../src/platform/clock.js'
+import type { Timer } from '../../../src/platform/time/clock.js'
 import { Event_EventType, KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
 import {
   type PutRequest,

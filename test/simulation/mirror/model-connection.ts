@@ -5,7 +5,7 @@
 import type { CallOptions } from '../../../src/connection/calls.js'
 import type { WatchCreate, WatchOptions } from '../../../src/connection/connection.js'
 import type { MirrorConnection } from '../../../src/data/mirror/mirror.js'
-import { ContextError } from '../../../src/platform/context-error.js'
+import { ContextError } from '../../../src/platform/abort/context-error.js'
 import {
   RangeRequest,
   RangeResponse,

@@ -4,7 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import fc from 'fast-check'
-import { type FileHandle, type Files, systemFiles } from '../../../src/platform/files.js'
+import { type FileHandle, type Files, systemFiles } from '../../../src/platform/files/files.js'
 import { openDatabase } from '../../../src/storage/bbolt/reader.js'
 import type { Bucket, Item } from '../../../src/storage/bbolt/writer.js'
 

@@ -3,7 +3,7 @@
 import { readFile, stat, writeFile } from 'node:fs/promises'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { FileHandle, Files } from '../../../src/platform/files.js'
+import type { FileHandle, Files } from '../../../src/platform/files/files.js'
 import { checkDatabase } from '../../../src/storage/bbolt/check.js'
 import { openDatabase } from '../../../src/storage/bbolt/reader.js'
 import {

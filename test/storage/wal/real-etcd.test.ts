@@ -2,7 +2,7 @@
 // tsctl.
 import { cp, mkdir, readdir, readFile, rm } from 'node:fs/promises'
 import { expect, test } from 'vitest'
-import { systemFiles } from '../../../src/platform/files.js'
+import { systemFiles } from '../../../src/platform/files/files.js'
 import { silentLog } from '../../../src/platform/log.js'
 import { ConfChange, ConfState, Entry, HardState } from '../../../src/protocol/etcd/gen/raft.js'
 import { InternalRaftRequest } from '../../../src/protocol/etcd/gen/raft_internal.js'

@@ -1,7 +1,7 @@
 // This helper runs the client of a situation.
 
-import { systemClock as clock } from '../../../src/platform/clock.js'
-import { pause } from '../../../src/platform/pause.js'
+import { systemClock as clock } from '../../../src/platform/time/clock.js'
+import { pause } from '../../../src/platform/time/pause.js'
 
 /** A server that cannot keep up gets no more than this many calls of a client at a time. */
 const pendingCountMax = 32

@@ -1,8 +1,8 @@
 // This module has the situations of `top`, some of which `doctor` must find too.
 import { randomBytes } from 'node:crypto'
 import type { Connection } from '../../../src/connection/connection.js'
-import { systemClock as clock } from '../../../src/platform/clock.js'
-import { pause } from '../../../src/platform/pause.js'
+import { systemClock as clock } from '../../../src/platform/time/clock.js'
+import { pause } from '../../../src/platform/time/pause.js'
 import { AlarmRequest_AlarmAction, AlarmType } from '../../../src/protocol/etcd/gen/rpc.js'
 import { prefixRange } from '../../../src/protocol/etcd/key-range.js'
 import { waitForLeader } from '../cluster.js'

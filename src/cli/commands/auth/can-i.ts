@@ -5,7 +5,7 @@
 // without conditions that has the operation in its failure branch. That branch never runs, but etcd
 // checks the permissions of both branches first.
 
-import { ExitCode } from '../../../platform/exit-codes.js'
+import { ExitCode } from '../../../platform/process/exit-codes.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import type { ArgsDeclaration } from '../../framework/arguments/declaration.js'

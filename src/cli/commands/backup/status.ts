@@ -8,7 +8,7 @@ import { readVerification } from '../../../data/backup/format/verification-recor
 import { type BackupStatus, summarizeChain } from '../../../data/backup/maintenance/status.js'
 import { maxClockSkewMs } from '../../../data/backup/read/timeline.js'
 import { formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
-import { formatDuration } from '../../../platform/durations.js'
+import { formatDuration } from '../../../platform/time/durations.js'
 import { parseLongDurationMs } from '../../framework/arguments/flag-values.js'
 import { CommandError, defineCommand } from '../../framework/command.js'
 import type { Column } from '../../output/columns/column.js'

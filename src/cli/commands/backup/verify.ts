@@ -6,8 +6,8 @@ import { writeVerification } from '../../../data/backup/format/verification-reco
 import { compareWithCluster, verifyBackup } from '../../../data/backup/maintenance/verify.js'
 import type { Store } from '../../../data/backup/store/store.js'
 import { errorMessage } from '../../../platform/error-message.js'
-import { pause } from '../../../platform/pause.js'
 import { formatCount } from '../../../platform/plural.js'
+import { pause } from '../../../platform/time/pause.js'
 import {
   type CommandContext,
   CommandError,

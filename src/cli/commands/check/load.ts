@@ -3,8 +3,9 @@
 // A fixed number of clients each send one request at a time. With a target rate, requests become
 // due at that rate and wait in a short queue for an idle client. Requests that find the queue full
 // are dropped, so that a briefly slow server is not hit by a backlog.
-import type { Clock } from '../../../platform/clock.js'
+
 import { errorMessage } from '../../../platform/error-message.js'
+import type { Clock } from '../../../platform/time/clock.js'
 
 export interface LoadOptions {
   /** The number of concurrent clients. */

@@ -2,7 +2,7 @@
 // request and the standard deviation of the latency are within limits.
 
 import { errorMessage } from '../../../platform/error-message.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
+import { ExitCode } from '../../../platform/process/exit-codes.js'
 import { type CommandContext, CommandExit } from '../../framework/command.js'
 import { catchInterrupts } from '../../framework/process/interrupts.js'
 import { startProgressBar } from '../../framework/terminal/progress-line.js'

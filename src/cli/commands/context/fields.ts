@@ -1,7 +1,7 @@
 // This module converts the global flags, or the environment variables that are set, to the context
 // fields that `context set` saves.
 
-import { absolutePath } from '../../../platform/absolute-path.js'
+import { absolutePath } from '../../../platform/files/absolute-path.js'
 import { isPemText } from '../../../platform/pem-text.js'
 import { Secret } from '../../../platform/secret.js'
 import { camelCase } from '../../framework/arguments/declaration.js'

@@ -13,7 +13,7 @@ import type { AssessedMember, ClusterHealth } from '../../../health/cluster-heal
 import { targetOf } from '../../../health/cluster-view.js'
 import { isVoter, nameOrId } from '../../../health/member-status.js'
 import { errorMessage } from '../../../platform/error-message.js'
-import { pause } from '../../../platform/pause.js'
+import { pause } from '../../../platform/time/pause.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { connectToMember } from '../../framework/cluster/member-endpoints.js'

@@ -2,7 +2,7 @@
 // those of the peer ports, and the one that `doctor` itself presents.
 import type { X509Certificate } from 'node:crypto'
 import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
-import { dayMs } from '../../../platform/durations.js'
+import { dayMs } from '../../../platform/time/durations.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { readClientCertificates } from '../../framework/cluster/caller.js'
 import type { CommandContext } from '../../framework/command.js'

@@ -18,7 +18,7 @@ import {
 import type { PortInfo } from '../../../connection/diagnosis/http-probe.js'
 import type { ForwardProxy } from '../../../connection/proxy/proxy-url.js'
 import { routeThrough } from '../../../connection/proxy/tunnel.js'
-import { isTimeout } from '../../../platform/context-error.js'
+import { isTimeout } from '../../../platform/abort/context-error.js'
 import { transportFromFlags, userNameOf } from '../../framework/cluster/connect-options.js'
 import type { CommandContext } from '../../framework/command.js'
 import { PasswordCommandError } from '../../framework/errors.js'

@@ -30,9 +30,9 @@ import {
   PeriodTracker,
 } from '../../../health/metrics/member-period.js'
 import type { MemberReading } from '../../../health/metrics/metrics-reader.js'
-import { formatRoughDuration } from '../../../platform/durations.js'
-import { waitAtMost } from '../../../platform/pause.js'
 import { formatCount } from '../../../platform/plural.js'
+import { formatRoughDuration } from '../../../platform/time/durations.js'
+import { waitAtMost } from '../../../platform/time/pause.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import { createMetricsReader } from '../../framework/cluster/member-metrics.js'

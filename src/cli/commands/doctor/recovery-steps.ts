@@ -12,9 +12,9 @@ import {
 import type { QueriedCluster } from '../../../data/recovery/query-members.js'
 import type { BackupSource, RankedSource, RecoverySource } from '../../../data/recovery/sources.js'
 import { isExact } from '../../../data/salvage/report.js'
-import { absolutePath } from '../../../platform/absolute-path.js'
+import { absolutePath } from '../../../platform/files/absolute-path.js'
+import { isBucketPath } from '../../../platform/files/url-scheme.js'
 import { formatCount } from '../../../platform/plural.js'
-import { isBucketPath } from '../../../platform/url-scheme.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import type { MemberRecord } from '../../../storage/schema.js'
 import {

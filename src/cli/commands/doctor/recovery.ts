@@ -15,8 +15,8 @@ import {
   readMembers,
 } from '../../../data/recovery/read-members.js'
 import type { BackupSource, MemberSource } from '../../../data/recovery/sources.js'
-import { absolutePath } from '../../../platform/absolute-path.js'
 import { errorMessage } from '../../../platform/error-message.js'
+import { absolutePath } from '../../../platform/files/absolute-path.js'
 import { OperatingError } from '../../../platform/operating-error.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import type { MemberRecord } from '../../../storage/schema.js'

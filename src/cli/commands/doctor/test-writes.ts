@@ -2,7 +2,7 @@
 // stall or fail.
 
 import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
-import { pause } from '../../../platform/pause.js'
+import { pause } from '../../../platform/time/pause.js'
 import type { CommandContext } from '../../framework/command.js'
 import type { Finding } from './finding.js'
 

@@ -13,7 +13,7 @@ import {
   stagingName,
 } from '../../../data/keyspace/export/file-names.js'
 import { KeySample } from '../../../data/keyspace/key-sample.js'
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 
 interface FolderContent {

@@ -6,7 +6,7 @@
 //    9.5 s   SIGKILL
 //   10 s     the server may expire the lease
 import type { TimedSession } from '../../../connection/concurrency/session.js'
-import type { Clock, Timer } from '../../../platform/clock.js'
+import type { Clock, Timer } from '../../../platform/time/clock.js'
 import { defaultGraceMs } from '../../framework/process/supervisor.js'
 
 export interface LockLoss extends Disposable {

@@ -1,5 +1,5 @@
 // This module explains the arguments of `put` that were probably meant differently.
-import { isRegularFile } from '../../../platform/small-file.js'
+import { isRegularFile } from '../../../platform/files/small-file.js'
 import { type CommandContext, goQuote } from '../../framework/command.js'
 import { showsHints } from '../../framework/hints/shows-hints.js'
 

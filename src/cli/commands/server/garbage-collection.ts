@@ -1,7 +1,7 @@
 // This module adjusts V8's garbage collector for a process that runs only a server. A program that
 // embeds the server keeps Node's defaults.
 import { getHeapStatistics } from 'node:v8'
-import type { Timer } from '../../../platform/clock.js'
+import type { Timer } from '../../../platform/time/clock.js'
 import type { HostDeps } from '../../framework/command.js'
 
 /**

@@ -1,8 +1,8 @@
 // This module formats the commands that restore every member of a cluster from one snapshot file.
 import path from 'node:path'
 import type { NewCluster } from '../../../data/recovery/plan.js'
-import { absolutePath } from '../../../platform/absolute-path.js'
-import { isBucketPath } from '../../../platform/url-scheme.js'
+import { absolutePath } from '../../../platform/files/absolute-path.js'
+import { isBucketPath } from '../../../platform/files/url-scheme.js'
 import type { MemberRecord } from '../../../storage/schema.js'
 import {
   type ClusterSettings,

@@ -18,7 +18,7 @@ import {
   adviseStartRevision,
   clockRevisionAt,
 } from '../../../data/snapshot/member/start-revision.js'
-import { absolutePath } from '../../../platform/absolute-path.js'
+import { absolutePath } from '../../../platform/files/absolute-path.js'
 import type { ArgsDeclaration, FlagsOf } from '../../framework/arguments/declaration.js'
 import { emptyValueError } from '../../framework/arguments/declaration.js'
 import {

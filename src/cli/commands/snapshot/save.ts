@@ -14,9 +14,9 @@ import {
   type SnapshotTarget,
   saveSnapshot,
 } from '../../../data/snapshot/file/save.js'
-import { cancelableFiles } from '../../../platform/cancelable-files.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
-import { isBucketPath } from '../../../platform/url-scheme.js'
+import { cancelableFiles } from '../../../platform/files/cancelable-files.js'
+import { isBucketPath } from '../../../platform/files/url-scheme.js'
+import { ExitCode } from '../../../platform/process/exit-codes.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import type { ArgsDeclaration, FlagsOf } from '../../framework/arguments/declaration.js'
 import { textOf } from '../../framework/arguments/flag-values.js'

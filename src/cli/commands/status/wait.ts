@@ -2,7 +2,7 @@
 
 import { isTransientFailure } from '../../../connection/failure-rules.js'
 import type { ClusterHealth } from '../../../health/cluster-health.js'
-import { pause } from '../../../platform/pause.js'
+import { pause } from '../../../platform/time/pause.js'
 import { surveyHealth } from '../../framework/cluster/member-survey.js'
 import type { MemberTimeout } from '../../framework/cluster/member-timeout.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'

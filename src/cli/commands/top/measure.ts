@@ -1,6 +1,6 @@
 // This module observes a cluster for a fixed time and returns one report.
 
-import { pause } from '../../../platform/pause.js'
+import { pause } from '../../../platform/time/pause.js'
 import type { CommandContext } from '../../framework/command.js'
 import { scheduleWaitingNotice } from '../../framework/hints/waiting-notice.js'
 import {

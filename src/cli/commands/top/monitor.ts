@@ -19,7 +19,7 @@ import {
   PeriodTracker,
 } from '../../../health/metrics/member-period.js'
 import type { MemberReading, MetricsReader } from '../../../health/metrics/metrics-reader.js'
-import { waitAtMost } from '../../../platform/pause.js'
+import { waitAtMost } from '../../../platform/time/pause.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'

@@ -3,7 +3,7 @@
 
 import type { WriteOrder } from '../../../data/keyspace/writes/write-tally.js'
 import { WriteTally } from '../../../data/keyspace/writes/write-tally.js'
-import { pause } from '../../../platform/pause.js'
+import { pause } from '../../../platform/time/pause.js'
 import type { CommandContext } from '../../framework/command.js'
 import { displayText } from '../../output/text/display-text.js'
 import { createInputDecoder } from '../../ui/terminal/input-decoder.js'

@@ -4,7 +4,7 @@
 import { diagnosisTable } from '../../../connection/diagnosis/diagnosis.js'
 import { loadDiagnoses } from '../../../connection/diagnosis/load-diagnoses.js'
 import { finiteBoundMs } from '../../../health/metrics/histogram.js'
-import { pause } from '../../../platform/pause.js'
+import { pause } from '../../../platform/time/pause.js'
 import { bytesToArg, type CommandContext } from '../../framework/command.js'
 import type { ActivitySample, ClusterActivity } from '../../ui/model/protocol.js'
 import { toSentence } from '../top/findings/finding.js'

@@ -3,7 +3,7 @@
 // error. As in etcdctl, it gets no standard input, except with `-w jsonl`, where it receives the
 // event's JSON line.
 
-import { ExitCode } from '../../../platform/exit-codes.js'
+import { ExitCode } from '../../../platform/process/exit-codes.js'
 import { type Event, Event_EventType } from '../../../protocol/etcd/gen/kv.js'
 import { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { quoteGoString, quoteGoStringList } from '../../../protocol/etcd/quote.js'

@@ -3,7 +3,7 @@
 import type { Connection } from '../../../connection/connect.js'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
 import { errorMessage } from '../../../platform/error-message.js'
-import { pause } from '../../../platform/pause.js'
+import { pause } from '../../../platform/time/pause.js'
 import type { CommandContext } from '../../framework/command.js'
 import type { WatchStep } from './step.js'
 

@@ -16,7 +16,7 @@ import {
 } from '../../../connection/watch/watch-checkpoint.js'
 import { hiddenSibling } from '../../../data/claim/claim.js'
 import { FileClaim } from '../../../data/claim/file-claim.js'
-import type { FileHandle, Files } from '../../../platform/files.js'
+import type { FileHandle, Files } from '../../../platform/files/files.js'
 import { hasErrorCode, OperatingError } from '../../../platform/operating-error.js'
 import { systemErrorText } from '../../../platform/system-error.js'
 import type { Event } from '../../../protocol/etcd/gen/kv.js'

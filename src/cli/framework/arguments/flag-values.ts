@@ -2,8 +2,9 @@
 // `--rev 0x10`, `--dial-timeout 1m30s`, `--endpoints '"a,b",c'`. Each exported function can be
 // passed to commander as an option's parser. It throws a `ValueError`, with Go's error text where
 // Go has the same check.
+
+import { isBucketPath, urlSchemeOf } from '../../../platform/files/url-scheme.js'
 import { OperatingError } from '../../../platform/operating-error.js'
-import { isBucketPath, urlSchemeOf } from '../../../platform/url-scheme.js'
 import {
   goUnits,
   type ParsedDuration,

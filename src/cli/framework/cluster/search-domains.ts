@@ -3,7 +3,7 @@
 
 import { resolveSrv } from 'node:dns/promises'
 import { hostname } from 'node:os'
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import type { SrvRecord } from './discovery.js'
 
 /** Returns the records of the first name that has any, or throws the error for `name` itself. */

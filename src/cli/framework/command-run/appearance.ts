@@ -1,7 +1,7 @@
 // This module decides whether the output of a run has colors, and to which width it is fitted.
 
-import { isDumbTerminal } from '../../../platform/environment.js'
-import { terminalColumns } from '../../../platform/terminal-size.js'
+import { isDumbTerminal } from '../../../platform/process/environment.js'
+import { terminalColumns } from '../../../platform/streams/terminal-size.js'
 import { loadPaint } from '../../output/text/colors.js'
 import type { GlobalOptions } from '../flags/global-flags.js'
 import type { Io, OutputState } from './io.js'

@@ -3,7 +3,7 @@
 
 import type { Bucket } from '../../../data/s3/bucket.js'
 import { withBuckets } from '../../../data/s3/location.js'
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import type { ParsedArgs } from '../arguments/parse.js'
 import type { CommandContext } from '../command.js'
 import type { GlobalOptions } from '../flags/global-flags.js'

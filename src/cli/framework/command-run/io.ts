@@ -2,8 +2,8 @@
 // and the state of the output.
 
 import type { connect } from '../../../connection/connect.js'
-import type { OutputStream } from '../../../platform/descriptor-output.js'
-import type { InputStream } from '../../../platform/standard-input.js'
+import type { OutputStream } from '../../../platform/streams/descriptor-output.js'
+import type { InputStream } from '../../../platform/streams/standard-input.js'
 import type { Notice } from '../../output/notice.js'
 import type { Paint, StyledText } from '../../output/text/colors.js'
 import type { SrvRecord } from '../cluster/discovery.js'

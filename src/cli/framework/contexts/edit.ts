@@ -6,7 +6,7 @@
 import { type Document, isMap, isNode, isScalar, type YAMLMap } from 'yaml'
 import { FileClaim } from '../../../data/claim/file-claim.js'
 import { ClaimError } from '../../../data/claim/target.js'
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import { OperatingError } from '../../../platform/operating-error.js'
 import { systemErrorText } from '../../../platform/system-error.js'
 import { type CommandContext, UsageError } from '../command.js'

@@ -2,7 +2,7 @@
 // the state directory. It also determines whether environment variables select a cluster, in which
 // case the current context is not used.
 import path from 'node:path'
-import { isMissingOrEmpty } from '../../../platform/small-file.js'
+import { isMissingOrEmpty } from '../../../platform/files/small-file.js'
 import type { Environment } from '../command.js'
 
 export const envSelectsCluster = (env: Environment): boolean =>

@@ -2,7 +2,7 @@
 // the Kubernetes API server's configuration file, which holds the keys for decrypting encrypted
 // values. --show-managed-fields has the same meaning as in kubectl.
 
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import type { ValueDecoder } from '../../output/text/decode.js'
 import { textOf } from '../arguments/flag-values.js'
 import { UsageError } from '../command.js'

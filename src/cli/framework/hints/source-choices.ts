@@ -3,7 +3,7 @@ import {
   AmbiguousSourceError,
   UnknownElapsedTimeError,
 } from '../../../data/keyspace/sources/source.js'
-import { isBucketPath } from '../../../platform/url-scheme.js'
+import { isBucketPath } from '../../../platform/files/url-scheme.js'
 import {
   type ClusterSettings,
   formatSuggestedCommand,

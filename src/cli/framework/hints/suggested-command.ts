@@ -9,10 +9,10 @@
 // write restrictions still apply. A suggested command never contains a password.
 
 import { ProxyUrl, parseProxyUrl } from '../../../connection/proxy/proxy-url.js'
-import { absolutePath } from '../../../platform/absolute-path.js'
+import { absolutePath } from '../../../platform/files/absolute-path.js'
+import { isBucketPath } from '../../../platform/files/url-scheme.js'
 import { isPemText } from '../../../platform/pem-text.js'
 import { noSecret } from '../../../platform/secret.js'
-import { isBucketPath } from '../../../platform/url-scheme.js'
 import { absoluteEndpoint } from '../cluster/absolute-endpoint.js'
 import { flagsOfFirstCluster } from '../cluster/first-cluster-flags.js'
 import type { CommandContext } from '../command.js'

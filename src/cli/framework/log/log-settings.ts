@@ -2,9 +2,9 @@
 // outputs. Log rotation takes the same settings as etcd's rotation library (lumberjack), and the
 // error messages are etcd's.
 
-import { dayMs } from '../../../platform/durations.js'
 import type { LogFormat, LogLevel } from '../../../platform/log.js'
 import type { LogRotation } from '../../../platform/log-file.js'
+import { dayMs } from '../../../platform/time/durations.js'
 import { ValueError, withKind } from '../arguments/flag-values.js'
 import { UsageError } from '../command.js'
 

@@ -3,8 +3,8 @@
 
 import { createLineLog, type ProcessLog } from '../../../platform/log.js'
 import { LogFile, type LogFileOptions, pendingLogBytesMax } from '../../../platform/log-file.js'
+import { terminalColumns } from '../../../platform/streams/terminal-size.js'
 import { formatSystemError } from '../../../platform/system-error.js'
-import { terminalColumns } from '../../../platform/terminal-size.js'
 import { type CommandContext, CommandError } from '../command.js'
 import type { LogConfig } from './log-settings.js'
 

@@ -1,6 +1,6 @@
 // This module formats a log for a terminal. It is loaded lazily because it needs the
 // code that measures text width.
-import { localIsoTime } from '../../../platform/local-time.js'
+import { localIsoTime } from '../../../platform/time/local-time.js'
 import { escapeControlCharacters } from '../../output/text/display-text.js'
 import { textWidth, truncateText } from '../../output/text/text-width.js'
 

@@ -2,7 +2,7 @@
 // fails if the target differs from the source, and any other run if it has left something undone.
 
 import type { SkipReason } from '../../../data/keyspace/plans/plan.js'
-import { ExitCode } from '../../../platform/exit-codes.js'
+import { ExitCode } from '../../../platform/process/exit-codes.js'
 import { CommandError, CommandExit } from '../command.js'
 
 export const exitCodeFlag = [

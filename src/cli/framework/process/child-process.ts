@@ -3,7 +3,7 @@
 // code that a shell would use, for tsctl's own commands.
 
 import { constants } from 'node:os'
-import type { ChildExit } from '../../../platform/child-process.js'
+import type { ChildExit } from '../../../platform/process/child-process.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import { CommandExit } from '../command.js'
 

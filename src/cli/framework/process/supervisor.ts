@@ -14,16 +14,16 @@ import {
   type ChildExit,
   type ChildOptions,
   startChild,
-} from '../../../platform/child-process.js'
-import type { Clock, Timer } from '../../../platform/clock.js'
+} from '../../../platform/process/child-process.js'
 import {
   type GroupSignalDetector,
   startGroupSignalDetector,
   terminalSignals,
-} from '../../../platform/group-signals.js'
-import { inheritance } from '../../../platform/inheritance.js'
-import { pause } from '../../../platform/pause.js'
-import { ProcessTree } from '../../../platform/process-tree.js'
+} from '../../../platform/process/group-signals.js'
+import { inheritance } from '../../../platform/process/inheritance.js'
+import { ProcessTree } from '../../../platform/process/process-tree.js'
+import type { Clock, Timer } from '../../../platform/time/clock.js'
+import { pause } from '../../../platform/time/pause.js'
 import type { CommandContext, Environment } from '../command.js'
 
 type SupervisorContext = Pick<

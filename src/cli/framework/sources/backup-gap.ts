@@ -6,7 +6,7 @@
 
 import type { BackupHealth } from '../../../data/keyspace/backups/backup-health.js'
 import { parseS3Location } from '../../../data/s3/location.js'
-import { pause, waitAtMost } from '../../../platform/pause.js'
+import { pause, waitAtMost } from '../../../platform/time/pause.js'
 import { openEnd } from '../../../protocol/etcd/key-order.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import type { CommandContext } from '../command.js'

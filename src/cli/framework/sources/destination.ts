@@ -5,7 +5,7 @@
 import type { CallOptions } from '../../../connection/calls.js'
 import type { Connection } from '../../../connection/connect.js'
 import { formatMoment, type SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
-import { isBucketPath } from '../../../platform/url-scheme.js'
+import { isBucketPath } from '../../../platform/files/url-scheme.js'
 import { clusterName } from '../cluster/cluster-context.js'
 import { requireSingleKeyspace } from '../cluster/single-keyspace.js'
 import { type CommandContext, type ConnectOverrides, UsageError } from '../command.js'

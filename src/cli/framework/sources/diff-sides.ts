@@ -5,7 +5,7 @@ import type { ImportInput, InputOptions } from '../../../data/keyspace/import/op
 import type { KeyDirectory, Source } from '../../../data/keyspace/sources/source.js'
 import { formatMoment, type SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { archiveFormatOf } from '../../../data/snapshot/file/compressed.js'
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import { type CommandContext, UsageError } from '../command.js'
 import { resolveLocation } from './location.js'
 import { reportInputMistakes, withSource } from './sources.js'

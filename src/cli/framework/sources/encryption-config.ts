@@ -5,7 +5,7 @@
 import { decodeTextFile } from '../../../data/documents/file-text.js'
 import { type EncryptionKeys, parseEncryptionKeys } from '../../../data/kubernetes/encryption.js'
 import { errorMessage } from '../../../platform/error-message.js'
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import { isInvalidData } from '../../../platform/operating-error.js'
 import { UsageError } from '../command.js'
 

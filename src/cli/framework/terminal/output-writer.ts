@@ -2,8 +2,8 @@
 // accept more, so data is neither dropped nor buffered without limit. Once the reader goes away (`|
 // head -1`), every write throws `OutputClosed`, which ends the command silently.
 
-import type { OutputStream } from '../../../platform/descriptor-output.js'
 import { OperatingError } from '../../../platform/operating-error.js'
+import type { OutputStream } from '../../../platform/streams/descriptor-output.js'
 import { systemErrorText } from '../../../platform/system-error.js'
 import { argToBytes, CommandError } from '../command.js'
 

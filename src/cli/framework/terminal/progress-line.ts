@@ -12,7 +12,7 @@
 // The spinner library ora draws and erases the line. ora's `start()` is not used, because it
 // replaces `process.stdout.write` and runs a timer that ignores the injected clock.
 
-import { terminalColumns } from '../../../platform/terminal-size.js'
+import { terminalColumns } from '../../../platform/streams/terminal-size.js'
 import { humanSize } from '../../output/text/numbers.js'
 import type { CommandContext } from '../command.js'
 

@@ -3,7 +3,7 @@
 // SIGTERM and Ctrl-C restore the terminal and end the command, with exit code 255 at a password
 // prompt (as in etcdctl) and 5 at a confirmation.
 
-import { ExitCode } from '../../../platform/exit-codes.js'
+import { ExitCode } from '../../../platform/process/exit-codes.js'
 import { bytesToArg } from '../arguments/argument.js'
 import { CommandExit } from '../command.js'
 

@@ -6,7 +6,7 @@
 //
 // Output to a terminal differs in two ways: `watch` appends rows to one table with fixed column
 // widths, and every table is fitted to the terminal's width.
-import { oldGenerationLimitBytes } from '../../../platform/heap-limit.js'
+import { oldGenerationLimitBytes } from '../../../platform/memory/heap-limit.js'
 import { columnTitle, type TextColumn } from '../columns/column.js'
 import { buildResultTable } from '../columns/result-columns.js'
 import { isSingleRowKind } from '../columns/single-row-columns.js'

@@ -2,8 +2,8 @@
 // no Node APIs, because the web UI also runs it in the browser.
 
 import { invisibleCharacter } from '../../../data/values/invisible.js'
-import { localIsoTime } from '../../../platform/local-time.js'
 import { formatNumber } from '../../../platform/plural.js'
+import { localIsoTime } from '../../../platform/time/local-time.js'
 
 /** Formats a rate without hiding a small one as 0. */
 export function formatRate(rate: number): string {

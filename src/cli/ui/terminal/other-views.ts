@@ -1,8 +1,8 @@
 // This module renders the views of the terminal UI other than the keys view: space usage, cluster
 // health, access control, and the list of sources.
 
-import { formatDuration } from '../../../platform/durations.js'
 import { formatCount, formatNumber } from '../../../platform/plural.js'
+import { formatDuration } from '../../../platform/time/durations.js'
 import { fitColumns } from '../../output/tables/fitting.js'
 import type { TextStyle } from '../../output/text/colors.js'
 import { humanSize } from '../../output/text/numbers.js'

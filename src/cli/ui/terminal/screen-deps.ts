@@ -1,9 +1,9 @@
 // This module gives a command that takes over the terminal, such as `browse` or `top`, its keyboard
 // and screen.
 
-import type { Clock } from '../../../platform/clock.js'
-import { pause } from '../../../platform/pause.js'
-import { screenSize } from '../../../platform/terminal-size.js'
+import { screenSize } from '../../../platform/streams/terminal-size.js'
+import type { Clock } from '../../../platform/time/clock.js'
+import { pause } from '../../../platform/time/pause.js'
 import type { CommandContext } from '../../framework/command.js'
 import type { Paint } from '../../output/text/colors.js'
 import type { TerminalSize } from './state.js'

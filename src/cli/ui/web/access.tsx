@@ -2,7 +2,7 @@
 // with their keys.
 
 import type { JSX } from 'preact'
-import { formatDuration } from '../../../platform/durations.js'
+import { formatDuration } from '../../../platform/time/durations.js'
 import { escapeInvisible, splitKey } from '../model/format.js'
 import { compareKeys } from '../model/keys/listing.js'
 import type { AccessOverview as AccessResult, Grant, LeaseSummary } from '../model/protocol.js'

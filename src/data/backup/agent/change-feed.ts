@@ -4,9 +4,9 @@
 
 import type { ChangeStream } from '../../../connection/watch/change-stream.js'
 import { LinkedAbortController } from '../../../platform/abort/linked-abort.js'
-import type { Clock } from '../../../platform/clock.js'
 import { GeneralError } from '../../../platform/operating-error.js'
-import { waitAtMost } from '../../../platform/pause.js'
+import type { Clock } from '../../../platform/time/clock.js'
+import { waitAtMost } from '../../../platform/time/pause.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
 import type { BackupConnection } from '../cluster/cluster-queries.js'
 import { type ChangeBatch, WatchLanes } from './watch-lanes.js'

@@ -6,7 +6,7 @@
 // the newest snapshot and the changes since then.
 
 import { GeneralError } from '../../../platform/operating-error.js'
-import { pause } from '../../../platform/pause.js'
+import { pause } from '../../../platform/time/pause.js'
 import { openEnd } from '../../../protocol/etcd/key-order.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
 import { encodeRevision } from '../../../storage/schema.js'

@@ -6,12 +6,12 @@
 // a new run in the same history. A sample records the cluster's revision at a point in time.
 
 import type { ClusterPosition } from '../../../connection/cluster-position.js'
-import type { Clock } from '../../../platform/clock.js'
 import type { Log } from '../../../platform/log.js'
 import { GeneralError } from '../../../platform/operating-error.js'
-import { pause } from '../../../platform/pause.js'
 import type { Random } from '../../../platform/random.js'
 import { isDiskFullError } from '../../../platform/system-error.js'
+import type { Clock } from '../../../platform/time/clock.js'
+import { pause } from '../../../platform/time/pause.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
 import { hasDigest } from '../../snapshot/file/digest.js'
 import {

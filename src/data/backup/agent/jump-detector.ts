@@ -1,6 +1,6 @@
 // `JumpDetector` finds the jumps of the wall clock by comparing it with the monotonic clock. Steps
 // that are too small to be a jump add up until they are one.
-import type { Clock } from '../../../platform/clock.js'
+import type { Clock } from '../../../platform/time/clock.js'
 import { maxClockStepMs } from '../chain/clock-jumps.js'
 
 /**

@@ -3,10 +3,10 @@
 // and is rebuilt from the backup's files when the agent starts. If leases have to be left out of
 // the queue, the recorder asks for a snapshot, which has the TTLs of all leases that still exist.
 
-import type { Clock } from '../../../platform/clock.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import type { Log } from '../../../platform/log.js'
-import { pause } from '../../../platform/pause.js'
+import type { Clock } from '../../../platform/time/clock.js'
+import { pause } from '../../../platform/time/pause.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
 import { type BackupConnection, fetchLeaseTtl } from '../cluster/cluster-queries.js'
 import { LeaseTracker } from '../format/lease-tracker.js'

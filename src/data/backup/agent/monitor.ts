@@ -6,10 +6,10 @@
 // - verifies each new snapshot against the previous one and the changes in between;
 // - prunes the backup, if a retention period is set.
 
-import type { Clock } from '../../../platform/clock.js'
-import { hourMs, minuteMs, secondMs } from '../../../platform/durations.js'
 import type { Log } from '../../../platform/log.js'
-import { pause } from '../../../platform/pause.js'
+import type { Clock } from '../../../platform/time/clock.js'
+import { hourMs, minuteMs, secondMs } from '../../../platform/time/durations.js'
+import { pause } from '../../../platform/time/pause.js'
 import { type Chain, lastSegment, readChain, toChain, verifyFiles } from '../chain/chain.js'
 import type { Inventory } from '../chain/inventory.js'
 import { endTimeOf } from '../chain/runs.js'

@@ -2,8 +2,8 @@
 // backup is still being written, and what time it is on the agent's clock. A recent sample shows
 // neither: a cluster can be lost and restored within seconds, and the reader's clock may differ.
 
-import type { Clock } from '../../../platform/clock.js'
-import { pause } from '../../../platform/pause.js'
+import type { Clock } from '../../../platform/time/clock.js'
+import { pause } from '../../../platform/time/pause.js'
 import { maxClockSkewMs } from '../read/timeline.js'
 import type { Store } from '../store/store.js'
 import { type Chain, lastSegment, readChain } from './chain.js'

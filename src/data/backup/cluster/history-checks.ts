@@ -8,8 +8,8 @@ import {
   findDiscontinuity,
 } from '../../../connection/cluster-position.js'
 import type { Connection } from '../../../connection/connection.js'
-import type { Clock } from '../../../platform/clock.js'
-import { pause } from '../../../platform/pause.js'
+import type { Clock } from '../../../platform/time/clock.js'
+import { pause } from '../../../platform/time/pause.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import type { Segment } from '../chain/runs.js'
 import { requestTimeoutMs } from './cluster-queries.js'

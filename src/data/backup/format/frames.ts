@@ -8,7 +8,7 @@
 // Integers are little-endian. Times are milliseconds since the Unix epoch on the backup agent's
 // clock.
 import assert from 'node:assert'
-import type { FileHandle } from '../../../platform/files.js'
+import type { FileHandle } from '../../../platform/files/files.js'
 import { crc32c } from '../../../storage/crc32c.js'
 import { CorruptionError } from '../../../storage/errors.js'
 import { missingFileText } from '../store/bucket-layout.js'

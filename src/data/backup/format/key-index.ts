@@ -33,7 +33,7 @@
 // Indexes make a backup a tenth to a fifth larger.
 
 import { countWhile } from '../../../platform/count-while.js'
-import type { FileHandle } from '../../../platform/files.js'
+import type { FileHandle } from '../../../platform/files/files.js'
 import { revisionKeySize } from '../../../storage/schema.js'
 import type { Interval } from '../../snapshot/keys/interval.js'
 import { encodeKeyBlock, KeyBlock } from '../../snapshot/keys/key-block.js'

@@ -1,7 +1,7 @@
 // This module checks that a snapshot file of a backup is intact, and that it is the one that a
 // segment header describes. The size does not show that: successive snapshots of a cluster usually
 // have the same size, and each has a valid digest of its own.
-import type { FileHandle } from '../../../platform/files.js'
+import type { FileHandle } from '../../../platform/files/files.js'
 import { SnapshotError } from '../../snapshot/errors.js'
 import { digestSize, readDigest } from '../../snapshot/file/digest.js'
 import { openRecords, type Records } from '../../snapshot/keys/records.js'

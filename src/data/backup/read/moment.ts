@@ -1,7 +1,7 @@
 // This module reads the state of a backup at one revision, called a moment. A moment consists of
 // the newest snapshot before the revision and the segments (files of changes) since then. A
 // snapshot at or after the revision also works, unless it has been compacted past the revision.
-import type { FileHandle } from '../../../platform/files.js'
+import type { FileHandle } from '../../../platform/files/files.js'
 import { SnapshotError } from '../../snapshot/errors.js'
 import type { RecordBlock } from '../../snapshot/keys/key-bucket.js'
 import type { Records } from '../../snapshot/keys/records.js'

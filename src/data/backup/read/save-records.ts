@@ -5,7 +5,7 @@
 // The snapshot is compacted at the same revision as the original cluster. If it kept all the
 // history of a backup, it could exceed the quota of the cluster that is restored from it. Alarms
 // are omitted, since the new cluster has free space.
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import { readVarint64 } from '../../../protocol/etcd/varint.js'
 import { keyValueTag, locateField } from '../../../protocol/etcd/wire.js'
 import type { Database } from '../../../storage/bbolt/reader.js'

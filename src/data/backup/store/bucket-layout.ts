@@ -15,7 +15,7 @@
 // only if no object of that name exists. Nothing can therefore be appended after the marker, not
 // even by a backup agent that was suspended or that lost a race with another agent.
 
-import { isBucketPath } from '../../../platform/url-scheme.js'
+import { isBucketPath } from '../../../platform/files/url-scheme.js'
 import { fileKindOf, type StoredFile } from './file-names.js'
 
 /** One S3 object that holds `size` bytes of a file, starting at `offset`. */

@@ -3,7 +3,7 @@
 // segment. See `groupObjectsByFile` for the layout.
 
 import assert from 'node:assert'
-import type { FileHandle } from '../../../platform/files.js'
+import type { FileHandle } from '../../../platform/files/files.js'
 import type { Bucket } from '../../s3/bucket.js'
 import { BucketError, isRefusal } from '../../s3/errors.js'
 import type { Upload } from '../../s3/upload.js'

@@ -10,8 +10,8 @@
 // conditional write to the bucket fails.
 
 import path from 'node:path'
-import type { Files } from '../../../platform/files.js'
-import { pause } from '../../../platform/pause.js'
+import type { Files } from '../../../platform/files/files.js'
+import { pause } from '../../../platform/time/pause.js'
 import { acquireLock, currentProcessOwner, type LockOwner } from '../../../storage/dir-lock.js'
 import { DirInUseError } from '../../../storage/errors.js'
 import type { Bucket } from '../../s3/bucket.js'

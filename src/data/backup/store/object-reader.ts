@@ -1,7 +1,7 @@
 // `ObjectReader` is a read-only file handle for a backup file that is stored as one or more S3
 // objects, or as copies of them in a folder. It reads ahead and caches a few chunks.
 
-import type { FileHandle } from '../../../platform/files.js'
+import type { FileHandle } from '../../../platform/files/files.js'
 import type { Bucket } from '../../s3/bucket.js'
 import type { BucketFile } from './bucket-layout.js'
 

@@ -1,6 +1,6 @@
 // This module opens a backup for reading, given its location: a directory, or s3://BUCKET/PREFIX.
 
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import type { Bucket } from '../../s3/bucket.js'
 import { ignoreDenial } from '../../s3/errors.js'
 import { parseS3Location, type S3Location } from '../../s3/location.js'

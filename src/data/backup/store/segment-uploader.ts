@@ -7,10 +7,10 @@
 // no changes are lost if the bucket is unreachable for an hour. Parts are only offsets into that
 // one copy, and a request copies just the bytes that it is sending.
 
-import type { Clock, Timer } from '../../../platform/clock.js'
 import type { Log } from '../../../platform/log.js'
-import { pause } from '../../../platform/pause.js'
 import { isDiskFullError } from '../../../platform/system-error.js'
+import type { Clock, Timer } from '../../../platform/time/clock.js'
+import { pause } from '../../../platform/time/pause.js'
 import type { Bucket } from '../../s3/bucket.js'
 import { BucketError, isRefusal } from '../../s3/errors.js'
 import { partName } from './bucket-layout.js'

@@ -6,8 +6,8 @@
 // segment (a file of changes); see `readChain`.
 
 import path from 'node:path'
-import type { FileHandle, Files } from '../../../platform/files.js'
-import { createGarbageLimiter } from '../../../platform/garbage.js'
+import type { FileHandle, Files } from '../../../platform/files/files.js'
+import { createGarbageLimiter } from '../../../platform/memory/garbage.js'
 import { hasErrorCode, OperatingError } from '../../../platform/operating-error.js'
 import { CorruptionError } from '../../../storage/errors.js'
 import { isRefusal } from '../../s3/errors.js'

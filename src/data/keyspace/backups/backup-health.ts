@@ -1,7 +1,7 @@
 // This module decides whether a continuous backup still protects its cluster. `status`, `doctor`
 // and both UIs show the result.
 import type { Connection } from '../../../connection/connection.js'
-import type { Clock } from '../../../platform/clock.js'
+import type { Clock } from '../../../platform/time/clock.js'
 import { endsAt } from '../../backup/chain/activity.js'
 import { type Chain, lastSegment, readChain } from '../../backup/chain/chain.js'
 import { isRestorable } from '../../backup/chain/ranges.js'

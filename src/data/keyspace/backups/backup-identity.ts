@@ -17,8 +17,8 @@
 
 import type { ClusterPosition } from '../../../connection/cluster-position.js'
 import type { Connection } from '../../../connection/connection.js'
-import type { Clock } from '../../../platform/clock.js'
-import { ContextError } from '../../../platform/context-error.js'
+import { ContextError } from '../../../platform/abort/context-error.js'
+import type { Clock } from '../../../platform/time/clock.js'
 import { openEnd } from '../../../protocol/etcd/key-order.js'
 import { isBeingWritten } from '../../backup/chain/activity.js'
 import { type Chain, lastSegment, toChain } from '../../backup/chain/chain.js'

@@ -1,7 +1,7 @@
 // This module resolves the text after `@` (a revision, a time, a history, or nothing) to a moment
 // of a continuous backup. If the moment is not restorable, the error names the cause and the
 // nearest moments that are.
-import type { Clock } from '../../../platform/clock.js'
+import type { Clock } from '../../../platform/time/clock.js'
 import { type Chain, readChain, verifyFiles } from '../../backup/chain/chain.js'
 import {
   type BackupRange,

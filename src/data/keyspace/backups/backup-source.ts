@@ -1,8 +1,8 @@
 // This module opens a continuous backup (written by `backup follow`) as a `Source` at one moment.
 
 import type { Connection } from '../../../connection/connection.js'
-import type { Clock } from '../../../platform/clock.js'
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
+import type { Clock } from '../../../platform/time/clock.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
 import { lastSegment } from '../../backup/chain/chain.js'

@@ -11,7 +11,7 @@
 // was restored), and the result is discarded.
 
 import type { PastSpan } from '../../../connection/watch/past-events.js'
-import type { Clock } from '../../../platform/clock.js'
+import type { Clock } from '../../../platform/time/clock.js'
 import { openEnd } from '../../../protocol/etcd/key-order.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
 import { type Chain, lastSegment } from '../../backup/chain/chain.js'

@@ -1,7 +1,7 @@
 // This module presents the restorable ranges of one history of a backup as a `RecordedHistory`.
 
 import { basename } from 'node:path'
-import type { Clock } from '../../../platform/clock.js'
+import type { Clock } from '../../../platform/time/clock.js'
 import { prefixRange } from '../../../protocol/etcd/key-range.js'
 import { type Chain, finishedFiles, verifyFiles } from '../../backup/chain/chain.js'
 import type { Coverage, History } from '../../backup/chain/ranges.js'

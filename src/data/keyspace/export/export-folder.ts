@@ -2,7 +2,7 @@
 // made since: a new file is a new key, and a changed file is a new value. All file names are
 // checked when the directory is opened; values are read lazily.
 import path from 'node:path'
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { stripLineEnding } from '../../documents/file-text.js'
 import { childPrefix, type KeyDirectory } from '../key-directory.js'

@@ -1,6 +1,6 @@
 // This module finds, checks and reads the files of a folder that holds one key in each file.
 import path from 'node:path'
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { createKeyValue } from '../key-values.js'
 import { SourceError } from '../sources/source.js'

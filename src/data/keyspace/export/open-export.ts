@@ -1,7 +1,7 @@
 // This module recognizes an export by its first bytes (or, for a directory, by its files), and
 // opens it as a `Source`.
 import path from 'node:path'
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import { utf16EncodingOf } from '../../documents/file-text.js'
 import { SourceError } from '../sources/source.js'
 import { openExportFile, readJsonRows } from './export-file.js'

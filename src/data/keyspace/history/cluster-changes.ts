@@ -5,7 +5,7 @@
 
 import { CompactedError } from '../../../connection/errors.js'
 import type { PastSpan } from '../../../connection/watch/past-events.js'
-import type { Clock } from '../../../platform/clock.js'
+import type { Clock } from '../../../platform/time/clock.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { Change, KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { lookUpKeys } from '../sources/key-lookup.js'

@@ -3,7 +3,7 @@
 // would take minutes, so a key's history uses only the newest part. To read the whole backup, the
 // user names it with --from.
 
-import type { Clock } from '../../../platform/clock.js'
+import type { Clock } from '../../../platform/time/clock.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
 import { readChain } from '../../backup/chain/chain.js'

@@ -9,7 +9,7 @@
 
 import { revisionsPerBatch } from '../../../connection/watch/merge-guard.js'
 import type { PastSpan } from '../../../connection/watch/past-events.js'
-import type { Clock } from '../../../platform/clock.js'
+import type { Clock } from '../../../platform/time/clock.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
 
 type ChangeStream = AsyncGenerator<readonly Change[], void, undefined>

@@ -5,7 +5,7 @@
 
 import { CompactedError } from '../../../connection/errors.js'
 import type { PastSpan } from '../../../connection/watch/past-events.js'
-import { ContextError } from '../../../platform/context-error.js'
+import { ContextError } from '../../../platform/abort/context-error.js'
 import { openEnd } from '../../../protocol/etcd/key-order.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'

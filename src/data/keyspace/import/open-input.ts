@@ -1,7 +1,7 @@
 // This module opens whatever `import` accepts as a `Source`: an export, a hand-written file, the
 // output of another tool, or an ordinary folder. `diff` and the test server use it too.
 import path from 'node:path'
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import type { ListRule, WrittenName } from '../../documents/document.js'
 import { decodeTextFile, InputError } from '../../documents/file-text.js'
 import { createMistakeReporter, type MistakeReporter } from '../../documents/likely-mistakes.js'

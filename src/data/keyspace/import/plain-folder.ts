@@ -6,7 +6,7 @@
 //     tls.pem    many lines     the same bytes, as for a binary file
 import { isUtf8 } from 'node:buffer'
 import path from 'node:path'
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import { stripLineEnding, utf16EncodingOf } from '../../documents/file-text.js'
 import { lfsPointerMessage, lfsPointerPattern } from '../../documents/text-mistakes.js'
 import { createExportSource, type ExportSource } from '../export/export-source.js'

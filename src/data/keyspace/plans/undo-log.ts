@@ -14,7 +14,7 @@
 
 import { isUtf8 } from 'node:buffer'
 import path from 'node:path'
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import { GeneralError } from '../../../platform/operating-error.js'
 import { withoutUserInfo } from '../../../platform/user-info.js'
 import { unsignedHexId } from '../../../protocol/etcd/ids.js'

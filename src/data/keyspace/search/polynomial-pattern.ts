@@ -6,7 +6,7 @@
 // enough. That bound leaves out the characters that backreferences compare, which are few in
 // ordinary texts. To cover the other texts, the engine runs from one position at a time, and a time
 // limit is checked in between.
-import { type Clock, systemClock } from '../../../platform/clock.js'
+import { type Clock, systemClock } from '../../../platform/time/clock.js'
 import { SourceError } from '../sources/source.js'
 import { compileBacktrackingPattern, tooSlowError } from './backtracking-pattern.js'
 import {

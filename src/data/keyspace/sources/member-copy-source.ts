@@ -4,7 +4,7 @@
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import type { Connection } from '../../../connection/connection.js'
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import { saveSnapshot } from '../../snapshot/file/save.js'
 import { openSnapshotSource } from './snapshot-source.js'
 import type { Source } from './source.js'

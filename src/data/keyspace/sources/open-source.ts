@@ -3,8 +3,8 @@
 
 import type { CallOptions } from '../../../connection/calls.js'
 import type { Connection } from '../../../connection/connection.js'
-import type { Clock } from '../../../platform/clock.js'
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
+import type { Clock } from '../../../platform/time/clock.js'
 import type { StoreDeps } from '../../backup/store/open-store.js'
 import { parseS3Location } from '../../s3/location.js'
 import type { ClusterBackup } from '../history/older-changes.js'

@@ -3,7 +3,7 @@
 // stopped member.
 
 import path from 'node:path'
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import { formatCount } from '../../../platform/plural.js'
 import { checkSnapshot } from '../../backup/format/snapshot-checks.js'
 import { compactRevisionAt, openMomentRecords } from '../../backup/read/moment.js'

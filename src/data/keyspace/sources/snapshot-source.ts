@@ -2,7 +2,7 @@
 // without a server. It can read at the newest revision or at any older one that has not been
 // compacted.
 
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import { hasErrorCode } from '../../../platform/operating-error.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { Change, KeyValueView } from '../../../protocol/etcd/key-value-view.js'

@@ -1,7 +1,7 @@
 // This module lists the paths that a command must not write because it reads its source from them.
 import path from 'node:path'
-import type { Files } from '../../../platform/files.js'
-import { isBucketPath } from '../../../platform/url-scheme.js'
+import type { Files } from '../../../platform/files/files.js'
+import { isBucketPath } from '../../../platform/files/url-scheme.js'
 import { fileKindOf } from '../../backup/store/file-names.js'
 import { metadataFileName } from '../export/file-names.js'
 import type { SourceSpec } from './source-spec.js'

@@ -2,8 +2,8 @@
 //
 // A time without a zone is in this machine's time zone. When daylight saving time ends, one hour
 // occurs twice; a time in that hour is rejected as ambiguous instead of guessed.
-import { dayMs } from '../../../platform/durations.js'
-import { localIsoTime, localOffsetMs, localZone } from '../../../platform/local-time.js'
+import { dayMs } from '../../../platform/time/durations.js'
+import { localIsoTime, localOffsetMs, localZone } from '../../../platform/time/local-time.js'
 import { SourceError } from './source.js'
 import { matchTime } from './time-syntax.js'
 

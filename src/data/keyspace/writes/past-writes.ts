@@ -1,6 +1,6 @@
 // This module counts the writes in a past period from the changes in a continuous backup. A period
 // that reaches beyond what the backup knows is shortened, so that the rates stay correct.
-import type { Clock } from '../../../platform/clock.js'
+import type { Clock } from '../../../platform/time/clock.js'
 import { estimateSteadyTime, hasInexactPause } from '../../backup/chain/elapsed-time.js'
 import { type History, segmentsOf } from '../../backup/chain/ranges.js'
 import { type TimedPosition, timeOfRevision } from '../../backup/read/timeline.js'

@@ -5,7 +5,7 @@
 // event is at least as old as the first report of a revision that includes it.
 import type { Connection } from '../../../connection/connection.js'
 import { cancellationError, needsReread } from '../../../connection/errors.js'
-import type { Clock } from '../../../platform/clock.js'
+import type { Clock } from '../../../platform/time/clock.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import { LazyEvent } from '../../../protocol/etcd/watch-response.js'
 import { WriteCounter, type WriteGrouping } from './write-counter.js'

@@ -2,7 +2,7 @@
 // would otherwise make the copy look newer than it is. The agent works with steady times: Unix
 // times plus all steps back so far. A jump forward is not corrected, because it may be a sleep.
 
-import type { Clock } from '../../../platform/clock.js'
+import type { Clock } from '../../../platform/time/clock.js'
 import { readClocks } from '../../../platform/time/clock-jumps.js'
 import type { Position } from '../position.js'
 

@@ -4,7 +4,7 @@ import type { Watch, WatchCreate } from '../../../connection/connection.js'
 import { cancellationError, needsReread } from '../../../connection/errors.js'
 import { LinkedAbortController } from '../../../platform/abort/linked-abort.js'
 import { errorMessage } from '../../../platform/error-message.js'
-import { waitAtMost } from '../../../platform/pause.js'
+import { waitAtMost } from '../../../platform/time/pause.js'
 import type { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { InterruptedError, type Mirror } from '../mirror.js'
 

@@ -3,8 +3,8 @@
 // each cluster is open from its start, so a restore of either cluster ends the session.
 
 import type { Log } from '../../../platform/log.js'
-import { pause } from '../../../platform/pause.js'
 import { ClockJumps } from '../../../platform/time/clock-jumps.js'
+import { pause } from '../../../platform/time/pause.js'
 import { WatchCreateRequest_FilterType as Filter } from '../../../protocol/etcd/gen/rpc.js'
 import {
   type ComparedRevisions,

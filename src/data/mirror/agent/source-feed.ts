@@ -9,7 +9,7 @@
 // and its gRPC proxy send no reliable ones, so reads then show that the prefix is unchanged.
 import type { Watch } from '../../../connection/connection.js'
 import { LinkedAbortController } from '../../../platform/abort/linked-abort.js'
-import { pause } from '../../../platform/pause.js'
+import { pause } from '../../../platform/time/pause.js'
 import { Event_EventType } from '../../../protocol/etcd/gen/kv.js'
 import type { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { isUnchanged } from '../comparison.js'

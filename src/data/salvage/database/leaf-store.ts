@@ -2,7 +2,7 @@
 // database, followed by new leaves in a `Scratch`. The two share one range of offsets.
 import assert from 'node:assert'
 import { countWhile } from '../../../platform/count-while.js'
-import type { FileHandle } from '../../../platform/files.js'
+import type { FileHandle } from '../../../platform/files/files.js'
 import { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import type { Leaf } from '../../../storage/bbolt/leaf.js'
 import {

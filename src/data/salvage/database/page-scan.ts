@@ -1,6 +1,6 @@
 // This module reads every page of a damaged database once, without following any reference. A page
 // is recognized by its header, which contains the page's own ID.
-import type { FileHandle } from '../../../platform/files.js'
+import type { FileHandle } from '../../../platform/files/files.js'
 import { type Meta, metaSize, readMeta } from '../../../storage/bbolt/meta.js'
 import {
   bucketFlag,

@@ -1,6 +1,6 @@
 // `Scratch` holds the records that a replay writes. A salvage uses a temporary file, and a check
 // that must write nothing uses `MemoryScratch`.
-import type { FileHandle } from '../../../platform/files.js'
+import type { FileHandle } from '../../../platform/files/files.js'
 import { GeneralError } from '../../../platform/operating-error.js'
 
 export type Scratch = Pick<FileHandle, 'read' | 'write'>

@@ -1,6 +1,6 @@
 // This module finds the members of a damaged member's cluster. The Raft snapshots and the log
 // decide who they are, because etcd 3.4 and 3.5 can leave outdated members in the database.
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import { ConfChange } from '../../../protocol/etcd/gen/raft.js'
 import { CorruptionError } from '../../../storage/errors.js'
 import { decodeMember, type MemberRecord } from '../../../storage/schema.js'

@@ -1,6 +1,6 @@
 // This module decides how far a member's log may be replayed, and whether entries have been lost
 // after its last one.
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import type { LogSurvey } from './survey.js'
 
 export interface LogEnd {

@@ -1,6 +1,6 @@
 // `MemberLog` gives access to the requests that remain in a WAL, which may be purged, torn or
 // damaged anywhere. It keeps only the locations of the entries in memory.
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import { Entry } from '../../../protocol/etcd/gen/raft.js'
 import {
   decodeRecord,

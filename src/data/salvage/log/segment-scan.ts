@@ -1,7 +1,7 @@
 // This module finds the intact records of a WAL segment, also those that follow damage. Frames are
 // aligned to eight bytes, and each record stores the running checksum. The first record after the
 // damage therefore cannot be verified, but it provides the checksum that verifies the next one.
-import type { FileHandle } from '../../../platform/files.js'
+import type { FileHandle } from '../../../platform/files/files.js'
 import { crc32c } from '../../../storage/crc32c.js'
 import {
   decodeRecord,

@@ -1,5 +1,5 @@
 // This module reads a member's WAL once, and collects what the salvage needs to know about it.
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import { silentLog } from '../../../platform/log.js'
 import { Entry, EntryType, HardState } from '../../../protocol/etcd/gen/raft.js'
 import { AlarmRequest_AlarmAction as AlarmAction } from '../../../protocol/etcd/gen/rpc.js'

@@ -2,7 +2,7 @@
 // are intact, which etcd version they are from, and who the members are. It changes nothing, not
 // even damage that a member would repair at startup.
 
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import { silentLog } from '../../../platform/log.js'
 import { type Entry, EntryType } from '../../../protocol/etcd/gen/raft.js'
 import type { AlarmRequest } from '../../../protocol/etcd/gen/rpc.js'

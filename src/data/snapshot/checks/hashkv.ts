@@ -6,7 +6,7 @@
 // exists at the hashed revision (see `findSurvivors` for one exception). A first pass finds those
 // records, using 17 to 26 bytes of memory per key.
 
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { crc32c } from '../../../storage/crc32c.js'
 import type { RevisionKey } from '../../../storage/schema.js'

@@ -1,7 +1,7 @@
 // This module computes the statistics of `snapshot status`, checking every page of the file as it
 // goes. It makes one pass over the file, and its memory grows only with the number of user keys, by
 // 13 to 19 bytes each.
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import { formatSystemError } from '../../../platform/system-error.js'
 import { checkDatabase, type DatabaseCheckResult } from '../../../storage/bbolt/check.js'
 import type { Leaf } from '../../../storage/bbolt/reader.js'

@@ -1,6 +1,6 @@
 // This module makes a compressed snapshot readable like a plain one. A database is read at random
 // offsets and in several passes, so it is first unpacked into a temporary file.
-import type { FileHandle, Files } from '../../../platform/files.js'
+import type { FileHandle, Files } from '../../../platform/files/files.js'
 import type { ArchiveFormat } from './extract.js'
 
 /** Recognizes an archive by its first bytes. A database starts with zeros, so it never matches. */

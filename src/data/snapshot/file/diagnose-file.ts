@@ -1,6 +1,6 @@
 // This module explains why a file is not a usable snapshot, judging by its first bytes and its
 // size.
-import type { FileHandle } from '../../../platform/files.js'
+import type { FileHandle } from '../../../platform/files/files.js'
 
 const zstdMagic = Buffer.of(0x28, 0xb5, 0x2f, 0xfd)
 

@@ -2,7 +2,7 @@
 // before it. A file has a digest if and only if its size modulo 512 is 32; a plain copy of a
 // database has none.
 import { createHash } from 'node:crypto'
-import type { FileHandle, Files } from '../../../platform/files.js'
+import type { FileHandle, Files } from '../../../platform/files/files.js'
 import { formatSystemError } from '../../../platform/system-error.js'
 import { SnapshotError } from '../errors.js'
 import { hashOnThread } from './hash-thread.js'

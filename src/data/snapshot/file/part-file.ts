@@ -1,7 +1,7 @@
 // This module claims a snapshot file with the names and error texts of etcdctl, which writes
 // FILE.part and renames it to FILE when it is complete.
 import path from 'node:path'
-import type { FileHandle } from '../../../platform/files.js'
+import type { FileHandle } from '../../../platform/files/files.js'
 import { formatSystemError } from '../../../platform/system-error.js'
 import { FileClaim } from '../../claim/file-claim.js'
 import { ClaimError, type TargetOptions } from '../../claim/target.js'

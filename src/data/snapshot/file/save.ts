@@ -1,6 +1,6 @@
 // This module saves a snapshot stream as a file. The stream is written to FILE.part, checked
 // against the digest at its end, synced and renamed, so that FILE is always a complete snapshot.
-import type { FileHandle, Files } from '../../../platform/files.js'
+import type { FileHandle, Files } from '../../../platform/files/files.js'
 import { formatSystemError, originalError } from '../../../platform/system-error.js'
 import { SnapshotError } from '../errors.js'
 import { digestMismatchMessage, StreamingDigest } from './digest.js'

@@ -2,7 +2,7 @@
 // the MVCC history: every change to every key since the last compaction, in revision order. Records
 // are read in place, without copying.
 
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import { formatSystemError } from '../../../platform/system-error.js'
 import { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { type Database, type Leaf, openDatabase } from '../../../storage/bbolt/reader.js'

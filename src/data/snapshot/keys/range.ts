@@ -3,7 +3,7 @@
 // limit. In key order, the response is streamed in chunks and needs memory for only one of them.
 // Any other order has to read all keys first.
 
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import type { KeyValue } from '../../../protocol/etcd/gen/kv.js'
 import { type DeepPartial, RangeRequest, RangeResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { encodeRangeResponse, type KeyValueView } from '../../../protocol/etcd/key-value-view.js'

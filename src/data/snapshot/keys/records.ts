@@ -1,7 +1,7 @@
 // `Records` is the MVCC history that a store still holds, in revision order, whether it comes from
 // a snapshot, a data directory or a backup. Records are read in place, and a value can be read
 // again later by the offset of its record.
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import type { InternalRaftRequest } from '../../../protocol/etcd/gen/raft_internal.js'
 import type { AuthRecords } from '../../../storage/auth/store.js'
 import type { Database } from '../../../storage/bbolt/reader.js'

@@ -1,6 +1,6 @@
 // This module claims the data directory of a restore, and its WAL directory if that is elsewhere.
 import path from 'node:path'
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import { FolderClaim } from '../../claim/folder-claim.js'
 import { findPathInside } from '../../claim/target.js'
 

@@ -1,6 +1,6 @@
 // This module gives restored files to the user that the member runs as, when root restores them.
 import path from 'node:path'
-import type { FileOwner, Files } from '../../../platform/files.js'
+import type { FileOwner, Files } from '../../../platform/files/files.js'
 
 /**
  * Returns the owner of the first of `paths` that does not belong to root, or else of the first that

@@ -1,7 +1,7 @@
 // This module copies a snapshot's database into a new file, as defragmentation would, and replaces
 // the old cluster's membership with the new one along the way. It uses constant memory, whatever
 // the size of the database.
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import type { Leaf } from '../../../storage/bbolt/leaf.js'
 import { type Database, openDatabase } from '../../../storage/bbolt/reader.js'

@@ -11,14 +11,14 @@
 // and appear in the data directory only when all of them are complete.
 
 import path from 'node:path'
-import { type Clock, systemClock } from '../../../platform/clock.js'
-import type { FileHandle, Files } from '../../../platform/files.js'
+import type { FileHandle, Files } from '../../../platform/files/files.js'
 import { type Log, silentLog } from '../../../platform/log.js'
 import {
   formatSystemError,
   originalError,
   systemErrorText,
 } from '../../../platform/system-error.js'
+import { type Clock, systemClock } from '../../../platform/time/clock.js'
 import { ConfState } from '../../../protocol/etcd/gen/raft.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import {

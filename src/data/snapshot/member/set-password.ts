@@ -6,7 +6,7 @@
 // reject requests that this member accepts. The other members keep the old password until a client
 // changes the password again through this member.
 
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import { silentLog } from '../../../platform/log.js'
 import type { Random } from '../../../platform/random.js'
 import { defaultCost, PasswordError, PasswordHasher } from '../../../storage/auth/password.js'

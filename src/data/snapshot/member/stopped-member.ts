@@ -4,11 +4,11 @@
 //     DATA/member/tsctl.lock     keeps other processes out in the meantime
 //     DATA/member/snap/db        the file that is rewritten
 
-import type { Clock } from '../../../platform/clock.js'
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
+import { replaceFile } from '../../../platform/files/replace-file.js'
 import { OperatingError } from '../../../platform/operating-error.js'
-import { replaceFile } from '../../../platform/replace-file.js'
 import { formatSystemError } from '../../../platform/system-error.js'
+import type { Clock } from '../../../platform/time/clock.js'
 import { type Database, openDatabase } from '../../../storage/bbolt/reader.js'
 import { type BucketStream, createDatabase, type Item } from '../../../storage/bbolt/writer.js'
 import { currentProcessOwner } from '../../../storage/dir-lock.js'

@@ -1,9 +1,9 @@
 // This module moves the files of one directory into another, also across file systems. After a
 // crash, each file is complete in at least one of the two. No existing file is overwritten.
 import path from 'node:path'
-import type { FileStat, Files } from '../../../platform/files.js'
+import type { FileStat, Files } from '../../../platform/files/files.js'
+import { replaceFile } from '../../../platform/files/replace-file.js'
 import { hasErrorCode } from '../../../platform/operating-error.js'
-import { replaceFile } from '../../../platform/replace-file.js'
 import { giveToOwner } from '../member/ownership.js'
 
 const chunkBytes = 1024 * 1024

@@ -1,7 +1,7 @@
 // This module reads what a restore must know about the member that it replaces. The files may have
 // any damage, so they are read as a salvage reads them, and what is unreadable stays unknown.
 import path from 'node:path'
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import { systemRandom } from '../../../platform/random.js'
 import { systemErrorText } from '../../../platform/system-error.js'
 import { lostTree, origin, readKeyTree } from '../../salvage/database/key-tree.js'

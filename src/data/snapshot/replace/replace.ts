@@ -1,7 +1,7 @@
 // This module restores a member in place, or empties it. It decides whether that is allowed, and
 // `Replacement` moves the files. The old files are kept in a dated folder beside `member`.
 import path from 'node:path'
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import { hasErrorCode } from '../../../platform/operating-error.js'
 import { formatFileError, originalError } from '../../../platform/system-error.js'
 import { hexId } from '../../../protocol/etcd/ids.js'

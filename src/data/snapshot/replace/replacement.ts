@@ -8,9 +8,9 @@
 // The steps are `setAside`, `install` and `finish`. From the first to the last, the WAL directory
 // has the marker of replacement-marker.ts. The journal counts only while that marker exists.
 import path from 'node:path'
-import { absolutePath } from '../../../platform/absolute-path.js'
-import type { FileOwner, Files } from '../../../platform/files.js'
-import { replaceFileWith } from '../../../platform/replace-file.js'
+import { absolutePath } from '../../../platform/files/absolute-path.js'
+import type { FileOwner, Files } from '../../../platform/files/files.js'
+import { replaceFileWith } from '../../../platform/files/replace-file.js'
 import {
   hasReplacementMarker,
   replacementMarkerName,

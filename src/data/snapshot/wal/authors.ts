@@ -11,7 +11,7 @@
 // to eve, and matching from the start attributes it to bob, so both are reported as possible
 // authors.
 
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import { silentLog } from '../../../platform/log.js'
 import { readWal, readWalSnapshots } from '../../../storage/wal/reader.js'
 import { type Interval, isInInterval, toInterval } from '../keys/interval.js'

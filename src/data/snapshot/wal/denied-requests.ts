@@ -7,7 +7,7 @@
 // A request may name a user although authentication is disabled, because etcd takes the name from
 // the client's certificate. Such a request is never denied.
 
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import { Permission_Type } from '../../../protocol/etcd/gen/auth.js'
 import type { InternalRaftRequest } from '../../../protocol/etcd/gen/raft_internal.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'

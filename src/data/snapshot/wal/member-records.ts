@@ -2,7 +2,7 @@
 // holds what the member had flushed when it stopped; later requests are only in the WAL, and are
 // replayed in memory. Nothing in the directory is modified, so it may be on a read-only disk.
 
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import { silentLog } from '../../../platform/log.js'
 import { formatCount } from '../../../platform/plural.js'
 import {

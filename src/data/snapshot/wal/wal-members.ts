@@ -3,7 +3,7 @@
 // bucket of the database. If a bug has made the two differ, the membership changes unexpectedly
 // during an upgrade.
 
-import type { Files } from '../../../platform/files.js'
+import type { Files } from '../../../platform/files/files.js'
 import {
   ConfChange,
   ConfChangeType,

@@ -6,7 +6,7 @@
 // when it fails. While that socket is still connecting, rivals start on the later addresses. A name
 // that connects promptly thus needs one socket, and the error of the first socket covers them all.
 import net, { type LookupFunction, type Socket } from 'node:net'
-import { type Clock, systemClock, type Timer } from '../../../platform/clock.js'
+import { type Clock, systemClock, type Timer } from '../../../platform/time/clock.js'
 
 /** The delay between the starts of two attempts, as RFC 8305 recommends. */
 const attemptDelayMs = 250

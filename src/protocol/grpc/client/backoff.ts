@@ -1,8 +1,9 @@
 // This module computes the exponential backoff between rounds of connection attempts. A round tries
 // each of the server's addresses once. The delay starts short, because a server is often only
 // restarting, and it is capped so that the program never appears to hang.
-import { backoffMs, withJitter } from '../../../platform/backoff.js'
+
 import type { Random } from '../../../platform/random.js'
+import { backoffMs, withJitter } from '../../../platform/time/backoff.js'
 
 /**
  * Returns the delay before the next round. `failures` is the number of consecutive failed rounds,

@@ -1,7 +1,7 @@
 // `Call` manages the life cycle of one client call. It waits for a connection, runs on it, is
 // retried transparently if it is certain that no server handler received it, and ends exactly once.
 // Its `CallDelegate` supplies the request messages and consumes the response messages.
-import type { Clock, Timer } from '../../../platform/clock.js'
+import type { Clock, Timer } from '../../../platform/time/clock.js'
 import type { Headers } from '../h2/field-section.js'
 import { errorCode } from '../h2/frames.js'
 import type { Stream, StreamOwner, StreamReader } from '../h2/stream.js'

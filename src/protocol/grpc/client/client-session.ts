@@ -7,8 +7,9 @@
 // frame has arrived, which confirms that it supports HTTP/2, and the probe has had its response if
 // there is one. In `draining`, entered for example after a GOAWAY, calls in progress may finish but
 // new calls use another connection.
-import type { Clock } from '../../../platform/clock.js'
+
 import { GeneralError } from '../../../platform/operating-error.js'
+import type { Clock } from '../../../platform/time/clock.js'
 import { type Address, formatAddress } from '../address.js'
 import { ClientConnection } from '../h2/client-connection.js'
 import { errorCode } from '../h2/frames.js'

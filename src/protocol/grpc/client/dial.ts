@@ -1,7 +1,7 @@
 // This module opens the socket of a plaintext client connection.
 import net, { type LookupFunction } from 'node:net'
 import type { Duplex } from 'node:stream'
-import type { Clock } from '../../../platform/clock.js'
+import type { Clock } from '../../../platform/time/clock.js'
 import type { Address } from '../address.js'
 import type { ClientSocket } from './client-socket.js'
 import { dialNatively } from './native-dial.js'

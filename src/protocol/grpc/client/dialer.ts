@@ -5,9 +5,10 @@
 // immediately if that one has failed. The first connection to become ready is used and the others
 // are closed. If all attempts fail, the round is repeated with exponential backoff, but only while
 // a call is waiting.
-import type { Timer } from '../../../platform/clock.js'
+
 import { GeneralError } from '../../../platform/operating-error.js'
 import type { Random } from '../../../platform/random.js'
+import type { Timer } from '../../../platform/time/clock.js'
 import type { Address } from '../address.js'
 import { closingError, RpcError, Status } from '../status.js'
 import { dialBackoffMs } from './backoff.js'

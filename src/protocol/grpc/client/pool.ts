@@ -3,7 +3,7 @@
 // makes few calls opens no extra connections. An unreachable address is skipped and retried later.
 // A server that could not serve a call, or has lost a race, is avoided for a while. If all are, one
 // that would reject the next call too comes last.
-import type { Clock } from '../../../platform/clock.js'
+import type { Clock } from '../../../platform/time/clock.js'
 import type { Address } from '../address.js'
 import type { ClientSession } from './client-session.js'
 

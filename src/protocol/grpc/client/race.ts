@@ -11,8 +11,8 @@
 // While other responses arrive, that to the probe may be queued behind them on a slow link, so the
 // race pauses. But a server without a quorum serves some calls too. The race therefore continues if
 // the server has rejected the probe, or has responded to a later one that needs no quorum.
-import { backoffMs } from '../../../platform/backoff.js'
-import type { Clock, Timer } from '../../../platform/clock.js'
+import { backoffMs } from '../../../platform/time/backoff.js'
+import type { Clock, Timer } from '../../../platform/time/clock.js'
 import type { Address } from '../address.js'
 import type { ProbeRequest, ProbeResult, Probes } from './server-probe.js'
 

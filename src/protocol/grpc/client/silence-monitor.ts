@@ -7,7 +7,7 @@
 //   the server is in a new term       every forwarded call      the same server
 //
 // One timer serves all calls, and it runs only while a call is waiting.
-import type { Clock, Timer } from '../../../platform/clock.js'
+import type { Clock, Timer } from '../../../platform/time/clock.js'
 import { type Contestant, Race, type Rivals } from './race.js'
 import type { Probes } from './server-probe.js'
 

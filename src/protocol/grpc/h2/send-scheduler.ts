@@ -4,7 +4,7 @@
 // connection's window or for the socket take turns, one frame each, so that a large response does
 // not delay the others.
 
-import type { Clock, Timer } from '../../../platform/clock.js'
+import type { Clock, Timer } from '../../../platform/time/clock.js'
 import { FrameWriter, minZeroCopyBytes } from './frame-writer.js'
 import { defaultWindowBytes, flag, frameType, maxFramePayloadBytes, maxUint31 } from './frames.js'
 import { HpackEncoder } from './hpack-encoder.js'

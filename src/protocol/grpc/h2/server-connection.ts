@@ -6,7 +6,7 @@
 // permanently. IDs only increase, so the last accepted ID separates idle streams from closed ones.
 // Nothing is kept of closed streams except the IDs of those that the server reset recently, because
 // the client may not have received the reset yet.
-import type { Clock, Timer } from '../../../platform/clock.js'
+import type { Clock, Timer } from '../../../platform/time/clock.js'
 import { validateRequestHeaders } from './field-section.js'
 import { FrameDispatcher, type Http2Endpoint, type Transport } from './frame-dispatcher.js'
 import {

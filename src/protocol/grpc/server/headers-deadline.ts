@@ -2,7 +2,7 @@
 // in time. It replaces Node's `headersTimeout`, which Bun ignores for a socket that was accepted
 // elsewhere.
 import type { Duplex } from 'node:stream'
-import type { Clock, Timer } from '../../../platform/clock.js'
+import type { Clock, Timer } from '../../../platform/time/clock.js'
 
 export interface HeadersLimits {
   readonly clock: Clock

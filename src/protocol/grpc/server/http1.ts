@@ -8,7 +8,7 @@ import {
   type ServerOptions,
 } from 'node:http'
 import type { Duplex } from 'node:stream'
-import { type Clock, systemClock } from '../../../platform/clock.js'
+import { type Clock, systemClock } from '../../../platform/time/clock.js'
 import { HeadersDeadline, type HeadersLimits } from './headers-deadline.js'
 import { Listener, type ListenerOptions, type ListenTarget } from './listener.js'
 

@@ -1,8 +1,9 @@
 // `IncomingCall` holds the server-side state that unary and streaming calls have in common:
 // metadata, a deadline, an abort signal and exactly one final status. It is optimized for many
 // small calls, so the signal, which a handler may never use, is created lazily.
-import type { Clock, Timer } from '../../../platform/clock.js'
+
 import type { Log } from '../../../platform/log.js'
+import type { Clock, Timer } from '../../../platform/time/clock.js'
 import type { HeaderField } from '../h2/literals.js'
 import { grpcResponseHeaders, type HeaderFields, okTrailers, type Stream } from '../h2/stream.js'
 import { type Metadata, parseTimeout, percentEncode } from '../header-fields.js'

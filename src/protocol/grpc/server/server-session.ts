@@ -5,8 +5,8 @@
 // than two strikes close the connection. Any headers or data that the server sends reset the count.
 import type net from 'node:net'
 import tls from 'node:tls'
-import type { Clock, Timer } from '../../../platform/clock.js'
 import type { Log } from '../../../platform/log.js'
+import type { Clock, Timer } from '../../../platform/time/clock.js'
 import { errorCode, type Http2ConnectionError } from '../h2/frames.js'
 import { ServerConnection } from '../h2/server-connection.js'
 import { unlimited } from '../h2/settings.js'

@@ -3,7 +3,7 @@
 // first bytes or, with TLS, by ALPN.
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import type { Clock } from '../../../platform/clock.js'
+import type { Clock } from '../../../platform/time/clock.js'
 import { adaptToHttp1 } from '../h2/http1-adapter.js'
 import type { Stream } from '../h2/stream.js'
 import { isGrpcContentType } from '../header-fields.js'

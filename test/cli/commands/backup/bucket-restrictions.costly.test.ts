@@ -1,7 +1,7 @@
 // Tests the backup commands on buckets that refuse deletions, lack conditional writes or accept
 // only short-lived credentials.
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
-import { systemClock } from '../../../../src/platform/clock.js'
+import { systemClock } from '../../../../src/platform/time/clock.js'
 import { madeUpKeys } from '../../../data/s3/test-settings.js'
 import { freePorts } from '../../../support/free-ports.js'
 import { repetitions } from '../../../support/repetitions.js'

@@ -1,7 +1,7 @@
 // Tests `defrag --cluster --rolling`: the order of members, when leadership is transferred, and
 // when the command stops. A conformance test covers the effect on clients.
 import { expect, test } from 'vitest'
-import { type Clock, systemClock } from '../../../../src/platform/clock.js'
+import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
 import { MemberListResponse, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
 import { run } from '../../framework/run.js'

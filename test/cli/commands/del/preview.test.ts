@@ -3,9 +3,9 @@
 import { PassThrough } from 'node:stream'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { main } from '../../../../src/cli/main.js'
-import { systemClock } from '../../../../src/platform/clock.js'
-import { systemFiles } from '../../../../src/platform/files.js'
+import { systemFiles } from '../../../../src/platform/files/files.js'
 import { systemRandom } from '../../../../src/platform/random.js'
+import { systemClock } from '../../../../src/platform/time/clock.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { liveTsctl } from '../../framework/live-tsctl.js'
 

@@ -1,7 +1,7 @@
 // Tests the checks of `doctor` that read the members' metrics.
 import http from 'node:http'
 import { expect, test } from 'vitest'
-import { type Clock, systemClock } from '../../../../src/platform/clock.js'
+import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
 import { startCluster } from '../../../../src/sdk/test-server/cluster.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
 import { ScenarioResources } from '../../../connection/diagnosis/scenario.js'

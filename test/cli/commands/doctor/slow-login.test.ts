@@ -1,7 +1,7 @@
 // Tests what `doctor` and other commands say if a member responds, but a login does not finish.
 import { expect, test } from 'vitest'
 import { connect } from '../../../../src/connection/connect.js'
-import { type Clock, systemClock } from '../../../../src/platform/clock.js'
+import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
 import { explanationPattern } from '../../../connection/diagnosis/explanation-patterns.js'

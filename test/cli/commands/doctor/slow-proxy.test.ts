@@ -1,6 +1,6 @@
 // Tests `doctor` behind a proxy that needs seconds to give up on a server, as HAProxy does.
 import { expect, test } from 'vitest'
-import { ContextError } from '../../../../src/platform/context-error.js'
+import { ContextError } from '../../../../src/platform/abort/context-error.js'
 import { RpcError, Status } from '../../../../src/protocol/grpc/status.js'
 import { freePorts } from '../../../support/free-ports.js'
 import { run } from '../../framework/run.js'

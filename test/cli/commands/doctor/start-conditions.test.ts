@@ -2,7 +2,11 @@
 // test/simulation/stopped-member/ compares these verdicts with a real etcd.
 import { writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
-import { type FileSystemStat, type Files, systemFiles } from '../../../../src/platform/files.js'
+import {
+  type FileSystemStat,
+  type Files,
+  systemFiles,
+} from '../../../../src/platform/files/files.js'
 import { ConfState } from '../../../../src/protocol/etcd/gen/raft.js'
 import { toRaftSnapshot, writeRaftSnapshot } from '../../../../src/storage/snap-file.js'
 import { alarm, createMember, type Member, put, puts } from '../../../data/salvage/member.js'

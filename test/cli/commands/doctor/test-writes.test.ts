@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { problemFinding } from '../../../../src/cli/commands/doctor/finding.js'
 import { TestWrites } from '../../../../src/cli/commands/doctor/test-writes.js'
-import { systemClock } from '../../../../src/platform/clock.js'
+import { systemClock } from '../../../../src/platform/time/clock.js'
 
 const timeout = problemFinding({ symptom: 'tooSlow', facts: {} })
 

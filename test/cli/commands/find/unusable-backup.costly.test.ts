@@ -4,9 +4,9 @@
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { systemClock } from '../../../../src/platform/clock.js'
-import { ContextError } from '../../../../src/platform/context-error.js'
-import { systemFiles } from '../../../../src/platform/files.js'
+import { ContextError } from '../../../../src/platform/abort/context-error.js'
+import { systemFiles } from '../../../../src/platform/files/files.js'
+import { systemClock } from '../../../../src/platform/time/clock.js'
 import {
   type BackedUpCluster,
   startBackedUpCluster,

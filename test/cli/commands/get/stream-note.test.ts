@@ -1,8 +1,8 @@
 // Tests that a `get` which has timed out suggests --stream only where that can help.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { connect } from '../../../../src/connection/connect.js'
-import { systemClock } from '../../../../src/platform/clock.js'
-import { ContextError } from '../../../../src/platform/context-error.js'
+import { ContextError } from '../../../../src/platform/abort/context-error.js'
+import { systemClock } from '../../../../src/platform/time/clock.js'
 import { frozenClock } from '../../../connection/timeout-clocks.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { failing, longTimeoutEnv, run } from '../../framework/run.js'

@@ -1,7 +1,7 @@
 // Tests where `member promote` sends its request. A follower of etcd 3.4 cannot forward it if
 // authentication is enabled.
 import { expect, test } from 'vitest'
-import { systemClock } from '../../../../src/platform/clock.js'
+import { systemClock } from '../../../../src/platform/time/clock.js'
 import { StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { run } from '../../framework/run.js'
 

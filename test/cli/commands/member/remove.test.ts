@@ -1,6 +1,6 @@
 // Tests `member remove` at a member of etcd that removes itself, and stops before it has responded.
 import { expect, test } from 'vitest'
-import { systemClock } from '../../../../src/platform/clock.js'
+import { systemClock } from '../../../../src/platform/time/clock.js'
 import { MemberListResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
 import { run } from '../../framework/run.js'

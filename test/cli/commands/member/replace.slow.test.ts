@@ -10,7 +10,7 @@ import path from 'node:path'
 import { Writable } from 'node:stream'
 import { afterEach, expect, test } from 'vitest'
 import type { ConnectOptions } from '../../../../src/connection/connect.js'
-import { systemClock } from '../../../../src/platform/clock.js'
+import { systemClock } from '../../../../src/platform/time/clock.js'
 import { RangeResponse, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import {
   eventually,

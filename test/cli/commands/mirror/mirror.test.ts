@@ -1,6 +1,6 @@
 // Tests the arguments, output and exit codes of the `mirror` commands.
 import { expect, test } from 'vitest'
-import { systemClock } from '../../../../src/platform/clock.js'
+import { systemClock } from '../../../../src/platform/time/clock.js'
 import { frozenClock } from '../../../connection/timeout-clocks.js'
 import { startMirroredServers } from '../../../data/mirror/mirrored-servers.js'
 import { freePorts } from '../../../support/free-ports.js'

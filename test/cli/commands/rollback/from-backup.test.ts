@@ -2,7 +2,7 @@
 // the context.
 import { expect, test } from 'vitest'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
-import { type Files, systemFiles } from '../../../../src/platform/files.js'
+import { type Files, systemFiles } from '../../../../src/platform/files/files.js'
 import { prefixRange } from '../../../../src/protocol/etcd/key-range.js'
 import { startTestAgent } from '../../../data/backup/test-agent.js'
 import { open } from '../../../data/keyspace/sample-history.js'

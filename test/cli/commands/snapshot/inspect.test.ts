@@ -2,7 +2,7 @@
 // arguments, output and exit codes, and how they handle damaged files.
 import { readFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
-import type { Files, OpenMode } from '../../../../src/platform/files.js'
+import type { Files, OpenMode } from '../../../../src/platform/files/files.js'
 import {
   database,
   readRecordedResults,

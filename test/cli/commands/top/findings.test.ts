@@ -8,7 +8,7 @@ import { resolveSettings } from '../../../../src/cli/framework/flags/settings.js
 import { WriteCounter } from '../../../../src/data/keyspace/writes/write-counter.js'
 import { WriteTally } from '../../../../src/data/keyspace/writes/write-tally.js'
 import { assessCluster } from '../../../../src/health/cluster-health.js'
-import { systemClock } from '../../../../src/platform/clock.js'
+import { systemClock } from '../../../../src/platform/time/clock.js'
 import type { Change } from '../../../../src/protocol/etcd/key-value-view.js'
 import { change, grouping } from '../../../data/keyspace/writes/sample-changes.js'
 import { memberViews } from '../../../health/member-reports.js'

@@ -2,7 +2,7 @@
 // time with separate processes.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parse as parseYaml } from 'yaml'
-import type { Clock } from '../../../../src/platform/clock.js'
+import type { Clock } from '../../../../src/platform/time/clock.js'
 import { startCluster } from '../../../../src/sdk/test-server/cluster.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
 import { eventually, withMember } from '../../../support/cluster.js'

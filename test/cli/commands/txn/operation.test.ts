@@ -8,8 +8,8 @@ import { putCommand } from '../../../../src/cli/commands/put.js'
 import { parseOperation } from '../../../../src/cli/commands/txn/operation.js'
 import { collectFlags } from '../../../../src/cli/framework/arguments/resolve-command.js'
 import { exitCodeOf } from '../../../../src/cli/framework/errors.js'
-import type { Clock } from '../../../../src/platform/clock.js'
-import { systemClock } from '../../../../src/platform/clock.js'
+import type { Clock } from '../../../../src/platform/time/clock.js'
+import { systemClock } from '../../../../src/platform/time/clock.js'
 
 /** A clock that skips the delay before a range deletion. */
 const clock: Clock = { ...systemClock, after: (_ms, callback) => systemClock.after(0, callback) }

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type Files, systemFiles } from '../../../../src/platform/files.js'
+import { type Files, systemFiles } from '../../../../src/platform/files/files.js'
 import { temporaryDir } from '../../../storage/bbolt/databases.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
 import { freePorts } from '../../../support/free-ports.js'

@@ -5,7 +5,7 @@ import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { StateFile } from '../../../../src/cli/commands/watch/state-file.js'
 import type { Checkpoint } from '../../../../src/connection/watch/watch-checkpoint.js'
-import { systemFiles } from '../../../../src/platform/files.js'
+import { systemFiles } from '../../../../src/platform/files/files.js'
 
 async function openStateFile() {
   const dir = await mkdtemp(path.join(tmpdir(), 'state-'))

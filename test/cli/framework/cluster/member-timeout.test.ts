@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest'
 import { type ConnectOptions, connect } from '../../../../src/connection/connect.js'
 import { ConnectionError } from '../../../../src/connection/errors.js'
-import { ContextError } from '../../../../src/platform/context-error.js'
+import { ContextError } from '../../../../src/platform/abort/context-error.js'
 import { MemberListResponse, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
 import { startEmbedded } from '../../../support/embedded.js'

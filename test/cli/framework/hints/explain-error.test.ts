@@ -1,6 +1,6 @@
 // Tests the probes that explain a timeout. test/connection/diagnosis/ has the explanations.
 import { expect, test } from 'vitest'
-import { systemClock } from '../../../../src/platform/clock.js'
+import { systemClock } from '../../../../src/platform/time/clock.js'
 import { StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
 import { run } from '../run.js'

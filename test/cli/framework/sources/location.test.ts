@@ -12,8 +12,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { table } from '../../../../src/cli/commands/table.js'
 import { collectFlags } from '../../../../src/cli/framework/arguments/resolve-command.js'
 import { openMoment } from '../../../../src/data/keyspace/backups/backup-moment.js'
-import { systemClock } from '../../../../src/platform/clock.js'
-import { systemFiles } from '../../../../src/platform/files.js'
+import { systemFiles } from '../../../../src/platform/files/files.js'
+import { systemClock } from '../../../../src/platform/time/clock.js'
 import { prefixRange } from '../../../../src/protocol/etcd/key-range.js'
 import {
   type BackedUpCluster,

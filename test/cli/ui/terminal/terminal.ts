@@ -3,9 +3,9 @@
 import { PassThrough, Writable } from 'node:stream'
 import { main } from '../../../../src/cli/main.js'
 import { textWidth } from '../../../../src/cli/output/text/text-width.js'
-import { type Clock, systemClock } from '../../../../src/platform/clock.js'
-import { systemFiles } from '../../../../src/platform/files.js'
+import { systemFiles } from '../../../../src/platform/files/files.js'
 import { systemRandom } from '../../../../src/platform/random.js'
+import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
 import { eventually } from '../../../support/cluster.js'
 import { longTimeoutEnv } from '../../framework/run.js'
 

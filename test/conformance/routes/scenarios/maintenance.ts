@@ -1,6 +1,6 @@
 // The scenarios of the commands that maintain or measure a cluster.
 import { expect } from 'vitest'
-import { type Clock, systemClock } from '../../../../src/platform/clock.js'
+import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
 import { AlarmRequest_AlarmAction, AlarmType } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { eventually } from '../../../support/cluster.js'
 import { findLeader, type Member } from '../members.js'

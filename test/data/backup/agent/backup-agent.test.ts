@@ -8,7 +8,7 @@ import { momentAt, openMomentRecords } from '../../../../src/data/backup/read/mo
 import { createFolderStore, type Store } from '../../../../src/data/backup/store/store.js'
 import { openBackupSource } from '../../../../src/data/keyspace/backups/backup-source.js'
 import { hashRecords } from '../../../../src/data/snapshot/checks/hashkv.js'
-import { type Clock, systemClock } from '../../../../src/platform/clock.js'
+import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
 import { connected } from '../../../connection/connecting.js'
 import { startEmbedded } from '../../../support/embedded.js'
 import { noBucket } from '../../../support/fake-bucket.js'

@@ -16,7 +16,7 @@ import { indexFileName } from '../../../../src/data/backup/store/file-names.js'
 import { createFolderStore, type Store } from '../../../../src/data/backup/store/store.js'
 import { openMoment } from '../../../../src/data/keyspace/backups/backup-moment.js'
 import { KeyReader } from '../../../../src/data/snapshot/keys/key-reader.js'
-import { systemClock } from '../../../../src/platform/clock.js'
+import { systemClock } from '../../../../src/platform/time/clock.js'
 import { FakeFiles, seededRandom } from '../../../support/fake-files.js'
 import { addSnapshot, changesFrom } from '../changes.js'
 

@@ -15,8 +15,8 @@ import {
   SecondWriterError,
   type Store,
 } from '../../../../src/data/backup/store/store.js'
-import { systemClock } from '../../../../src/platform/clock.js'
 import { silentLog } from '../../../../src/platform/log.js'
+import { systemClock } from '../../../../src/platform/time/clock.js'
 import { captureLog } from '../../../support/capture-log.js'
 import { FakeBucket } from '../../../support/fake-bucket.js'
 import { seededRandom } from '../../../support/fake-files.js'

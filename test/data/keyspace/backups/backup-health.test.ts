@@ -3,8 +3,8 @@ import { readdir, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { expect, test } from 'vitest'
 import { readBackupHealth } from '../../../../src/data/keyspace/backups/backup-health.js'
-import { systemClock } from '../../../../src/platform/clock.js'
-import { systemFiles as files } from '../../../../src/platform/files.js'
+import { systemFiles as files } from '../../../../src/platform/files/files.js'
+import { systemClock } from '../../../../src/platform/time/clock.js'
 import { startBackedUpCluster } from '../deleted/backed-up-cluster.js'
 
 test('a backup is current until it falls behind, is overtaken or loses its snapshot', async () => {

@@ -12,7 +12,7 @@ import { openBackupSource } from '../../../../src/data/keyspace/backups/backup-s
 import { compareSources } from '../../../../src/data/keyspace/plans/compare.js'
 import { createClusterSource } from '../../../../src/data/keyspace/sources/cluster-source.js'
 import type { ComparableSource, Source } from '../../../../src/data/keyspace/sources/source.js'
-import { systemClock as clock } from '../../../../src/platform/clock.js'
+import { systemClock as clock } from '../../../../src/platform/time/clock.js'
 import { openEnd } from '../../../../src/protocol/etcd/key-order.js'
 import { prefixRange } from '../../../../src/protocol/etcd/key-range.js'
 import { startEmbedded } from '../../../support/embedded.js'

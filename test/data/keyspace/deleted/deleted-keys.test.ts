@@ -12,8 +12,8 @@ import {
   openPathSource,
 } from '../../../../src/data/keyspace/sources/open-source.js'
 import type { SourceSpec } from '../../../../src/data/keyspace/sources/source-spec.js'
-import { systemClock as clock } from '../../../../src/platform/clock.js'
-import { systemFiles as files } from '../../../../src/platform/files.js'
+import { systemFiles as files } from '../../../../src/platform/files/files.js'
+import { systemClock as clock } from '../../../../src/platform/time/clock.js'
 import { repetitions } from '../../../support/repetitions.js'
 import { type BackedUpCluster, startBackedUpCluster } from './backed-up-cluster.js'
 

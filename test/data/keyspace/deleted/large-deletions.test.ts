@@ -2,7 +2,7 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { findDeletedKeys } from '../../../../src/data/keyspace/deleted/deleted-keys.js'
 import { createClusterSource } from '../../../../src/data/keyspace/sources/cluster-source.js'
-import { systemClock as clock } from '../../../../src/platform/clock.js'
+import { systemClock as clock } from '../../../../src/platform/time/clock.js'
 import { startEmbedded } from '../../../support/embedded.js'
 import { open } from '../sample-history.js'
 

@@ -14,7 +14,7 @@ import {
   openExport,
   openExportFromBuffer,
 } from '../../../../src/data/keyspace/export/open-export.js'
-import { systemFiles as files } from '../../../../src/platform/files.js'
+import { systemFiles as files } from '../../../../src/platform/files/files.js'
 import { openEnd } from '../../../../src/protocol/etcd/key-order.js'
 import { repetitions } from '../../../support/repetitions.js'
 

@@ -8,7 +8,7 @@ import {
 } from '../../../../src/data/keyspace/history/parallel-watch.js'
 import { createKeyValue } from '../../../../src/data/keyspace/key-values.js'
 import { createClusterSource } from '../../../../src/data/keyspace/sources/cluster-source.js'
-import { systemClock } from '../../../../src/platform/clock.js'
+import { systemClock } from '../../../../src/platform/time/clock.js'
 import { createManualClock } from '../../../support/manual-clock.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/real-etcd.js'
 import { repetitions } from '../../../support/repetitions.js'

@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest'
 import { parseEntries } from '../../../../src/data/keyspace/import/entries.js'
 import { openInput } from '../../../../src/data/keyspace/import/open-input.js'
-import type { Files } from '../../../../src/platform/files.js'
+import type { Files } from '../../../../src/platform/files/files.js'
 
 async function importedEntries(text: string, file = 'input'): Promise<string[]> {
   const { entries } = await parseEntries(text, { file, separator: '/' })

@@ -9,7 +9,7 @@ import {
   lookUpByScan,
   type RangeReader,
 } from '../../../../src/data/keyspace/sources/key-lookup.js'
-import { systemClock } from '../../../../src/platform/clock.js'
+import { systemClock } from '../../../../src/platform/time/clock.js'
 import {
   type DeepPartial,
   type RangeRequest,

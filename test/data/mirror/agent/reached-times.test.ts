@@ -1,7 +1,7 @@
 // Tests the lag that a running agent stores when its clock is set. The agent's clock stands
 // still between steps, so no heartbeat is ever due.
 import { expect, onTestFinished, test } from 'vitest'
-import { systemClock } from '../../../../src/platform/clock.js'
+import { systemClock } from '../../../../src/platform/time/clock.js'
 import { liveRun } from '../../../cli/framework/live-run.js'
 import { eventually } from '../../../support/cluster.js'
 import { startCuttingProxy } from '../../../support/cutting-proxy.js'

@@ -6,7 +6,7 @@ import { inferOutcomes } from '../../../../src/data/salvage/replay/infer-outcome
 import { describeWrite } from '../../../../src/data/salvage/replay/logged-writes.js'
 import { snapshotStatus } from '../../../../src/data/snapshot/checks/status.js'
 import { applyLoggedRequest, createReplayState } from '../../../../src/data/snapshot/wal/replay.js'
-import { systemFiles as files } from '../../../../src/platform/files.js'
+import { systemFiles as files } from '../../../../src/platform/files/files.js'
 import { systemRandom } from '../../../../src/platform/random.js'
 import { InternalRaftRequest } from '../../../../src/protocol/etcd/gen/raft_internal.js'
 import { repetitions } from '../../../support/repetitions.js'

@@ -8,7 +8,7 @@ import {
   type SnapshotBlob,
   saveSnapshot,
 } from '../../../../src/data/snapshot/file/save.js'
-import { type FileHandle, type Files, systemFiles } from '../../../../src/platform/files.js'
+import { type FileHandle, type Files, systemFiles } from '../../../../src/platform/files/files.js'
 import { temporaryDir } from '../../../storage/bbolt/databases.js'
 import { privateFileMode, symlinkOrSkip } from '../../../support/other-systems.js'
 import { blobsOf, withDigest } from '../snapshot-files.js'

@@ -10,7 +10,7 @@ import {
   restoreDefaults,
   restoreSnapshot,
 } from '../../../../src/data/snapshot/member/restore.js'
-import { type Files, systemFiles } from '../../../../src/platform/files.js'
+import { type Files, systemFiles } from '../../../../src/platform/files/files.js'
 import { silentLog } from '../../../../src/platform/log.js'
 import { openDatabase } from '../../../../src/storage/bbolt/reader.js'
 import {

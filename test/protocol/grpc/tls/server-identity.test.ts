@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
-import { systemClock } from '../../../../src/platform/clock.js'
+import { systemClock } from '../../../../src/platform/time/clock.js'
 import { echo, failure, open, serve } from '../harness.js'
 
 const chain = path.join(import.meta.dirname, '../../../../fixtures/tls/chain')

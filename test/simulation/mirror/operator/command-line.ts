@@ -7,7 +7,7 @@ import { resolveCommand } from '../../../../src/cli/framework/arguments/resolve-
 import type { Io } from '../../../../src/cli/framework/command-run/io.js'
 import { createCommandRun } from '../../../../src/cli/framework/command-run.js'
 import { createOutputWriter } from '../../../../src/cli/framework/terminal/output-writer.js'
-import { systemFiles } from '../../../../src/platform/files.js'
+import { systemFiles } from '../../../../src/platform/files/files.js'
 
 type ProcessParts = Pick<Io, 'clock' | 'random' | 'onInterrupt'> & Required<Pick<Io, 'connect'>>
 

@@ -1,8 +1,8 @@
 // This module has the checks that start a real etcd. Each returns its failures.
 import { setPassword } from '../../../../src/data/snapshot/member/set-password.js'
-import { systemClock } from '../../../../src/platform/clock.js'
-import { systemFiles } from '../../../../src/platform/files.js'
+import { systemFiles } from '../../../../src/platform/files/files.js'
 import { systemRandom } from '../../../../src/platform/random.js'
+import { systemClock } from '../../../../src/platform/time/clock.js'
 import type { KeyValue } from '../../../../src/protocol/etcd/gen/kv.js'
 import { run } from '../../../cli/framework/run.js'
 import type { Scenario } from '../damage/scenario.js'

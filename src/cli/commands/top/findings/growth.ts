@@ -14,8 +14,8 @@ import {
   outgrowsCompactions,
 } from '../../../../health/metrics/assess-retention.js'
 import type { MemberPeriod } from '../../../../health/metrics/member-period.js'
-import { formatRoughDuration } from '../../../../platform/durations.js'
 import { formatNumber } from '../../../../platform/plural.js'
+import { formatRoughDuration } from '../../../../platform/time/durations.js'
 import { bytesToArg } from '../../../framework/command.js'
 import { readOnlyPrecondition } from '../../../framework/hints/maintenance-commands.js'
 import {

@@ -1,8 +1,8 @@
 // `HealthMonitor` polls the status of the cluster's members every few seconds while the UI runs,
 // and keeps the last `maxSamples` results for the charts.
 
-import type { Clock } from '../../../../platform/clock.js'
-import { pause } from '../../../../platform/pause.js'
+import type { Clock } from '../../../../platform/time/clock.js'
+import { pause } from '../../../../platform/time/pause.js'
 import type { ClusterHealth, HealthSample } from '../protocol.js'
 
 /** The result of one poll. `revision` is null if no member responded. */

@@ -3,8 +3,8 @@
 // targets of keyboard navigation. A position is a pixel or a terminal column. The module is pure
 // and uses no Node APIs, because the web UI also runs it in the browser.
 
-import { localOffsetMs } from '../../../../platform/local-time.js'
 import { formatNumber } from '../../../../platform/plural.js'
+import { localOffsetMs } from '../../../../platform/time/local-time.js'
 import { formatTime, localDay } from '../format.js'
 import type { Timeline } from '../protocol.js'
 import {

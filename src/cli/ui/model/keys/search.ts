@@ -1,7 +1,7 @@
 // This module runs the search of both UIs: first in the keys that exist, and then in deleted keys.
 
-import type { Clock } from '../../../../platform/clock.js'
-import { pause } from '../../../../platform/pause.js'
+import type { Clock } from '../../../../platform/time/clock.js'
+import { pause } from '../../../../platform/time/pause.js'
 import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
 import { listDeletedKeys, toSearchRow } from '../history/deleted-rows.js'
 import type { SearchBatch, StreamMethods } from '../protocol.js'

@@ -4,7 +4,7 @@
 import type { Source } from '../../../../../data/keyspace/sources/source.js'
 import { formatMoment } from '../../../../../data/keyspace/sources/source-spec.js'
 import { parseS3Location } from '../../../../../data/s3/location.js'
-import { absolutePath } from '../../../../../platform/absolute-path.js'
+import { absolutePath } from '../../../../../platform/files/absolute-path.js'
 import { bytesToArg } from '../../../../framework/arguments/argument.js'
 import type { CommandContext } from '../../../../framework/command.js'
 import { formatSuggestedCommand } from '../../../../framework/hints/suggested-command.js'

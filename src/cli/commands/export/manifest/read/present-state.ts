@@ -20,7 +20,7 @@ import {
 } from '../../../../../data/kubernetes/manifest/undo.js'
 import { wellKnownRoots } from '../../../../../data/kubernetes/recognize.js'
 import { parseStoredObject, tryParseObject } from '../../../../../data/kubernetes/stored-object.js'
-import { ContextError } from '../../../../../platform/context-error.js'
+import { ContextError } from '../../../../../platform/abort/context-error.js'
 import { EtcdError } from '../../../../../protocol/etcd/rpc-errors.js'
 import type { CommandContext } from '../../../../framework/command.js'
 import type { Location } from '../../../../framework/sources/location.js'
