@@ -1,10 +1,10 @@
 import { availableParallelism, totalmem } from 'node:os'
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
-import { compiledSource } from './test/support/compiled-source.js'
-import { SummaryReporter } from './test/support/summary-reporter.js'
-import { isolateTestEnvironment } from './test/support/test-environment.js'
-import { listTestFiles, suffixes, suffixOf } from './test/support/tiers.js'
+import { compiledSource } from './test/support/runner/compiled-source.js'
+import { SummaryReporter } from './test/support/runner/summary-reporter.js'
+import { isolateTestEnvironment } from './test/support/runner/test-environment.js'
+import { listTestFiles, suffixes, suffixOf } from './test/support/runner/tiers.js'
 
 /**
  * Starts the files that take longest first, so that no worker is still running one after the others
@@ -60,13 +60,13 @@ const isSingleRun =
  */
 const timeoutMs = isSingleRun ? 300_000 : 30_000
 
-/** The mode names a tier of test/support/tiers.ts. */
+/** The mode names a tier of test/support/runner/tiers.ts. */
 export default defineConfig(({ mode }) => ({
   plugins: isSingleRun ? [compiledSource] : [],
   test: {
     include: listTestFiles({ mode, using: process.env.USING }).map((name) => `test/${name}`),
     env: { TEST_TIER: mode },
-    setupFiles: ['test/support/aws-isolation.mjs', 'test/support/setup.ts'],
+    setupFiles: ['test/support/s3/aws-isolation.mjs', 'test/support/runner/setup.ts'],
     pool: 'forks',
     // Without isolation, a worker reuses the modules that it has loaded. Each test must close what
     // it opens.

@@ -8,7 +8,7 @@
 // The baselines are the last release and the first etcd on the PATH. NEWER_ETCDCTL=FILE adds a
 // second etcdctl. TSCTL_CHECKOUT=FOLDER measures the build of another checkout. OTHER_TSCTL=FOLDER
 // names such a build that replaces the last release, and leaves out etcd except in `get`.
-import '../test/support/aws-isolation.mjs'
+import '../test/support/s3/aws-isolation.mjs'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { cpus, tmpdir } from 'node:os'
 import path from 'node:path'

@@ -7,7 +7,7 @@ import os from 'node:os'
 import path from 'node:path'
 import { root } from '../packaging/options.mjs'
 import { ensureBuilt, ensureInstalled } from '../packaging/prepare.mjs'
-import { isolatedEnvironment } from '../test/support/isolated-environment.mjs'
+import { isolatedEnvironment } from '../test/support/runner/isolated-environment.mjs'
 
 const keep = process.argv.includes('--keep')
 const isTerminal = process.stdout.isTTY === true

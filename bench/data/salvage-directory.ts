@@ -6,7 +6,7 @@ import type { Connection } from '../../src/connection/connection.js'
 import { Compare_CompareTarget } from '../../src/protocol/etcd/gen/rpc.js'
 import { connected } from '../../test/connection/connecting.js'
 import { seededRandom } from '../../test/server/raft/seeded-random.js'
-import { eventually } from '../../test/support/cluster.js'
+import { eventually } from '../../test/support/servers/cluster.js'
 import { etcd, startServer } from '../harness/servers.js'
 
 const writesInFlight = 128

@@ -4,7 +4,7 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, openSync, readFileSync } from 'node:fs'
 import path from 'node:path'
-import { checkout } from '../../test/support/program.js'
+import { checkout } from '../../test/support/programs/program.js'
 
 /** A program to run. `argv` is the executable followed by the arguments that precede all others. */
 export interface Program {

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { PutRequest } from '../../src/protocol/etcd/gen/rpc.js'
-import { freePorts } from '../../test/support/free-ports.js'
+import { freePorts } from '../../test/support/network/free-ports.js'
 import { RawClient } from '../load/raw-client.js'
 import { cpuSeconds, type Program, startProgram, tsctl } from './processes.js'
 

@@ -1,6 +1,6 @@
 // This module starts a cluster of three members, and can make one of them the target of a load.
 import path from 'node:path'
-import { freePorts } from '../../test/support/free-ports.js'
+import { freePorts } from '../../test/support/network/free-ports.js'
 import { RpcClient } from '../load/rpc-client.js'
 import {
   type LoadTarget,

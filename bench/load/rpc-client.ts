@@ -4,7 +4,7 @@
 import * as rpc from '../../src/protocol/etcd/gen/rpc.js'
 import { parseWatchResponse } from '../../src/protocol/etcd/watch-response.js'
 import type { Channel, ClientStream } from '../../src/protocol/grpc/client/channel.js'
-import { openPlainChannel } from '../../test/support/open-plain-channel.js'
+import { openPlainChannel } from '../../test/support/network/open-plain-channel.js'
 
 const encode = <T>(codec: rpc.MessageFns<T>, fields: rpc.DeepPartial<T>): Uint8Array =>
   codec.encode(codec.fromPartial(fields)).finish()

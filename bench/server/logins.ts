@@ -4,7 +4,7 @@
 import { existsSync } from 'node:fs'
 import path from 'node:path'
 import { TokenClient } from '../../test/server/token-client.js'
-import { checkout } from '../../test/support/program.js'
+import { checkout } from '../../test/support/programs/program.js'
 import { budgets } from '../budgets.js'
 import type { BenchContext } from '../core-benchmarks.js'
 import type { Goal } from '../harness/comparison.js'

@@ -1,6 +1,6 @@
 // These benchmarks run the load of `mixed-load.ts`: on one member beside etcd, and on three tsctl
 // members, to check that no pause costs the leader its leadership.
-import { startProcessCluster, waitForLeader } from '../../test/support/cluster.js'
+import { startProcessCluster, waitForLeader } from '../../test/support/servers/cluster.js'
 import type { BenchContext } from '../core-benchmarks.js'
 import { cpuSeconds, peakResidentBytes } from '../harness/processes.js'
 import { etcd, type ServerKind, serverOf, startServer } from '../harness/servers.js'

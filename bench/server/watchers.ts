@@ -12,8 +12,12 @@ import { setTimeout } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { startEmbedded } from '../../test/support/embedded.js'
-import { type LoadSize, type Measurements, measureLoad } from '../../test/support/load-phases.js'
+import { startEmbedded } from '../../test/support/servers/embedded.js'
+import {
+  type LoadSize,
+  type Measurements,
+  measureLoad,
+} from '../../test/support/workloads/load-phases.js'
 import { compareSamples, formatComparison } from '../harness/comparison.js'
 import { isInstalled, residentBytes } from '../harness/processes.js'
 import { bundledServer, etcd, startServer } from '../harness/servers.js'

@@ -4,7 +4,7 @@
 // user experiences.
 import { once } from 'node:events'
 import type { Page } from 'playwright-core'
-import { startBrowser } from '../../test/support/browser.js'
+import { startBrowser } from '../../test/support/programs/browser.js'
 import type { BenchContext } from '../core-benchmarks.js'
 import { formatSamples } from '../harness/comparison.js'
 import { clientEnv, residentBytes, startProgram, tsctl } from '../harness/processes.js'

@@ -9,15 +9,15 @@
 //
 // With `--bucket`, the backup is stored in SeaweedFS, which is also killed, behind a proxy that
 // drops responses and refuses requests.
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { parseArgs } from 'node:util'
 import { folderTarget, runBackupChaos } from '../../test/data/backup/chaos.js'
 import { startChaosBucket } from '../../test/data/backup/chaos-bucket.js'
-import { startProcessCluster } from '../../test/support/cluster.js'
-import { seededRandom } from '../../test/support/fake-files.js'
+import { seededRandom } from '../../test/support/disks/fake-files.js'
+import { startProcessCluster } from '../../test/support/servers/cluster.js'
 
 const { values } = parseArgs({
   options: {

@@ -2,11 +2,11 @@
 // and a restore. With `--program etcd`, it uses the etcd on the PATH.
 //
 //     npx tsx scripts/chaos/cache.ts --program etcd --changes 100000 --seed 1
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import { parseArgs } from 'node:util'
 import { startBundled, startReal } from '../../test/sdk/client/on-both-servers.js'
 import { verifyCache } from '../../test/sdk/client/verify-cache.js'
-import { seededRandom } from '../../test/support/cutting-proxy.js'
+import { seededRandom } from '../../test/support/network/cutting-proxy.js'
 
 const { values } = parseArgs({
   options: {

@@ -18,7 +18,7 @@
 //   restores.
 // - Every acknowledged write exists, and no write exists whose error has `isOutcomeUnknown` unset.
 // - A fault explains every error.
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import { inspect, parseArgs } from 'node:util'
 import {
   type FaultName,
@@ -26,7 +26,7 @@ import {
   type Round,
   runClientChaos,
 } from '../../test/sdk/client/chaos/run.js'
-import { seededRandom } from '../../test/support/cutting-proxy.js'
+import { seededRandom } from '../../test/support/network/cutting-proxy.js'
 
 const { values } = parseArgs({
   options: {

@@ -10,11 +10,11 @@
 // The clients' history must be linearizable, every acknowledged write must exist, and all members
 // must have the same hash. No two programs may hold the lock at once, judging by the times at which
 // they checked `lock.lost`.
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import { parseArgs } from 'node:util'
-import { runChaos } from '../../test/support/chaos.js'
-import { startProcessCluster } from '../../test/support/cluster.js'
-import { seededRandom } from '../../test/support/cutting-proxy.js'
+import { seededRandom } from '../../test/support/network/cutting-proxy.js'
+import { startProcessCluster } from '../../test/support/servers/cluster.js'
+import { runChaos } from '../../test/support/workloads/chaos.js'
 
 const { values } = parseArgs({
   options: {

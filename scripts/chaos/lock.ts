@@ -6,10 +6,10 @@
 //     npx tsx scripts/chaos/lock.ts --rounds 20 --seed 1
 //
 // Each round has the next seed. TSCTL_BINARY selects the single executable.
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import { parseArgs } from 'node:util'
 import { runLockChaos } from '../../test/cli/commands/lock/chaos.js'
-import { startEmbedded } from '../../test/support/embedded.js'
+import { startEmbedded } from '../../test/support/servers/embedded.js'
 
 const { values } = parseArgs({
   options: {

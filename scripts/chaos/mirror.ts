@@ -8,7 +8,7 @@
 // Both clusters have three members, TLS, and tokens that expire after 5 s, which are JWTs with
 // `--jwt`. Two agents run at once. A run ends with a write of another client, a reset and a
 // promotion.
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import { accessSync } from 'node:fs'
 import path from 'node:path'
 import { parseArgs } from 'node:util'

@@ -3,11 +3,11 @@
 // on the PATH.
 //
 //     npx tsx scripts/chaos/rolling-restarts.ts [--members tsctl,tsctl,etcd] [--rounds 20] [--kill]
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import assert from 'node:assert/strict'
 import { parseArgs } from 'node:util'
-import { type Program, startProcessCluster } from '../../test/support/cluster.js'
-import { runRollingRestarts } from '../../test/support/rolling-restarts.js'
+import { type Program, startProcessCluster } from '../../test/support/servers/cluster.js'
+import { runRollingRestarts } from '../../test/support/workloads/rolling-restarts.js'
 
 const { values: flags } = parseArgs({
   options: {

@@ -3,7 +3,7 @@
 // dead, and the variables and the contexts name a decoy cluster. It fails if the decoy is reached.
 //
 //   node scripts/check/bare-machine.mjs npm test
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import fs from 'node:fs'

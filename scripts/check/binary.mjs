@@ -5,7 +5,7 @@
 //
 // It is part of `npm run check:install`, and needs a package registry, root privileges, and
 // Debian's busybox-static, which the image contains.
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import { execFileSync } from 'node:child_process'
 import fs from 'node:fs'
 import path from 'node:path'

@@ -1,5 +1,5 @@
 // This script compares the failover of this checkout's built client with that of the last release.
-// Both meet the same faults of test/support/failover.ts at once, on the etcd on the PATH.
+// Both meet the same faults of test/support/workloads/failover.ts at once, on the etcd on the PATH.
 // It exits with 1 if this checkout fares worse beyond noise.
 //
 //     npx tsx scripts/check/failover.ts [--rounds N] [PATTERN]
@@ -10,12 +10,13 @@
 // Clients are pinned to one member, which is then frozen or cut off, or whose leader is frozen. The
 // script prints the median times of reads and grants, and the lost leases of 5 s. It takes about 2
 // minutes. OTHER_TSCTL=FOLDER names another built checkout to compare with.
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import assert from 'node:assert/strict'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { parseArgs } from 'node:util'
 import { findLastRelease } from '../../bench/harness/last-release.js'
+import { checkout } from '../../test/support/programs/program.js'
 import {
   type CallOutcome,
   type ClientBuild,
@@ -23,8 +24,7 @@ import {
   type Fault,
   faults,
   runFailover,
-} from '../../test/support/failover.js'
-import { checkout } from '../../test/support/program.js'
+} from '../../test/support/workloads/failover.js'
 
 const { values, positionals } = parseArgs({
   options: { rounds: { type: 'string', default: '3' } },

@@ -7,7 +7,7 @@
 //     churn      makes at least 200 assessments of a busy cluster that has no fault
 //     --etcd     the directory of the etcd to run; the default is the one on PATH
 //     PATTERN    a regular expression that selects faults by their name
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import assert from 'node:assert/strict'
 import path from 'node:path'
 import { parseArgs } from 'node:util'

@@ -4,7 +4,7 @@
 //   npm run check:install                     runs `defaultChecks`, in a few minutes
 //   npm run check:install -- --runtimes       also runs `runtimeChecks`, and downloads about 500 MB
 //   npm run check:install -- 'npm 12' jest    runs the named checks
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { parseArgs } from 'node:util'

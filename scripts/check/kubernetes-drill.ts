@@ -18,7 +18,7 @@
 //   writers.
 // - A server-side apply gets a conflict before `--field-managers`, and succeeds afterwards.
 // - After a restore or a salvage of the whole cluster, all objects have their old uids.
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import assert from 'node:assert/strict'
 import { parseArgs } from 'node:util'
 import { backupSection, startBackupAgent } from '../../test/support/kubernetes-drill/backup.js'

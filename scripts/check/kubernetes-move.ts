@@ -8,16 +8,16 @@
 // The promotion must be refused until the revision of the destination is raised. After each move,
 // the objects have their old uids, a watch from before it must list again or sees the next change,
 // and the controllers that kept running act on a new Deployment.
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import assert from 'node:assert/strict'
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
-import { eventually } from '../../test/support/cluster.js'
 import { startControlPlane } from '../../test/support/kubernetes-drill/control-plane.js'
 import { follow } from '../../test/support/kubernetes-drill/manual.js'
 import { byName, listObjects } from '../../test/support/kubernetes-drill/objects.js'
 import { readSteps } from '../../test/support/mirror-guide.js'
-import { startRealEtcd } from '../../test/support/real-etcd.js'
+import { eventually } from '../../test/support/servers/cluster.js'
+import { startRealEtcd } from '../../test/support/servers/real-etcd.js'
 
 const { values: flags } = parseArgs({ options: { keep: { type: 'boolean', default: false } } })
 

@@ -1,13 +1,17 @@
 // This script exhausts the heap, the disk and the file descriptors of a server with keys, leases
 // and users, with and without authentication. It needs a build and Linux, and root for the disk. It
-// exits with 1 if a case fails. test/support/resource-limits.ts has the steps of a case. The
-// scenarios of test/support/limit-scenarios.ts follow, each with its own heap.
+// exits with 1 if a case fails. test/support/workloads/resource-limits.ts has the steps of a case. The
+// scenarios of test/support/workloads/limit-scenarios.ts follow, each with its own heap.
 //
 //     npx tsx scripts/check/limits.ts [--only heap|disk|descriptors|scenarios] [--heap-mb 48]
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import { parseArgs } from 'node:util'
-import * as scenarios from '../../test/support/limit-scenarios.js'
-import { resources, runLimitCase, stateKinds } from '../../test/support/resource-limits.js'
+import * as scenarios from '../../test/support/workloads/limit-scenarios.js'
+import {
+  resources,
+  runLimitCase,
+  stateKinds,
+} from '../../test/support/workloads/resource-limits.js'
 
 const { values } = parseArgs({
   options: { only: { type: 'string' }, 'heap-mb': { type: 'string', default: '48' } },

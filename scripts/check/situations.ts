@@ -6,7 +6,7 @@
 //     etcd       the etcd on PATH; tsctl is the bundled server
 //     --busy     ignores the findings that other work on the machine causes, such as a slow disk
 //     PATTERN    a regular expression for "COMMAND: NAME" that selects situations, such as ^doctor
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import assert from 'node:assert/strict'
 import { parseArgs } from 'node:util'
 import { situations } from '../../test/support/situations/all-situations.js'

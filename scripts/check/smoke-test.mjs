@@ -3,7 +3,7 @@
 //
 //   node scripts/check/smoke-test.mjs        tests the build of this checkout
 //   node scripts/check/smoke-test.mjs FILE   tests an executable, or the bin/tsctl.js of a package
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import assert from 'node:assert/strict'
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
@@ -13,7 +13,7 @@ import os from 'node:os'
 import path from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { root } from '../../packaging/options.mjs'
-import { isolatedEnvironment } from '../../test/support/isolated-environment.mjs'
+import { isolatedEnvironment } from '../../test/support/runner/isolated-environment.mjs'
 
 const program = path.resolve(process.argv[2] ?? path.join(root, 'bin/tsctl.js'))
 const [command, ...programArgs] = program.endsWith('.js') ? [process.execPath, program] : [program]

@@ -8,16 +8,20 @@
 //     disk     a member whose fdatasync is delayed by strace is named by both commands
 //     flood    top stays below 150 MiB at 20,000 writes a second over a million keys
 //     cost     prints the processor time that top costs the members
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { type ProcessCluster, startProcessCluster, withMember } from '../../test/support/cluster.js'
-import { knownWriters, startLoad, type Writer } from '../../test/support/known-load.js'
-import { programArgv } from '../../test/support/program.js'
-import { startClusterWithSlowMember } from '../../test/support/slow-disk.js'
+import { startClusterWithSlowMember } from '../../test/support/disks/slow-disk.js'
+import { programArgv } from '../../test/support/programs/program.js'
+import {
+  type ProcessCluster,
+  startProcessCluster,
+  withMember,
+} from '../../test/support/servers/cluster.js'
+import { knownWriters, startLoad, type Writer } from '../../test/support/workloads/known-load.js'
 
 interface Report {
   members: { member: string; writesPerSecond: number; fsyncP99Ms: number }[]

@@ -1,7 +1,7 @@
 // This script type-checks src/, scripts/ and bench/, or the project that its argument names. Tests
 // need no types. The scripts import modules from test/, and tsc has no option to skip an imported
 // file, so the errors in test/ are removed from its output.
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import { spawnSync } from 'node:child_process'
 import { realpathSync } from 'node:fs'
 import { availableParallelism } from 'node:os'

@@ -3,7 +3,7 @@
 // npm.cmd. It needs a registry, for the packages that are built for Windows.
 //
 // Wine's taskkill lacks /T, so terminating the descendants of a command cannot be tested.
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import { execFileSync, spawnSync } from 'node:child_process'
 import fs from 'node:fs'
 import os from 'node:os'

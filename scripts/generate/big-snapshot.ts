@@ -2,7 +2,7 @@
 // scripts/generate/big-snapshot.ts FILE [MEGABYTES]` (default 1000). The contents depend only on
 // the size. Values are 1 KiB, every 10th record overwrites a key and every 50th is a deletion, so
 // the file has a history. Memory use is constant.
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import { setImmediate } from 'node:timers/promises'
 import { readDigest } from '../../src/data/snapshot/file/digest.js'
 import { systemFiles as files } from '../../src/platform/files/files.js'

@@ -1,6 +1,6 @@
 // This script regenerates docs/reference/commands.md, either in full (`npm run manual`) or for some
 // commands (`npm run manual -- get put`). It needs a build, because it runs the examples.
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { commandsPage } from '../../test/docs/commands.js'

@@ -1,18 +1,18 @@
 // This module takes the screenshots of `tsctl top` and of the web UI's cluster view for
 // pictures.ts. They show a real cluster with one slow disk under load, so their figures vary. It
 // needs etcd, tmux and strace.
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import { execFileSync } from 'node:child_process'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Browser } from 'playwright-core'
-import { waitForLeader, withMember } from '../../test/support/cluster.js'
-import { knownWriters, startLoad } from '../../test/support/known-load.js'
-import { programArgv } from '../../test/support/program.js'
-import { startClusterWithSlowMember } from '../../test/support/slow-disk.js'
-import { startWebUiServer } from '../../test/support/web-ui-server.js'
+import { startClusterWithSlowMember } from '../../test/support/disks/slow-disk.js'
+import { programArgv } from '../../test/support/programs/program.js'
+import { waitForLeader, withMember } from '../../test/support/servers/cluster.js'
+import { startWebUiServer } from '../../test/support/servers/web-ui-server.js'
+import { knownWriters, startLoad } from '../../test/support/workloads/known-load.js'
 
 /** Long enough for the charts to have a shape. */
 const observationMs = 20_000

@@ -1,16 +1,16 @@
 // This script regenerates the manual's screenshots in headless Chromium (`npx tsx
 // scripts/generate/pictures.ts`, after a build). Those of the keys in `tsctl ui` show deterministic
 // sample data that is defined here.
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import { mkdir, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { Etcd } from '../../src/sdk/client/client.js'
 import { tsctl } from '../../test/conformance/tools.js'
-import { startBrowser } from '../../test/support/browser.js'
-import { startEmbedded } from '../../test/support/embedded.js'
+import { startBrowser } from '../../test/support/programs/browser.js'
+import { startEmbedded } from '../../test/support/servers/embedded.js'
+import { startWebUiServer } from '../../test/support/servers/web-ui-server.js'
 import { startSyntheticBackup } from '../../test/support/synthetic-backup.js'
-import { startWebUiServer } from '../../test/support/web-ui-server.js'
 import { takeMonitoringPictures } from './monitoring-pictures.js'
 
 const folder = path.join(import.meta.dirname, '../../docs/pictures')

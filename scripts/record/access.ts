@@ -2,7 +2,7 @@
 // the one that it exports afterwards.
 import { mkdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { runTsctl, startServerProcess } from '../../test/support/server-process.js'
+import { runTsctl, startServerProcess } from '../../test/support/servers/server-process.js'
 
 const accessFile = `enabled: true
 roles:

@@ -2,7 +2,7 @@
 // record-release`). Two `backup follow` processes, one writing to a folder and one to a bucket,
 // follow a cluster through a gap and a restore, and are then killed. It needs `weed` and `script`
 // on the PATH.
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdir, readdir, writeFile } from 'node:fs/promises'
@@ -19,9 +19,9 @@ import {
   packFolder,
   s3Env,
 } from '../../test/released/backup-support.js'
-import { programArgv, programCommand } from '../../test/support/program.js'
-import { startS3Server } from '../../test/support/s3-server.js'
-import { runTsctl, startServerProcess } from '../../test/support/server-process.js'
+import { programArgv, programCommand } from '../../test/support/programs/program.js'
+import { startS3Server } from '../../test/support/s3/s3-server.js'
+import { runTsctl, startServerProcess } from '../../test/support/servers/server-process.js'
 
 interface Recorder {
   /** The directory of the release's fixtures. */

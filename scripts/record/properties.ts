@@ -1,7 +1,7 @@
 // This script records how Java reads generated `.properties` files, so that the tests need no JDK.
 //
 //     npx tsx scripts/record/properties.ts [COUNT [SEED]]
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'

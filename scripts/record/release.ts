@@ -6,7 +6,7 @@
 // It writes fixtures/released/NAME/ by running the CLI as a user would. The fixtures include the
 // data of a stopped and of a killed server, a snapshot, exports, contexts, watch state files, a
 // continuous backup, undo data, access files, an interrupted restore and the hash of a token.
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import { execFile } from 'node:child_process'
 import { copyFile, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -14,7 +14,7 @@ import path from 'node:path'
 import { promisify } from 'node:util'
 import { currentTypeGraph } from '../../test/released/public-types.js'
 import { currentSurface } from '../../test/released/surface.js'
-import { runTsctl, startServerProcess } from '../../test/support/server-process.js'
+import { runTsctl, startServerProcess } from '../../test/support/servers/server-process.js'
 import { recordAccess } from './access.js'
 import { recordBackup } from './backup.js'
 import { recordRestoreJournal } from './restore-journal.js'

@@ -2,7 +2,7 @@
 // which later commands recognize that token.
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { runTsctl, startServerProcess } from '../../test/support/server-process.js'
+import { runTsctl, startServerProcess } from '../../test/support/servers/server-process.js'
 
 export async function recordToken({
   target,

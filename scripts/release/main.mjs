@@ -1,6 +1,6 @@
 // This script runs one step of a release. It imports no packages, so that the job that holds the
 // credentials installs only npm. docs/internals/releasing.md describes the whole procedure.
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import path from 'node:path'
 import { parseArgs } from 'node:util'
 import { manifest, root } from '../../packaging/options.mjs'

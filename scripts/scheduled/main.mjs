@@ -8,7 +8,7 @@
 //     --seed      repeats the run that printed this seed; the default is a new one
 //     --servers   uses FOLDER/VERSION/{etcd,etcdctl,etcdutl} and FOLDER/kine-VERSION/kine, and
 //                 builds what is missing there with Go; the default is .cache/servers
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import { randomInt } from 'node:crypto'
 import path from 'node:path'
 import { parseArgs } from 'node:util'

@@ -6,7 +6,7 @@
 
 import { silentLog } from '../../src/platform/log.js'
 import { captureLog } from '../../test/support/capture-log.js'
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import { parseArgs } from 'node:util'
 import { ChainWriter } from '../../src/data/backup/agent/chain-writer.js'
 import { maxSegmentBytes } from '../../src/data/backup/agent/journal.js'
@@ -15,9 +15,9 @@ import { readChain } from '../../src/data/backup/chain/chain.js'
 import { BucketStore } from '../../src/data/backup/store/bucket-store.js'
 import type { Bucket } from '../../src/data/s3/bucket.js'
 import { changesFrom } from '../../test/data/backup/changes.js'
-import { FakeBucket } from '../../test/support/fake-bucket.js'
-import { seededRandom } from '../../test/support/fake-files.js'
-import { createManualClock } from '../../test/support/manual-clock.js'
+import { createManualClock } from '../../test/support/clocks/manual-clock.js'
+import { seededRandom } from '../../test/support/disks/fake-files.js'
+import { FakeBucket } from '../../test/support/s3/fake-bucket.js'
 
 const { values } = parseArgs({
   options: {

@@ -4,7 +4,7 @@
 //     npm run sim -- --seed 42 --seeds 1000   runs seeds 42 to 1041 without the events
 //     npm run sim -- --mutations              injects bugs and checks that they are detected
 //     npm run sim -- --mutations --only vote  runs only the mutations with `vote` in their name
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import { simulateWithMutation } from '../../test/simulation/mutation.js'
 import { mutations } from '../../test/simulation/mutations.js'
 import { runSimulationScript } from '../../test/simulation/seed-runner.js'

@@ -4,7 +4,7 @@
 //     npm run sim:mirror -- --seeds 2000   runs seeds 1 to 2000 without the events
 //     npm run sim:mirror -- --mutations    injects bugs and checks that they are detected
 //     npm run sim:mirror -- --mutations --only lease   only the bugs with this text in their name
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import { mirrorSimulation } from '../../test/simulation/mirror/mutations.js'
 import { runSimulationScript } from '../../test/simulation/seed-runner.js'
 import { bundledSimulation } from '../../test/simulation/source-mutation.js'

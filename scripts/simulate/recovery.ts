@@ -6,13 +6,13 @@
 //     --seed N          the first seed, which also selects the scenario
 //     --etcd PROGRAM    the etcd of the members, or `tsctl`
 //     --no-guides       leaves out the guides
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import { parseArgs } from 'node:util'
 import { backupAges, drillRecovery, type Scenario } from '../../test/simulation/recovery/drill.js'
 import { drillGuide, procedures } from '../../test/simulation/recovery/guides.js'
 import { layouts } from '../../test/simulation/recovery/site.js'
-import { enterMountNamespace } from '../../test/support/mount-namespace.js'
-import { programArgv } from '../../test/support/program.js'
+import { enterMountNamespace } from '../../test/support/disks/mount-namespace.js'
+import { programArgv } from '../../test/support/programs/program.js'
 
 const { values: flags } = parseArgs({
   options: {

@@ -8,7 +8,7 @@
 //     --keep DIR          keeps the directory and the history of each seed that is printed
 //     --restore-every N   starts etcd from the result of every Nth seed, or of none with 0
 //     --skip-doctor       does not compare doctor with etcd
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'

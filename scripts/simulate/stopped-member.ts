@@ -10,15 +10,15 @@
 //     --downgrade-to PROGRAM  the minor version before --etcd, for the downgrade
 //
 // The kinds about owners and disks need root. With `--etcd tsctl`, only the healthy kinds run.
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import { parseArgs } from 'node:util'
 import {
   findSkipReason,
   minorVersionOf,
 } from '../../test/simulation/stopped-member/requirements.js'
 import { kinds, simulateKind } from '../../test/simulation/stopped-member/simulation.js'
-import { enterMountNamespace } from '../../test/support/mount-namespace.js'
-import { programArgv } from '../../test/support/program.js'
+import { enterMountNamespace } from '../../test/support/disks/mount-namespace.js'
+import { programArgv } from '../../test/support/programs/program.js'
 
 const { values: flags } = parseArgs({
   options: {

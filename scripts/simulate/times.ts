@@ -3,7 +3,7 @@
 //     npm run sim:times -- --seed 42      runs one seed and prints every event
 //     npm run sim:times -- --seeds 2000   runs seeds 1 to 2000 without the events
 //     npm run sim:times -- --mutations    injects bugs and checks that they are detected
-import '../../test/support/aws-isolation.mjs'
+import '../../test/support/s3/aws-isolation.mjs'
 import { relativeTimeMutations } from '../../test/simulation/backup/mutations.js'
 import { runSimulationScript } from '../../test/simulation/seed-runner.js'
 import { bundledSimulation } from '../../test/simulation/source-mutation.js'

@@ -11,8 +11,8 @@ import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { Etcd } from '../../src/sdk/client/client.js'
 import { encryptValue } from '../data/kubernetes/encrypted.js'
-import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
-import { programArgv } from '../support/program.js'
+import { programArgv } from '../support/programs/program.js'
+import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
 
 /** Returns standard output followed by standard error. */
 function runBuilt(endpoint: string, args: string[], env: Record<string, string> = {}) {

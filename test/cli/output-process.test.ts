@@ -7,7 +7,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { programArgv } from '../support/program.js'
+import { programArgv } from '../support/programs/program.js'
 
 const [program = '', ...programArgs] = programArgv()
 const args = [...programArgs, 'version']

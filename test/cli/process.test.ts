@@ -15,13 +15,13 @@ import {
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { withMember } from '../support/cluster.js'
-import { startEmbedded } from '../support/embedded.js'
-import { binary, nodeScript, programArgv, programCommand } from '../support/program.js'
-import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/real-etcd.js'
-import { repetitions } from '../support/repetitions.js'
-import { needsLinux } from '../support/skipping.js'
-import { needsBash } from '../support/system-programs.js'
+import { binary, nodeScript, programArgv, programCommand } from '../support/programs/program.js'
+import { needsBash } from '../support/programs/system-programs.js'
+import { repetitions } from '../support/runner/repetitions.js'
+import { needsLinux } from '../support/runner/skipping.js'
+import { withMember } from '../support/servers/cluster.js'
+import { startEmbedded } from '../support/servers/embedded.js'
+import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
 
 const root = path.join(import.meta.dirname, '../..')
 const [program = '', ...programArgs] = programArgv()

@@ -7,9 +7,9 @@ import { stripVTControlCharacters } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type RunningCluster, startCluster } from '../../src/sdk/test-server/cluster.js'
 import { jsonObject } from '../data/kubernetes/objects.js'
-import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
-import { repetitions } from '../support/repetitions.js'
-import { ignoreStalls } from '../support/stalls.js'
+import { ignoreStalls } from '../support/clocks/stalls.js'
+import { repetitions } from '../support/runner/repetitions.js'
+import { describeWithEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
 import { type RunOptions, run } from './framework/run.js'
 
 ignoreStalls()

@@ -1,9 +1,9 @@
 // Tests the mistakes of a script that would change or read other data than it named. Each is
 // refused before anything changes, and the correct commands that resemble it still work.
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
-import { startEmbeddedCluster } from '../support/embedded-cluster.js'
-import { freePorts } from '../support/free-ports.js'
+import { freePorts } from '../support/network/free-ports.js'
+import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
+import { startEmbeddedCluster } from '../support/servers/embedded-cluster.js'
 import { type ContextsFixture, withContexts } from './framework/contexts/with-contexts.js'
 import { lastLine, type RunOptions } from './framework/run.js'
 

@@ -3,7 +3,7 @@
 import { mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
 import { runWithFastPath } from './fast-path/run.js'
 import { type ContextsFixture, withContexts } from './framework/contexts/with-contexts.js'
 import { lastLine, type RunOptions } from './framework/run.js'

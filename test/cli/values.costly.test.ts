@@ -2,10 +2,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parse as parseYaml } from 'yaml'
 import { textWidth } from '../../src/cli/output/text/text-width.js'
-import { startEmbedded } from '../support/embedded.js'
 import { realisticValues } from '../support/realistic-values.js'
-import { isScheduledTier } from '../support/repetitions.js'
-import { needsLinux } from '../support/skipping.js'
+import { isScheduledTier } from '../support/runner/repetitions.js'
+import { needsLinux } from '../support/runner/skipping.js'
+import { startEmbedded } from '../support/servers/embedded.js'
 import { type RunOptions, run } from './framework/run.js'
 
 let server: Awaited<ReturnType<typeof startEmbedded>>

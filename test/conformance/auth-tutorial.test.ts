@@ -3,9 +3,9 @@
 // `npm test` runs the first combination.
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { startEmbedded } from '../support/embedded.js'
-import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
-import { repetitions } from '../support/repetitions.js'
+import { repetitions } from '../support/runner/repetitions.js'
+import { startEmbedded } from '../support/servers/embedded.js'
+import { describeWithEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
 import { type CommandResult, etcdctl, type Tool, tsctl } from './tools.js'
 
 interface RunningServer extends AsyncDisposable {

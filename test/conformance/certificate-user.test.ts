@@ -2,9 +2,9 @@
 // that is overtaken by such a change is authorized again, and the caller sees no error.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { connected } from '../connection/connecting.js'
-import { startEmbedded } from '../support/embedded.js'
-import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
-import { tlsFixture } from '../support/tls-fixture.js'
+import { tlsFixture } from '../support/network/tls-fixture.js'
+import { startEmbedded } from '../support/servers/embedded.js'
+import { describeWithEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
 
 const certFile = tlsFixture('server.crt')
 const keyFile = tlsFixture('server.key')

@@ -5,7 +5,7 @@ import * as grpc from '@grpc/grpc-js'
 import { Etcd3 } from 'etcd3'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import * as rpc from '../../src/protocol/etcd/gen/rpc.js'
-import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
 
 let server: EmbeddedServer
 beforeAll(async () => {

@@ -9,16 +9,16 @@ import path from 'node:path'
 import { beforeEach, describe, expect, test } from 'vitest'
 import { Permission_Type as Type } from '../../src/protocol/etcd/gen/auth.js'
 import { type Fields, type Method, TokenClient } from '../server/token-client.js'
+import { repetitions } from '../support/runner/repetitions.js'
 import {
   type ClusterMember,
   eventually,
   type ProcessCluster,
   type Program,
-} from '../support/cluster.js'
-import { startCluster } from '../support/embedded-cluster.js'
-import { isEtcdSince } from '../support/etcd-version.js'
-import { etcdSkipReason, skipsEtcd } from '../support/real-etcd.js'
-import { repetitions } from '../support/repetitions.js'
+} from '../support/servers/cluster.js'
+import { startCluster } from '../support/servers/embedded-cluster.js'
+import { isEtcdSince } from '../support/servers/etcd-version.js'
+import { etcdSkipReason, skipsEtcd } from '../support/servers/real-etcd.js'
 
 const flags = [
   ...['--heartbeat-interval=50', '--election-timeout=1000', '--bcrypt-cost=4'],

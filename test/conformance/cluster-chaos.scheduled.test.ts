@@ -1,9 +1,9 @@
 // This test runs six rounds of the chaos test on three real processes. `npx tsx
 // scripts/chaos/cluster.ts` runs it for longer.
 import { expect, test } from 'vitest'
-import { runChaos } from '../support/chaos.js'
-import { startProcessCluster } from '../support/cluster.js'
-import { seededRandom } from '../support/cutting-proxy.js'
+import { seededRandom } from '../support/network/cutting-proxy.js'
+import { startProcessCluster } from '../support/servers/cluster.js'
+import { runChaos } from '../support/workloads/chaos.js'
 
 test('responses stay linearizable while members and clients are killed, suspended and lose disks', async () => {
   const flags = ['--heartbeat-interval=50', '--election-timeout=500', '--snapshot-count=100']

@@ -14,6 +14,11 @@ import { systemClock } from '../../src/platform/time/clock.js'
 import { resolveServerConfig } from '../../src/server/config.js'
 import { startServer } from '../../src/server/server.js'
 import { run } from '../cli/framework/run.js'
+import { fillingFiles } from '../support/disks/filling-files.js'
+import { canMountSmallDisk, mountSmallDisk } from '../support/disks/small-disk.js'
+import { freePorts } from '../support/network/free-ports.js'
+import { repetitions } from '../support/runner/repetitions.js'
+import { skipWhen } from '../support/runner/skipping.js'
 import {
   eventually,
   type ReachableMember,
@@ -21,13 +26,8 @@ import {
   waitForLeader,
   waitForSameHash,
   withMember,
-} from '../support/cluster.js'
-import { moveLeader, put, readValue } from '../support/cluster-calls.js'
-import { fillingFiles } from '../support/filling-files.js'
-import { freePorts } from '../support/free-ports.js'
-import { repetitions } from '../support/repetitions.js'
-import { skipWhen } from '../support/skipping.js'
-import { canMountSmallDisk, mountSmallDisk } from '../support/small-disk.js'
+} from '../support/servers/cluster.js'
+import { moveLeader, put, readValue } from '../support/servers/cluster-calls.js'
 
 interface Member extends ReachableMember {
   readonly log: readonly string[]

@@ -7,9 +7,13 @@ import { openSession } from '../../src/connection/concurrency/session.js'
 import type { Connection } from '../../src/connection/connect.js'
 import { lastLine, run } from '../cli/framework/run.js'
 import { connected } from '../connection/connecting.js'
-import { type ClusterMember, type Program, startProcessCluster } from '../support/cluster.js'
-import { describeWithEtcd } from '../support/real-etcd.js'
-import { ignoreStalls } from '../support/stalls.js'
+import { ignoreStalls } from '../support/clocks/stalls.js'
+import {
+  type ClusterMember,
+  type Program,
+  startProcessCluster,
+} from '../support/servers/cluster.js'
+import { describeWithEtcd } from '../support/servers/real-etcd.js'
 
 ignoreStalls()
 

@@ -8,6 +8,12 @@ import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { TokenClient } from '../server/token-client.js'
 import {
+  type NamespaceMachines,
+  namespacesSkipReason,
+  startMachines,
+} from '../support/network/network-namespaces.js'
+import { skipWhen } from '../support/runner/skipping.js'
+import {
   type ClusterMember,
   eventually,
   type Program,
@@ -15,16 +21,10 @@ import {
   waitForLeader,
   waitForSameHash,
   withMember,
-} from '../support/cluster.js'
-import { put, readValue } from '../support/cluster-calls.js'
-import { isEtcdSince } from '../support/etcd-version.js'
-import {
-  type NamespaceMachines,
-  namespacesSkipReason,
-  startMachines,
-} from '../support/network-namespaces.js'
-import { etcdSkipReason, skipsEtcd } from '../support/real-etcd.js'
-import { skipWhen } from '../support/skipping.js'
+} from '../support/servers/cluster.js'
+import { put, readValue } from '../support/servers/cluster-calls.js'
+import { isEtcdSince } from '../support/servers/etcd-version.js'
+import { etcdSkipReason, skipsEtcd } from '../support/servers/real-etcd.js'
 
 const flags = ['--heartbeat-interval=50', '--election-timeout=500']
 const reason = namespacesSkipReason()

@@ -4,6 +4,8 @@
 import { readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
+import { freePorts } from '../support/network/free-ports.js'
+import { repetitions } from '../support/runner/repetitions.js'
 import {
   type ClusterMember,
   eventually,
@@ -11,7 +13,7 @@ import {
   waitForLeader,
   waitForSameHash,
   withMember,
-} from '../support/cluster.js'
+} from '../support/servers/cluster.js'
 import {
   getMemberId,
   joinCluster,
@@ -20,10 +22,8 @@ import {
   put,
   putMany,
   readValue,
-} from '../support/cluster-calls.js'
-import { startCluster } from '../support/embedded-cluster.js'
-import { freePorts } from '../support/free-ports.js'
-import { repetitions } from '../support/repetitions.js'
+} from '../support/servers/cluster-calls.js'
+import { startCluster } from '../support/servers/embedded-cluster.js'
 
 const flags = ['--unsafe-no-fsync', '--heartbeat-interval=50', '--election-timeout=1000']
 const three = ['tsctl', 'tsctl', 'tsctl'] as const

@@ -2,9 +2,9 @@
 // neither of its own. docs/guides/server.md says what works through them.
 
 import { describe, expect, test } from 'vitest'
-import { startEmbedded } from '../support/embedded.js'
-import { describeWithEtcd, startGrpcProxy, startTcpGateway } from '../support/real-etcd.js'
-import { repetitions } from '../support/repetitions.js'
+import { repetitions } from '../support/runner/repetitions.js'
+import { startEmbedded } from '../support/servers/embedded.js'
+import { describeWithEtcd, startGrpcProxy, startTcpGateway } from '../support/servers/real-etcd.js'
 import { etcdctl, type Tool, tsctl } from './tools.js'
 
 type Env = Record<string, string>

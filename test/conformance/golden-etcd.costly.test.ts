@@ -1,7 +1,7 @@
 // These tests check that tsctl prints the same output against a real etcd as etcdctl 3.4.23 did in
 // the recordings.
 
-import { ignoreStalls } from '../support/stalls.js'
+import { ignoreStalls } from '../support/clocks/stalls.js'
 import { tsctl } from './golden/clients.js'
 import { describeGolden } from './golden/suite.js'
 

@@ -1,7 +1,7 @@
 // These tests compare tsctl against the bundled server with recordings of etcdctl 3.4.23 against a
 // real etcd. They compare standard output byte for byte, the exit code and standard error.
 
-import { ignoreStalls } from '../support/stalls.js'
+import { ignoreStalls } from '../support/clocks/stalls.js'
 import { tsctl } from './golden/clients.js'
 import { describeGolden } from './golden/suite.js'
 

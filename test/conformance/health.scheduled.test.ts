@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { checkFault } from '../support/health/check-fault.js'
 import { assessUnderChurn } from '../support/health/churn.js'
 import { faults } from '../support/health/faults.js'
-import { describeWithEtcd } from '../support/real-etcd.js'
+import { describeWithEtcd } from '../support/servers/real-etcd.js'
 
 const seed = Number(process.env.SEED ?? 1)
 

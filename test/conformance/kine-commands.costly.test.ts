@@ -10,8 +10,8 @@ import { liveRun } from '../cli/framework/live-run.js'
 import { run } from '../cli/framework/run.js'
 import { connected } from '../connection/connecting.js'
 import { listCommandNames } from '../support/command-names.js'
-import { startEmbedded } from '../support/embedded.js'
-import { describeWithKine, startKine } from '../support/real-kine.js'
+import { startEmbedded } from '../support/servers/embedded.js'
+import { describeWithKine, startKine } from '../support/servers/real-kine.js'
 import { type Case, cases, setUpLines } from './command-cases.js'
 
 const otherCommands = [

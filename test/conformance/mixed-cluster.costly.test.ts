@@ -7,10 +7,10 @@ import {
   eventually,
   longElectionTimeoutFlag,
   withMember,
-} from '../support/cluster.js'
-import { joinCluster, promote, putMany } from '../support/cluster-calls.js'
-import { startCluster } from '../support/embedded-cluster.js'
-import { describeWithEtcd } from '../support/real-etcd.js'
+} from '../support/servers/cluster.js'
+import { joinCluster, promote, putMany } from '../support/servers/cluster-calls.js'
+import { startCluster } from '../support/servers/embedded-cluster.js'
+import { describeWithEtcd } from '../support/servers/real-etcd.js'
 import { checkVoterWorks } from './voter-check.js'
 
 const flags = [

@@ -10,7 +10,7 @@ import {
   startProcessCluster,
   waitForSameHash,
   withMember,
-} from '../support/cluster.js'
+} from '../support/servers/cluster.js'
 import {
   getMemberId,
   joinCluster,
@@ -19,8 +19,8 @@ import {
   put,
   putMany,
   readValue,
-} from '../support/cluster-calls.js'
-import { describeWithEtcd } from '../support/real-etcd.js'
+} from '../support/servers/cluster-calls.js'
+import { describeWithEtcd } from '../support/servers/real-etcd.js'
 import { checkVoterWorks } from './voter-check.js'
 
 /** etcd 3.4 cannot join a cluster that has agreed on a newer version. */

@@ -6,13 +6,13 @@ import type { Files } from '../../src/platform/files/files.js'
 import { acquireLock, currentProcessOwner } from '../../src/storage/dir-lock.js'
 import { lastLine, type RunOptions, run } from '../cli/framework/run.js'
 import { temporaryDir } from '../storage/bbolt/databases.js'
-import { startEmbedded } from '../support/embedded.js'
 import {
   createMacOsFiles,
   createWindowsFiles,
   filesWithoutProc,
   usePlatform,
-} from '../support/other-systems.js'
+} from '../support/programs/other-systems.js'
+import { startEmbedded } from '../support/servers/embedded.js'
 
 async function startWithKey(files: Files) {
   const server = await startEmbedded({ files })

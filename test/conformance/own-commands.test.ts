@@ -7,8 +7,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { table } from '../../src/cli/commands/table.js'
 import { liveRun } from '../cli/framework/live-run.js'
 import { run } from '../cli/framework/run.js'
-import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/real-etcd.js'
-import { startWebUiServer } from '../support/web-ui-server.js'
+import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
+import { startWebUiServer } from '../support/servers/web-ui-server.js'
 
 /** The command lines in the order in which they run, with a part of their output. */
 const commands: readonly [line: string, output: string][] = [

@@ -2,10 +2,10 @@
 // off or loses its leader. scripts/check/failover.ts measures how long that takes.
 import { describe, test } from 'vitest'
 import * as client from '../../src/sdk/client/client.js'
-import type { Program } from '../support/cluster.js'
-import { faults, runFailover } from '../support/failover.js'
-import { describeWithEtcd } from '../support/real-etcd.js'
-import { repetitions } from '../support/repetitions.js'
+import { repetitions } from '../support/runner/repetitions.js'
+import type { Program } from '../support/servers/cluster.js'
+import { describeWithEtcd } from '../support/servers/real-etcd.js'
+import { faults, runFailover } from '../support/workloads/failover.js'
 
 /**
  * A renewal is due after a third of this time, and the rest outlasts a stall. Without

@@ -6,8 +6,8 @@ import { systemFiles } from '../../src/platform/files/files.js'
 import { run } from '../cli/framework/run.js'
 import { startTestAgent } from '../data/backup/test-agent.js'
 import { startBackedUpCluster } from '../data/keyspace/deleted/backed-up-cluster.js'
-import { createProcessCluster, waitForSameHash } from '../support/cluster.js'
-import { describeWithEtcd } from '../support/real-etcd.js'
+import { createProcessCluster, waitForSameHash } from '../support/servers/cluster.js'
+import { describeWithEtcd } from '../support/servers/real-etcd.js'
 
 describeWithEtcd('three members that are restored from a backup', () => {
   test('have the same hash if they use the moment that the first restore prints', async () => {

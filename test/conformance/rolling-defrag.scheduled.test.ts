@@ -8,9 +8,9 @@ import {
   startProcessCluster,
   waitForLeader,
   withMember,
-} from '../support/cluster.js'
-import { putMany } from '../support/cluster-calls.js'
-import { describeWithEtcd } from '../support/real-etcd.js'
+} from '../support/servers/cluster.js'
+import { putMany } from '../support/servers/cluster-calls.js'
+import { describeWithEtcd } from '../support/servers/real-etcd.js'
 
 const flags = ['--unsafe-no-fsync']
 

@@ -1,8 +1,8 @@
 // This test restarts each member of a cluster under steady writes through all of them. It is the
 // short form of `scripts/chaos/rolling-restarts.ts`.
 import { expect, test } from 'vitest'
-import { startProcessCluster } from '../support/cluster.js'
-import { runRollingRestarts } from '../support/rolling-restarts.js'
+import { startProcessCluster } from '../support/servers/cluster.js'
+import { runRollingRestarts } from '../support/workloads/rolling-restarts.js'
 
 test('a rolling restart fails no write and applies none twice', async () => {
   const programs = ['tsctl', 'tsctl', 'tsctl'] as const

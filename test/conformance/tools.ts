@@ -9,7 +9,7 @@ import { systemFiles } from '../../src/platform/files/files.js'
 import { systemRandom } from '../../src/platform/random.js'
 import { systemClock } from '../../src/platform/time/clock.js'
 import { longTimeoutEnv, run } from '../cli/framework/run.js'
-import { binary } from '../support/program.js'
+import { binary } from '../support/programs/program.js'
 
 export interface CommandResult {
   code: number

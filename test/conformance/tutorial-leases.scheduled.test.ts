@@ -1,6 +1,6 @@
 // These tests follow the tutorial's steps in which a lease expires, in real time.
 import { test } from 'vitest'
-import { etcdSkipReason, skipsEtcd } from '../support/real-etcd.js'
+import { etcdSkipReason, skipsEtcd } from '../support/servers/real-etcd.js'
 import { etcdctl } from './tools.js'
 import { combinations, ok, realEtcd } from './tutorial-servers.js'
 

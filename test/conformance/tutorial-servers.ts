@@ -1,6 +1,6 @@
 // This module has the combinations of client and server on which the tutorial is followed.
-import { startEmbedded } from '../support/embedded.js'
-import { startRealEtcd } from '../support/real-etcd.js'
+import { startEmbedded } from '../support/servers/embedded.js'
+import { startRealEtcd } from '../support/servers/real-etcd.js'
 import { type CommandResult, etcdctl, type Tool, tsctl } from './tools.js'
 
 export const peerUrl = 'http://localhost:2380'

@@ -1,13 +1,13 @@
 // This module checks a member that has joined a cluster of processes.
 import { expect } from 'vitest'
+import { repetitions } from '../support/runner/repetitions.js'
 import {
   type ClusterMember,
   type ProcessCluster,
   waitForSameHash,
   withMember,
-} from '../support/cluster.js'
-import { moveLeader, put, putMany, readValue } from '../support/cluster-calls.js'
-import { repetitions } from '../support/repetitions.js'
+} from '../support/servers/cluster.js'
+import { moveLeader, put, putMany, readValue } from '../support/servers/cluster-calls.js'
 
 /** Checks that a voter works, first as a follower and then as the leader. */
 export async function checkVoterWorks(

@@ -4,8 +4,13 @@ import { expect, test } from 'vitest'
 import type { ConnectDeps } from '../../src/connection/connect.js'
 import { RangeResponse, StatusResponse } from '../../src/protocol/etcd/gen/rpc.js'
 import type { Channel } from '../../src/protocol/grpc/client/channel.js'
-import { startEmbedded } from '../support/embedded.js'
-import { describeWithEtcd, freePorts, startGrpcProxy, startRealEtcd } from '../support/real-etcd.js'
+import { startEmbedded } from '../support/servers/embedded.js'
+import {
+  describeWithEtcd,
+  freePorts,
+  startGrpcProxy,
+  startRealEtcd,
+} from '../support/servers/real-etcd.js'
 import { connected } from './connecting.js'
 import { respondInOrder, startFakeServer, status, untilAborted } from './fake-server.js'
 import { frozenClock } from './timeout-clocks.js'

@@ -18,7 +18,7 @@ import {
 } from '../../src/protocol/etcd/gen/rpc.js'
 import { MemberUrlError } from '../../src/protocol/etcd/member-url.js'
 import { toClientError } from '../../src/sdk/client/errors.js'
-import { createManualClock } from '../support/manual-clock.js'
+import { createManualClock } from '../support/clocks/manual-clock.js'
 import { connected, defaults, failure, onManualClock, untilUnreachable } from './connecting.js'
 import { respondInOrder, startFakeServer, status } from './fake-server.js'
 import { timeUntil } from './pass-time.js'

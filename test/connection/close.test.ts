@@ -10,7 +10,7 @@ import {
   WatchRequest,
   WatchResponse,
 } from '../../src/protocol/etcd/gen/rpc.js'
-import { createManualClock } from '../support/manual-clock.js'
+import { createManualClock } from '../support/clocks/manual-clock.js'
 import { connected, defaults, failure } from './connecting.js'
 import { respondInOrder, startFakeServer, status, untilAborted } from './fake-server.js'
 

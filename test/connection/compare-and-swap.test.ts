@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import type { KvClient } from '../../src/connection/codecs.js'
 import { compareAndSwap } from '../../src/connection/compare-and-swap.js'
-import { startEmbedded } from '../support/embedded.js'
+import { startEmbedded } from '../support/servers/embedded.js'
 import { connected } from './connecting.js'
 
 const key = Buffer.from('state')

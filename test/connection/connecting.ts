@@ -4,7 +4,7 @@ import { type ConnectDeps, type Connection, connect } from '../../src/connection
 import { systemRandom } from '../../src/platform/random.js'
 import { systemClock } from '../../src/platform/time/clock.js'
 import { type ConnectOptions, withSecrets } from '../../src/sdk/client/connect.js'
-import { createManualClock, type ManualClock } from '../support/manual-clock.js'
+import { createManualClock, type ManualClock } from '../support/clocks/manual-clock.js'
 
 export const defaults: Omit<ConnectOptions, 'endpoints'> = {
   dialTimeoutMs: 60_000,

@@ -7,14 +7,14 @@ import { systemClock } from '../../src/platform/time/clock.js'
 import { openEnd } from '../../src/protocol/etcd/key-order.js'
 import { prefixRange } from '../../src/protocol/etcd/key-range.js'
 import { run } from '../cli/framework/run.js'
-import { startEmbedded } from '../support/embedded.js'
+import { ignoreStalls } from '../support/clocks/stalls.js'
+import { startEmbedded } from '../support/servers/embedded.js'
 import {
   describeWithEtcd,
   type RealEtcd,
   startGrpcProxy,
   startRealEtcd,
-} from '../support/real-etcd.js'
-import { ignoreStalls } from '../support/stalls.js'
+} from '../support/servers/real-etcd.js'
 import { connected } from './connecting.js'
 
 ignoreStalls()

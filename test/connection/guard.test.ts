@@ -7,7 +7,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import type { Connection } from '../../src/connection/connect.js'
 import { prefixRange, rangesOverlap } from '../../src/protocol/etcd/key-range.js'
 import { type Run, run } from '../cli/framework/run.js'
-import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
 import { connected } from './connecting.js'
 
 let server: EmbeddedServer

@@ -1,7 +1,7 @@
 // This module advances a manual clock beside real sockets whose two ends are in this process. Such
 // a socket delivers in the next turn of the event loop, so the results do not depend on the
 // machine.
-import type { ManualClock } from '../support/manual-clock.js'
+import type { ManualClock } from '../support/clocks/manual-clock.js'
 
 /** This is enough for a new connection, a call and its response, several times over. */
 const turnsToSettle = 30

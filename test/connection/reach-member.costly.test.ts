@@ -10,9 +10,14 @@ import { systemRandom } from '../../src/platform/random.js'
 import { systemClock } from '../../src/platform/time/clock.js'
 import type { Member } from '../../src/protocol/etcd/gen/rpc.js'
 import { run } from '../cli/framework/run.js'
-import { eventually, type ProcessCluster, waitForLeader, withMember } from '../support/cluster.js'
-import { createEmbeddedCluster } from '../support/embedded-cluster.js'
-import { freePorts } from '../support/free-ports.js'
+import { freePorts } from '../support/network/free-ports.js'
+import {
+  eventually,
+  type ProcessCluster,
+  waitForLeader,
+  withMember,
+} from '../support/servers/cluster.js'
+import { createEmbeddedCluster } from '../support/servers/embedded-cluster.js'
 
 let cluster: ProcessCluster
 /** The members in the order of `cluster.endpoints`. Nothing listens at their advertised URLs. */

@@ -11,7 +11,7 @@ import '../../src/connection/auth/login.js'
 import '../../src/connection/auth/token-check.js'
 import '../../src/connection/watch/watch-session.js'
 import * as rpc from '../../src/protocol/etcd/gen/rpc.js'
-import { createManualClock } from '../support/manual-clock.js'
+import { createManualClock } from '../support/clocks/manual-clock.js'
 import { startFakeServer, status } from './fake-server.js'
 
 export interface ClusterSetting {

@@ -11,8 +11,8 @@ import { createTlsReloader, readTlsOptions } from '../../src/connection/tls.js'
 import { systemRandom } from '../../src/platform/random.js'
 import { systemClock } from '../../src/platform/time/clock.js'
 import { rawServer } from '../protocol/grpc/harness.js'
-import { freePorts } from '../support/free-ports.js'
-import { tlsFixture } from '../support/tls-fixture.js'
+import { freePorts } from '../support/network/free-ports.js'
+import { tlsFixture } from '../support/network/tls-fixture.js'
 import { connected, defaults, failure } from './connecting.js'
 
 const none: TlsSettings = { insecureSkipVerify: false, insecureTransport: true }

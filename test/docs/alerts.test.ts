@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { parse } from 'yaml'
-import { repetitions } from '../support/repetitions.js'
+import { repetitions } from '../support/runner/repetitions.js'
 
 const guides = path.join(import.meta.dirname, '../../docs/guides')
 const rules: { alert: string }[] = readdirSync(guides)

@@ -3,8 +3,8 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { ExitCode } from '../../src/platform/process/exit-codes.js'
-import { repetitions } from '../support/repetitions.js'
-import { needsBash } from '../support/system-programs.js'
+import { needsBash } from '../support/programs/system-programs.js'
+import { repetitions } from '../support/runner/repetitions.js'
 import { recordTranscripts } from './transcript.js'
 
 const unreachable = '--endpoints unix:missing.sock --command-timeout 100ms --dial-timeout 100ms'

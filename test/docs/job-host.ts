@@ -9,11 +9,11 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { startServer } from '../../src/sdk/test-server/library.js'
 import { longTimeoutEnv } from '../cli/framework/run.js'
-import { findProgram } from '../support/find-program.js'
-import { freePorts } from '../support/free-ports.js'
-import { programCommand } from '../support/program.js'
-import type { S3Keys } from '../support/s3-server.js'
-import { tlsFixture } from '../support/tls-fixture.js'
+import { freePorts } from '../support/network/free-ports.js'
+import { tlsFixture } from '../support/network/tls-fixture.js'
+import { findProgram } from '../support/programs/find-program.js'
+import { programCommand } from '../support/programs/program.js'
+import type { S3Keys } from '../support/s3/s3-server.js'
 
 export type Variables = Readonly<Record<string, string>>
 

@@ -7,11 +7,11 @@ import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { type LiveRun, liveRun } from '../cli/framework/live-run.js'
 import { run } from '../cli/framework/run.js'
-import { eventually } from '../support/cluster.js'
-import { startEmbedded } from '../support/embedded.js'
 import { readSteps } from '../support/mirror-guide.js'
-import { describeWithEtcd, freePorts, startRealEtcd } from '../support/real-etcd.js'
-import { repetitions } from '../support/repetitions.js'
+import { repetitions } from '../support/runner/repetitions.js'
+import { eventually } from '../support/servers/cluster.js'
+import { startEmbedded } from '../support/servers/embedded.js'
+import { describeWithEtcd, freePorts, startRealEtcd } from '../support/servers/real-etcd.js'
 
 type Server = AsyncDisposable & { readonly endpoint: string }
 

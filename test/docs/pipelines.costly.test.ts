@@ -10,7 +10,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { startServer } from '../../src/sdk/test-server/library.js'
 import { longTimeoutEnv } from '../cli/framework/run.js'
-import { programArgv } from '../support/program.js'
+import { programArgv } from '../support/programs/program.js'
 
 const page = readFileSync(
   path.join(import.meta.dirname, '../../docs/guides/config-from-git.md'),

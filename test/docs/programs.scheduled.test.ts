@@ -10,8 +10,8 @@ import {
   type Program,
   startProcessCluster,
   waitForLeader,
-} from '../support/cluster.js'
-import { describeWithEtcd } from '../support/real-etcd.js'
+} from '../support/servers/cluster.js'
+import { describeWithEtcd } from '../support/servers/real-etcd.js'
 
 let programs: string[]
 

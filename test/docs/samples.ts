@@ -5,7 +5,7 @@ import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
-import { startEmbedded } from '../support/embedded.js'
+import { startEmbedded } from '../support/servers/embedded.js'
 
 export const root = path.join(import.meta.dirname, '../..')
 export const pages = ['client', 'migrate-from-etcd3', 'client-examples', 'testing']

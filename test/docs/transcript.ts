@@ -7,8 +7,8 @@ import { mkdtemp, rm, symlink } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { run } from '../cli/framework/run.js'
-import { startEmbedded } from '../support/embedded.js'
-import { programFile } from '../support/program.js'
+import { programFile } from '../support/programs/program.js'
+import { startEmbedded } from '../support/servers/embedded.js'
 
 /**
  * Matches a tsctl command that needs no shell expansion and has no child command after ` -- `,

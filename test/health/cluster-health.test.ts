@@ -5,7 +5,7 @@ import { assessCluster, type ClusterHealth } from '../../src/health/cluster-heal
 import { confirmHealth } from '../../src/health/confirm-health.js'
 import { describeLimits, summarizeCluster } from '../../src/health/health-summary.js'
 import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
-import { skippingClock } from '../support/skipping-clock.js'
+import { skippingClock } from '../support/clocks/skipping-clock.js'
 import { type MemberReport, memberViews } from './member-reports.js'
 
 const ok = {}

@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { httpGet } from '../../src/health/http-get.js'
 import { systemClock } from '../../src/platform/time/clock.js'
 import { defaults } from '../connection/connecting.js'
-import { tlsFixture } from '../support/tls-fixture.js'
+import { tlsFixture } from '../support/network/tls-fixture.js'
 
 test('the certificate must be valid for `serverName` instead of the host', async () => {
   const [cert, key] = ['server.crt', 'server.key'].map((name) => readFileSync(tlsFixture(name)))

@@ -6,7 +6,7 @@ import { readMemberHashes } from '../../src/health/member-hashes.js'
 import { HashKVResponse } from '../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../../src/protocol/grpc/status.js'
-import { skippingClock } from '../support/skipping-clock.js'
+import { skippingClock } from '../support/clocks/skipping-clock.js'
 import { memberViews } from './member-reports.js'
 
 type Response = { hash: number; compacted?: number } | Error

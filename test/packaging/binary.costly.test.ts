@@ -4,7 +4,7 @@
 import { spawnSync } from 'node:child_process'
 import path from 'node:path'
 import { expect, test } from 'vitest'
-import { repetitions } from '../support/repetitions.js'
+import { repetitions } from '../support/runner/repetitions.js'
 
 const script = path.join(import.meta.dirname, '../../packaging/binary.mjs')
 

@@ -10,8 +10,8 @@ import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { longTimeoutEnv } from '../cli/framework/run.js'
-import { programFile } from '../support/program.js'
-import { describeWithEtcd, freePorts } from '../support/real-etcd.js'
+import { programFile } from '../support/programs/program.js'
+import { describeWithEtcd, freePorts } from '../support/servers/real-etcd.js'
 import { checkout, type Service, services } from './compose-file.js'
 
 const serviceOf = (name: string): Service => {

@@ -9,8 +9,8 @@ import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { pages } from '../docs/pages.js'
-import { startEmbedded } from '../support/embedded.js'
-import { recordChunks, withoutAcceptedCache } from '../support/recorded-start.js'
+import { recordChunks, withoutAcceptedCache } from '../support/programs/recorded-start.js'
+import { startEmbedded } from '../support/servers/embedded.js'
 import { defineLibraryTests } from './library-tests.js'
 
 const checkout = path.join(import.meta.dirname, '../..')

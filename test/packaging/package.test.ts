@@ -2,7 +2,7 @@
 // checkout can do by the package's own name. package.costly.test.ts tests the packed tarball.
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
-import { checkout } from '../support/program.js'
+import { checkout } from '../support/programs/program.js'
 import { defineLibraryTests } from './library-tests.js'
 
 defineLibraryTests(async (script) => {

@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
-import { startEmbedded } from '../support/embedded.js'
-import { checkout } from '../support/program.js'
-import { recordChunks, withoutAcceptedCache } from '../support/recorded-start.js'
+import { checkout } from '../support/programs/program.js'
+import { recordChunks, withoutAcceptedCache } from '../support/programs/recorded-start.js'
+import { startEmbedded } from '../support/servers/embedded.js'
 
 const script = path.join(checkout, 'bin/tsctl.js')
 let server: Awaited<ReturnType<typeof startEmbedded>>

@@ -4,7 +4,7 @@ import { constants, tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, test } from 'vitest'
 import { formatFileError, rethrowWithPath } from '../../src/platform/system-error.js'
-import { isWindows } from '../support/other-systems.js'
+import { isWindows } from '../support/programs/other-systems.js'
 
 function thrownBy(work: () => unknown): unknown {
   try {

@@ -4,7 +4,7 @@ import path from 'node:path'
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { tsctl } from '../conformance/tools.js'
-import { startEmbedded } from '../support/embedded.js'
+import { startEmbedded } from '../support/servers/embedded.js'
 import { releases } from './releases.js'
 
 const withAccessFiles = releases.filter(({ folder }) => existsSync(path.join(folder, 'access')))

@@ -7,7 +7,7 @@ import { loadBucketSettings } from '../../src/data/s3/settings.js'
 import { systemFiles } from '../../src/platform/files/files.js'
 import { systemRandom } from '../../src/platform/random.js'
 import { systemClock } from '../../src/platform/time/clock.js'
-import type { S3Server } from '../support/s3-server.js'
+import type { S3Server } from '../support/s3/s3-server.js'
 
 export { unpackArchive } from './archive.js'
 

@@ -7,7 +7,7 @@ import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { tsctl } from '../conformance/tools.js'
 import { TokenClient } from '../server/token-client.js'
-import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
 import { unpackArchive } from './archive.js'
 import { type Release, releases } from './releases.js'
 

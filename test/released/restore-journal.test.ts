@@ -6,7 +6,7 @@ import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { run } from '../cli/framework/run.js'
 import { tsctl } from '../conformance/tools.js'
-import { startEmbedded } from '../support/embedded.js'
+import { startEmbedded } from '../support/servers/embedded.js'
 import { unpackArchive } from './backup-support.js'
 import { releases } from './releases.js'
 

@@ -8,7 +8,7 @@ import { Command } from 'commander'
 import { table } from '../../src/cli/commands/table.js'
 import type { DefinedCommand, DefinedGroup } from '../../src/cli/framework/command.js'
 import { globalFlags } from '../../src/cli/framework/flags/global-flags.js'
-import { checkout } from '../support/program.js'
+import { checkout } from '../support/programs/program.js'
 
 export interface Surface {
   readonly globals: readonly string[]

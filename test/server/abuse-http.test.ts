@@ -10,10 +10,10 @@ import {
   describeOnBothServers,
   type ServerUnderTest,
 } from '../conformance/imitations/harness.js'
-import { eventually } from '../support/cluster.js'
-import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
-import { freePorts } from '../support/real-etcd.js'
-import { repetitions } from '../support/repetitions.js'
+import { repetitions } from '../support/runner/repetitions.js'
+import { eventually } from '../support/servers/cluster.js'
+import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
+import { freePorts } from '../support/servers/real-etcd.js'
 import { versionDifferences } from './version-differences.js'
 
 interface HttpRequestSpec {

@@ -14,10 +14,10 @@ import {
   describeOnBothServers,
   type ServerUnderTest,
 } from '../conformance/imitations/harness.js'
-import { seededRandom } from '../support/cutting-proxy.js'
-import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
-import { isEtcdSince } from '../support/etcd-version.js'
-import { firstSeeds, repetitions } from '../support/repetitions.js'
+import { seededRandom } from '../support/network/cutting-proxy.js'
+import { firstSeeds, repetitions } from '../support/runner/repetitions.js'
+import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
+import { isEtcdSince } from '../support/servers/etcd-version.js'
 import { outcomeOf } from './token-client.js'
 import { versionDifferences } from './version-differences.js'
 

@@ -6,10 +6,10 @@ import tls from 'node:tls'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { createSelfSignedCertificate } from '../../src/server/tls/self-signed.js'
 import { run } from '../cli/framework/run.js'
-import { eventually } from '../support/cluster.js'
-import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
-import { freePorts } from '../support/free-ports.js'
-import { tlsFixture } from '../support/tls-fixture.js'
+import { freePorts } from '../support/network/free-ports.js'
+import { tlsFixture } from '../support/network/tls-fixture.js'
+import { eventually } from '../support/servers/cluster.js'
+import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
 
 let server: EmbeddedServer
 let url: URL

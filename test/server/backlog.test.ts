@@ -8,8 +8,8 @@ import * as rpc from '../../src/protocol/etcd/gen/rpc.js'
 import { requestField } from '../../src/server/proposer.js'
 import type { ServiceDeps } from '../../src/server/rpc/service-deps.js'
 import { Store } from '../../src/storage/mvcc/store.js'
-import { copyLiveDataDir, startEmbedded } from '../support/embedded.js'
-import { repetitions } from '../support/repetitions.js'
+import { repetitions } from '../support/runner/repetitions.js'
+import { copyLiveDataDir, startEmbedded } from '../support/servers/embedded.js'
 
 const txnsPerRound = 40
 const rounds = repetitions({ always: [0, 1, 2], all: [0, 1, 2, 3, 4] })

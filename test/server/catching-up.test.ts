@@ -3,10 +3,10 @@
 import { once } from 'node:events'
 import http2 from 'node:http2'
 import { expect, test } from 'vitest'
-import { eventually } from '../support/cluster.js'
-import { freePorts } from '../support/free-ports.js'
-import { createInProcessMembers } from '../support/in-process-members.js'
-import { ignoreStalls } from '../support/stalls.js'
+import { ignoreStalls } from '../support/clocks/stalls.js'
+import { freePorts } from '../support/network/free-ports.js'
+import { eventually } from '../support/servers/cluster.js'
+import { createInProcessMembers } from '../support/servers/in-process-members.js'
 
 ignoreStalls()
 

@@ -10,10 +10,10 @@ import {
   HealthListResponse,
 } from '../../src/protocol/etcd/gen/health.js'
 import { run } from '../cli/framework/run.js'
-import { startEmbedded } from '../support/embedded.js'
-import { freePorts } from '../support/free-ports.js'
-import { openPlainChannel } from '../support/open-plain-channel.js'
-import { tlsFixture } from '../support/tls-fixture.js'
+import { freePorts } from '../support/network/free-ports.js'
+import { openPlainChannel } from '../support/network/open-plain-channel.js'
+import { tlsFixture } from '../support/network/tls-fixture.js'
+import { startEmbedded } from '../support/servers/embedded.js'
 
 const certAndKey = { certFile: tlsFixture('server.crt'), keyFile: tlsFixture('server.key') }
 

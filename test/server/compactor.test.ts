@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { silentLog } from '../../src/platform/log.js'
 import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
 import { startAutoCompaction } from '../../src/server/compactor.js'
-import { createManualClock } from '../support/manual-clock.js'
+import { createManualClock } from '../support/clocks/manual-clock.js'
 
 const minute = 60_000
 

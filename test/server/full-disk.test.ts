@@ -7,9 +7,9 @@ import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { type Files, systemFiles } from '../../src/platform/files/files.js'
 import { connected, failure } from '../connection/connecting.js'
-import { eventually } from '../support/cluster.js'
-import { copyLiveDataDir, startEmbedded } from '../support/embedded.js'
-import { fillingFiles } from '../support/filling-files.js'
+import { fillingFiles } from '../support/disks/filling-files.js'
+import { eventually } from '../support/servers/cluster.js'
+import { copyLiveDataDir, startEmbedded } from '../support/servers/embedded.js'
 import { TokenClient } from './token-client.js'
 
 const put = async (endpoint: string, key: string, deadlineMs = 60_000) => {

@@ -7,7 +7,7 @@ import { systemClock } from '../../src/platform/time/clock.js'
 import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
 import { LeaderLeases } from '../../src/server/leader-leases.js'
 import { Lessor } from '../../src/storage/lease/lessor.js'
-import { createManualClock } from '../support/manual-clock.js'
+import { createManualClock } from '../support/clocks/manual-clock.js'
 import { startTestMember, type TestMember } from './peer/test-members.js'
 
 const self = 1n

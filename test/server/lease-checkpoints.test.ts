@@ -12,9 +12,9 @@ import { startServer } from '../../src/sdk/test-server/library.js'
 import { startLeaseCheckpoints } from '../../src/server/background.js'
 import { requestField } from '../../src/server/proposer.js'
 import { connected } from '../connection/connecting.js'
-import { copyLiveDataDir } from '../support/embedded.js'
-import { createManualClock } from '../support/manual-clock.js'
-import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
+import { createManualClock } from '../support/clocks/manual-clock.js'
+import { copyLiveDataDir } from '../support/servers/embedded.js'
+import { describeWithEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
 
 const lease = '4711'
 const ttlSeconds = 3_600

@@ -16,8 +16,8 @@ import type { PeerTls, PeerTlsSource } from '../../src/server/peer/peer-url.js'
 import { renewalBatchPath } from '../../src/server/peer/renewal-batch.js'
 import { connectionsMax, newConnectionsMax } from '../../src/server/peer/request-queue.js'
 import { Lessor } from '../../src/storage/lease/lessor.js'
-import { eventually } from '../support/cluster.js'
-import { createManualClock } from '../support/manual-clock.js'
+import { createManualClock } from '../support/clocks/manual-clock.js'
+import { eventually } from '../support/servers/cluster.js'
 
 const ttlSeconds = 60
 const caller = new AbortController()

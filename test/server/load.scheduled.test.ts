@@ -3,7 +3,8 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { systemClock } from '../../src/platform/time/clock.js'
 import { AdvancingClock } from '../../src/sdk/test-server/clock.js'
-import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
+import { SmallWindowClient } from '../support/network/small-window-client.js'
+import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
 import {
   compact,
   grantAll,
@@ -15,8 +16,7 @@ import {
   type Write,
   WriteLog,
   writeAll,
-} from '../support/load.js'
-import { SmallWindowClient } from '../support/small-window-client.js'
+} from '../support/workloads/load.js'
 
 const prefixCount = 20
 const keysPerPrefix = 25

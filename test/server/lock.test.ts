@@ -18,9 +18,9 @@ import * as rpc from '../../src/protocol/etcd/gen/rpc.js'
 import type { Channel, ClientStream } from '../../src/protocol/grpc/client/channel.js'
 import { RpcError, statusName } from '../../src/protocol/grpc/status.js'
 import { bytes } from '../support/bytes.js'
-import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
-import { openPlainChannel } from '../support/open-plain-channel.js'
-import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/real-etcd.js'
+import { openPlainChannel } from '../support/network/open-plain-channel.js'
+import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
+import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
 
 interface Services {
   lock(name: string, lease: number, signal?: AbortSignal): Promise<string>

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { createMemoryBudget, MemoryBudget } from '../../src/server/memory-budget.js'
 import { createQuotaCheck } from '../../src/server/quota.js'
 import { WatchStream } from '../../src/storage/mvcc/watch-stream.js'
-import { startEmbedded } from '../support/embedded.js'
+import { startEmbedded } from '../support/servers/embedded.js'
 import { TokenClient } from './token-client.js'
 
 const ownerNames = ['keys', 'leases', 'users', 'watchers', 'connections'] as const

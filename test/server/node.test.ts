@@ -18,8 +18,8 @@ import { RequestIds } from '../../src/server/proposer.js'
 import { RawNode } from '../../src/server/raft/raw-node.js'
 import { MemoryStorage } from '../../src/server/raft/storage.js'
 import { NoSpaceError } from '../../src/storage/errors.js'
+import { createManualClock, type ManualClock } from '../support/clocks/manual-clock.js'
 import { thrownErrorCode } from '../support/error-code.js'
-import { createManualClock, type ManualClock } from '../support/manual-clock.js'
 
 const self = 1n
 const other = 2n

@@ -8,7 +8,7 @@ import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { ConnectionLimiter } from '../../src/protocol/grpc/server/connection-limiter.js'
 import { connected } from '../connection/connecting.js'
-import { startServerProcess } from '../support/server-process.js'
+import { startServerProcess } from '../support/servers/server-process.js'
 
 test('idle connections cannot use up the file descriptors that the server needs', async () => {
   const dir = await mkdtemp(path.join(tmpdir(), 'files-'))

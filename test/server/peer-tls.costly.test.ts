@@ -14,9 +14,9 @@ import type { PeerTls } from '../../src/server/peer/peer-url.js'
 import { createSystemPlatform } from '../../src/server/platform.js'
 import { type Server, startServer } from '../../src/server/server.js'
 import { createAdmission } from '../../src/server/tls/admission.js'
-import { eventually } from '../support/cluster.js'
-import { openPlainChannel } from '../support/open-plain-channel.js'
-import { freePorts } from '../support/real-etcd.js'
+import { openPlainChannel } from '../support/network/open-plain-channel.js'
+import { eventually } from '../support/servers/cluster.js'
+import { freePorts } from '../support/servers/real-etcd.js'
 import { startTestMember } from './peer/test-members.js'
 
 const fixtures = path.join(import.meta.dirname, '../../fixtures/tls')

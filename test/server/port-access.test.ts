@@ -10,10 +10,10 @@ import type { TLSSocket } from 'node:tls'
 import { describe, expect, test } from 'vitest'
 import { parseServerSettings } from '../../src/cli/commands/server/flags.js'
 import type { ServerConfig } from '../../src/server/config.js'
-import { startEmbedded } from '../support/embedded.js'
-import { isEtcdSince } from '../support/etcd-version.js'
-import { describeWithEtcd, freePorts, startRealEtcd } from '../support/real-etcd.js'
-import { skipWhen } from '../support/skipping.js'
+import { skipWhen } from '../support/runner/skipping.js'
+import { startEmbedded } from '../support/servers/embedded.js'
+import { isEtcdSince } from '../support/servers/etcd-version.js'
+import { describeWithEtcd, freePorts, startRealEtcd } from '../support/servers/real-etcd.js'
 
 const tls = path.join(import.meta.dirname, '../../fixtures/tls')
 const memberFixture = (name: string): string => path.join(tls, 'members', name)

@@ -16,7 +16,7 @@ import {
 } from '../../src/server/proposer.js'
 import { RequestWait } from '../../src/server/wait.js'
 import type { Identity } from '../../src/storage/auth/token.js'
-import { createManualClock } from '../support/manual-clock.js'
+import { createManualClock } from '../support/clocks/manual-clock.js'
 
 function proposedRequest(who: Identity | undefined): InternalRaftRequest {
   const entries: Buffer[] = []

@@ -2,7 +2,7 @@
 // whichever member receives the writes.
 import { expect, test } from 'vitest'
 import { connected, failure } from '../connection/connecting.js'
-import { createInProcessMembers } from '../support/in-process-members.js'
+import { createInProcessMembers } from '../support/servers/in-process-members.js'
 
 const quotaBackendBytes = 1_000_000
 

@@ -5,7 +5,7 @@ import { createLineLog } from '../../src/platform/log.js'
 import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
 import { RequestIds } from '../../src/server/proposer.js'
 import { ReadRounds } from '../../src/server/read-rounds.js'
-import { createManualClock } from '../support/manual-clock.js'
+import { createManualClock } from '../support/clocks/manual-clock.js'
 
 const requestTimeoutMs = 7_000
 

@@ -1,9 +1,9 @@
 // Runs one case for each resource of scripts/check/limits.ts, which runs all of them.
 import { test } from 'vitest'
-import { startWithTooSmallHeap } from '../support/limit-scenarios.js'
-import { binary } from '../support/program.js'
-import { runLimitCase } from '../support/resource-limits.js'
-import { canMountSmallDisk } from '../support/small-disk.js'
+import { canMountSmallDisk } from '../support/disks/small-disk.js'
+import { binary } from '../support/programs/program.js'
+import { startWithTooSmallHeap } from '../support/workloads/limit-scenarios.js'
+import { runLimitCase } from '../support/workloads/resource-limits.js'
 
 test('a server whose heap is full of leases restarts, serves reads and recovers', async ({
   skip,

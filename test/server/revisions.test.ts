@@ -9,9 +9,9 @@ import type { Channel } from '../../src/protocol/grpc/client/channel.js'
 import { toRpcPath } from '../../src/server/http/gateway-paths.js'
 import { encodeFromJson } from '../../src/server/http/json.js'
 import { decodeToJson } from '../../src/server/http/json-response.js'
-import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
-import { openPlainChannel } from '../support/open-plain-channel.js'
-import { repetitions } from '../support/repetitions.js'
+import { openPlainChannel } from '../support/network/open-plain-channel.js'
+import { repetitions } from '../support/runner/repetitions.js'
+import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
 import { type ReplayedLog, replayedLog } from './replayed-log.js'
 
 /** A key-value in the gateway's JSON format, which omits zero values. */

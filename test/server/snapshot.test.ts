@@ -17,9 +17,9 @@ import { silentLog } from '../../src/platform/log.js'
 import { checkDatabase } from '../../src/storage/bbolt/check.js'
 import { run } from '../cli/framework/run.js'
 import { connected, type Disposable } from '../connection/connecting.js'
-import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
-import { isEtcdSince, needsSnapshotTool, runSnapshotTool } from '../support/etcd-version.js'
-import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
+import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
+import { isEtcdSince, needsSnapshotTool, runSnapshotTool } from '../support/servers/etcd-version.js'
+import { describeWithEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
 
 const deps = { files: systemFiles, log: silentLog }
 const keyCount = 500

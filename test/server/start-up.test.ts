@@ -10,11 +10,11 @@ import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { run } from '../cli/framework/run.js'
 import { connected, failure } from '../connection/connecting.js'
-import { startEmbedded } from '../support/embedded.js'
-import { programArgv } from '../support/program.js'
-import { repetitions } from '../support/repetitions.js'
-import { runTsctl, startServerProcess } from '../support/server-process.js'
-import { needsLinux, skipWhen } from '../support/skipping.js'
+import { programArgv } from '../support/programs/program.js'
+import { repetitions } from '../support/runner/repetitions.js'
+import { needsLinux, skipWhen } from '../support/runner/skipping.js'
+import { startEmbedded } from '../support/servers/embedded.js'
+import { runTsctl, startServerProcess } from '../support/servers/server-process.js'
 
 let dir: string
 beforeEach(async () => {

@@ -10,9 +10,9 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { ServerConfig } from '../../src/server/config.js'
 import { createSelfSignedCertificate } from '../../src/server/tls/self-signed.js'
 import { run } from '../cli/framework/run.js'
-import { type EmbeddedServer, startEmbedded } from '../support/embedded.js'
-import { describeWithEtcd, startRealEtcd } from '../support/real-etcd.js'
-import { tlsFixture } from '../support/tls-fixture.js'
+import { tlsFixture } from '../support/network/tls-fixture.js'
+import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
+import { describeWithEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
 
 const url = 'https://127.0.0.1:0'
 const files = { certFile: tlsFixture('server.crt'), keyFile: tlsFixture('server.key') }
@@ -229,7 +229,7 @@ describe('invalid TLS settings are rejected before any port is opened', () => {
 })
 
 test('with a separate HTTP port, the client port serves only gRPC', async () => {
-  const [port] = await (await import('../support/real-etcd.js')).freePorts(1)
+  const [port] = await (await import('../support/servers/real-etcd.js')).freePorts(1)
   await using server = await startEmbedded({
     storage: 'memory',
     config: { listenClientHttpUrls: [`http://127.0.0.1:${port}`] },

@@ -3,7 +3,7 @@
 import * as rpc from '../../src/protocol/etcd/gen/rpc.js'
 import type { Channel, ClientStream } from '../../src/protocol/grpc/client/channel.js'
 import { RpcError, statusName } from '../../src/protocol/grpc/status.js'
-import { openPlainChannel } from '../support/open-plain-channel.js'
+import { openPlainChannel } from '../support/network/open-plain-channel.js'
 
 /**
  * The path, request type and response type of each unary method that the authentication tests call.

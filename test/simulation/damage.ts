@@ -5,7 +5,7 @@
 import { frameHeaderBytes, readFrameHeader } from '../../src/storage/wal/record.js'
 import { scanSegment } from '../../src/storage/wal/scan.js'
 import { parseSegmentName } from '../../src/storage/wal/segment.js'
-import type { FakeFiles } from '../support/fake-files.js'
+import type { FakeFiles } from '../support/disks/fake-files.js'
 
 /** The location of a record in its file, from its length field to its last data byte. */
 export interface RecordLocation {

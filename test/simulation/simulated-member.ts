@@ -18,7 +18,7 @@ import {
 import type { ServiceDeps } from '../../src/server/rpc/service-deps.js'
 import { openDataDir } from '../../src/storage/data-dir.js'
 import { CorruptionError } from '../../src/storage/errors.js'
-import { FakeFiles } from '../support/fake-files.js'
+import { FakeFiles } from '../support/disks/fake-files.js'
 import { corruptRecord, findLastRecord, type RecordLocation } from './damage.js'
 import type { SimulatedNetwork } from './network.js'
 import { withOverrides } from './replace.js'

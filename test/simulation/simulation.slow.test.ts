@@ -1,7 +1,7 @@
 // These tests run a sample of the simulations that `npm run sim` runs by the thousand. A failure
 // reports its seed, and `npm run sim -- --seed N` replays it with one trace line per event.
 import { describe, expect, test } from 'vitest'
-import { firstSeeds, repetitions } from '../support/repetitions.js'
+import { firstSeeds, repetitions } from '../support/runner/repetitions.js'
 import { checkRegister, type Operation } from './linearizable.js'
 import { findMutation, type Mutation } from './mutation.js'
 import { mutations } from './mutations.js'

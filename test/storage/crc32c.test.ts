@@ -4,7 +4,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { crc32c } from '../../src/storage/crc32c.js'
-import { repetitions } from '../support/repetitions.js'
+import { repetitions } from '../support/runner/repetitions.js'
 
 const knownVectors: [name: string, data: Uint8Array, crc: number][] = [
   ['nothing', Buffer.alloc(0), 0],

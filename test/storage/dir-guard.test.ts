@@ -7,8 +7,8 @@ import { DataDirLostError } from '../../src/storage/errors.js'
 import { createWal } from '../../src/storage/wal/open.js'
 import { segmentPaths } from '../../src/storage/wal/segment.js'
 import { captureLog } from '../support/capture-log.js'
-import { holdLock, needsFlock } from '../support/kernel-locks.js'
-import { needsLinux } from '../support/skipping.js'
+import { holdLock, needsFlock } from '../support/disks/kernel-locks.js'
+import { needsLinux } from '../support/runner/skipping.js'
 import { temporaryDir } from './bbolt/databases.js'
 
 /** Opens a directory with a separate WAL, by default with a new segment after each save. */

@@ -14,9 +14,9 @@ import { silentLog } from '../../src/platform/log.js'
 import { systemClock } from '../../src/platform/time/clock.js'
 import { saveDatabase } from '../../src/storage/bbolt/writer.js'
 import { lockMember, memberLockFile } from '../../src/storage/member-lock.js'
-import { holdLock, needsFlock } from '../support/kernel-locks.js'
-import { filesWithoutProc } from '../support/other-systems.js'
-import { needsLinux } from '../support/skipping.js'
+import { holdLock, needsFlock } from '../support/disks/kernel-locks.js'
+import { filesWithoutProc } from '../support/programs/other-systems.js'
+import { needsLinux } from '../support/runner/skipping.js'
 import { temporaryDir } from './bbolt/databases.js'
 
 async function setUp() {

@@ -12,7 +12,7 @@ import {
   snapFileName,
   writeSnapFile,
 } from '../../src/storage/snap-file.js'
-import { FakeFiles, seededRandom } from '../support/fake-files.js'
+import { FakeFiles, seededRandom } from '../support/disks/fake-files.js'
 
 const dir = '/snap'
 const ids = [1n, 0xb39767d7bb8680en, 0xffff_ffff_ffff_fffdn] as const

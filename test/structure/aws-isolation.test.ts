@@ -30,7 +30,7 @@ test('the benchmark and every script that runs tsctl import the isolation', () =
   const programs = handwrittenFiles.filter(
     ({ name }) => /^(bench\/main\.ts|scripts\/)/.test(name) && !exempt.test(name),
   )
-  const importLine = "/test/support/aws-isolation.mjs'"
+  const importLine = "/test/support/s3/aws-isolation.mjs'"
   expect(programs.length).toBeGreaterThan(10)
   expect(programs.filter(({ text }) => !text.includes(importLine)).map(({ name }) => name)).toEqual(
     [],

@@ -1,7 +1,7 @@
 // Checks what the tutorial and the tests inherit from the user's environment.
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { isolatedEnvironment } from '../support/isolated-environment.mjs'
-import { testSettings } from '../support/test-environment.js'
+import { isolatedEnvironment } from '../support/runner/isolated-environment.mjs'
+import { testSettings } from '../support/runner/test-environment.js'
 import { handwrittenFiles } from './source-files.js'
 
 test("the user's settings, contexts, proxies and colors are left out", () => {

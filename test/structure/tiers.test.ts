@@ -1,7 +1,7 @@
 // These tests check which files each tier selects, and that options of `npm test` keep its tier.
 import { expect, test } from 'vitest'
-import { planTestRun } from '../support/test-arguments.mjs'
-import { listTestFiles, suffixes, suffixOf } from '../support/tiers.js'
+import { planTestRun } from '../support/runner/test-arguments.mjs'
+import { listTestFiles, suffixes, suffixOf } from '../support/runner/tiers.js'
 
 const modes = ['unit', 'core', 'costly', 'remaining', 'test', 'scheduled']
 const filesByMode = new Map(modes.map((mode) => [mode, listTestFiles({ mode })]))

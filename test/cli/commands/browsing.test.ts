@@ -5,9 +5,9 @@ import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
 import { open, writeSampleHistory } from '../../data/keyspace/sample-history.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
-import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/real-etcd.js'
-import { repetitions } from '../../support/repetitions.js'
+import { repetitions } from '../../support/runner/repetitions.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
 import { lastLine, run } from '../framework/run.js'
 
 /**

@@ -1,7 +1,7 @@
 // Tests the commands that depend on the current state of the cluster: `txn --if`, `wait` and
 // `compaction --keep`.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { liveTsctl } from '../framework/live-tsctl.js'
 import { lastLine, run } from '../framework/run.js'
 

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { systemFiles } from '../../../src/platform/files/files.js'
 import { Etcd } from '../../../src/sdk/client/client.js'
 import { encryptValue } from '../../data/kubernetes/encrypted.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { type Run, run } from '../framework/run.js'
 
 const snapshotFile = path.join(import.meta.dirname, '../../../fixtures/kubernetes/cluster.db')

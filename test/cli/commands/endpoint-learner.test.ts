@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { StatusResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
-import { createManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
 import { run } from '../framework/run.js'
 
 const members = ['voter', 'learner'].map((name, index) => ({

@@ -2,7 +2,7 @@
 // keys are converted or the command fails.
 import { spawnSync } from 'node:child_process'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { liveTsctl } from '../framework/live-tsctl.js'
 import { run } from '../framework/run.js'
 

@@ -5,8 +5,8 @@ import { expect, test } from 'vitest'
 import type { Clock } from '../../../src/platform/time/clock.js'
 import { frozenClock } from '../../connection/timeout-clocks.js'
 import { open } from '../../data/keyspace/sample-history.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
-import { skippingClock } from '../../support/skipping-clock.js'
+import { skippingClock } from '../../support/clocks/skipping-clock.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { lastLine, run } from '../framework/run.js'
 
 async function fillAndCompact(server: EmbeddedServer, count: number): Promise<void> {

@@ -2,7 +2,7 @@
 // manager in `history --who`, and `managedFields` on a terminal.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { jsonObject } from '../../data/kubernetes/objects.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { type RunOptions, run } from '../framework/run.js'
 
 let server: EmbeddedServer

@@ -1,11 +1,11 @@
 // Tests what the commands that hold a lease print when it is unconfirmed after a jump of the clock.
 import { expect, test } from 'vitest'
 import { Etcd } from '../../../src/sdk/client/client.js'
-import { eventually } from '../../support/cluster.js'
-import { startCuttingProxy } from '../../support/cutting-proxy.js'
-import { startEmbedded } from '../../support/embedded.js'
-import { ignoreStalls } from '../../support/stalls.js'
-import { useSteppedClock } from '../../support/stepped-clock.js'
+import { ignoreStalls } from '../../support/clocks/stalls.js'
+import { useSteppedClock } from '../../support/clocks/stepped-clock.js'
+import { startCuttingProxy } from '../../support/network/cutting-proxy.js'
+import { eventually } from '../../support/servers/cluster.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
 import { liveRun } from '../framework/live-run.js'
 
 ignoreStalls()

@@ -10,7 +10,7 @@ import {
   LeaseTimeToLiveResponse,
 } from '../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
-import { describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
+import { describeWithEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
 import { liveRun } from '../framework/live-run.js'
 import { failing, lastLine, run } from '../framework/run.js'
 

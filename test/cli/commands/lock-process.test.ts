@@ -8,14 +8,14 @@ import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { startServer as startBundled } from '../../../src/sdk/test-server/library.js'
 import { etcdctl } from '../../conformance/tools.js'
-import { programArgv } from '../../support/program.js'
+import { programArgv } from '../../support/programs/program.js'
+import { repetitions } from '../../support/runner/repetitions.js'
 import {
   describeWithEtcd,
   etcdSkipReason,
   skipsEtcd,
   startRealEtcd,
-} from '../../support/real-etcd.js'
-import { repetitions } from '../../support/repetitions.js'
+} from '../../support/servers/real-etcd.js'
 import { run } from '../framework/run.js'
 
 const [program = '', ...programArgs] = programArgv()

@@ -4,9 +4,9 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
 import { open } from '../../data/keyspace/sample-history.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
-import { describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
-import { repetitions } from '../../support/repetitions.js'
+import { repetitions } from '../../support/runner/repetitions.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { describeWithEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
 import { run } from '../framework/run.js'
 
 const names = Array.from({ length: 30 }, (_, index) => `shard-${index}`)

@@ -12,7 +12,7 @@ import { systemFiles as files } from '../../../src/platform/files/files.js'
 import { systemClock as clock } from '../../../src/platform/time/clock.js'
 import { startTestAgent } from '../../data/backup/test-agent.js'
 import { open } from '../../data/keyspace/sample-history.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { run } from '../framework/run.js'
 
 let server: EmbeddedServer

@@ -5,7 +5,7 @@ import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { isWindows } from '../../support/other-systems.js'
+import { isWindows } from '../../support/programs/other-systems.js'
 import { run } from '../framework/run.js'
 
 let dir = ''

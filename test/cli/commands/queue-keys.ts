@@ -1,7 +1,7 @@
 // Test helpers that inspect the queue of a lock or an election. Each holder or waiter has one key
 // below the name of the lock or election.
 
-import { eventually } from '../../support/cluster.js'
+import { eventually } from '../../support/servers/cluster.js'
 import { run } from '../framework/run.js'
 
 interface Queue {

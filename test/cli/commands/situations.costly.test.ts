@@ -1,12 +1,12 @@
 // Tests the quick situations of `top` and `doctor` on etcd. scripts/check/situations.ts runs all of
 // them, also on the bundled server.
 import { test } from 'vitest'
-import { describeWithEtcd } from '../../support/real-etcd.js'
-import { repetitions } from '../../support/repetitions.js'
+import { ignoreStalls } from '../../support/clocks/stalls.js'
+import { repetitions } from '../../support/runner/repetitions.js'
+import { describeWithEtcd } from '../../support/servers/real-etcd.js'
 import { situations } from '../../support/situations/all-situations.js'
 import { checkSituation } from '../../support/situations/check-situation.js'
 import { runInProcess } from '../../support/situations/command-runners.js'
-import { ignoreStalls } from '../../support/stalls.js'
 
 ignoreStalls()
 

@@ -28,17 +28,17 @@ import { memberId } from '../../../src/storage/initial-cluster.js'
 import { connected, failure } from '../../connection/connecting.js'
 import { recordedFile } from '../../data/snapshot/snapshot-files.js'
 import { readContents } from '../../storage/bbolt/databases.js'
-import { startCuttingProxy } from '../../support/cutting-proxy.js'
-import { startEmbedded } from '../../support/embedded.js'
+import { FakeFiles, seededRandom } from '../../support/disks/fake-files.js'
+import { startCuttingProxy } from '../../support/network/cutting-proxy.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
 import {
   installedClusterVersion,
   isEtcdSince,
   needsSnapshotTool,
   runSnapshotTool,
-} from '../../support/etcd-version.js'
-import { FakeFiles, seededRandom } from '../../support/fake-files.js'
-import { describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
-import { runTsctl } from '../../support/server-process.js'
+} from '../../support/servers/etcd-version.js'
+import { describeWithEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
+import { runTsctl } from '../../support/servers/server-process.js'
 import { liveRun } from '../framework/live-run.js'
 import { lastLine, run } from '../framework/run.js'
 

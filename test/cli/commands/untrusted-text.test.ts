@@ -2,7 +2,7 @@
 // placeholder of a remedy, and find no inherited property in a table.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { rowFormatNames } from '../../../src/cli/output/result.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { lastLine, run } from '../framework/run.js'
 
 const name = 'x\x1b]0;title\x07\x9b2J\x1b[31m'

@@ -8,7 +8,7 @@ import { Writable } from 'node:stream'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import type { WatchCreate } from '../../../src/connection/connect.js'
 import { type DeepPartial, WatchResponse } from '../../../src/protocol/etcd/gen/rpc.js'
-import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/real-etcd.js'
+import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
 import { type LiveRun, liveRun } from '../framework/live-run.js'
 import { lastLine, type RunOptions, run } from '../framework/run.js'
 

@@ -5,7 +5,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { parseFastCommand } from '../../../src/cli/fast-path/commands.js'
 import { bareServer, sendResponse } from '../../protocol/grpc/http2-server.js'
-import { repetitions } from '../../support/repetitions.js'
+import { repetitions } from '../../support/runner/repetitions.js'
 import { run } from '../framework/run.js'
 import { runWithFastPath } from './run.js'
 

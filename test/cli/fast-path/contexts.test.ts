@@ -5,8 +5,8 @@ import { rmSync } from 'node:fs'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { parseFastCommand } from '../../../src/cli/fast-path/commands.js'
-import { isWindows } from '../../support/other-systems.js'
-import { repetitions } from '../../support/repetitions.js'
+import { isWindows } from '../../support/programs/other-systems.js'
+import { repetitions } from '../../support/runner/repetitions.js'
 import { connectOptionsFor, withContexts } from '../framework/contexts/with-contexts.js'
 
 const contextsText = `current: plain

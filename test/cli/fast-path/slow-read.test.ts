@@ -5,8 +5,8 @@ import { expect, test } from 'vitest'
 import { tryFastPath } from '../../../src/cli/fast-path/start.js'
 import { gate, rawServer } from '../../protocol/grpc/harness.js'
 import { bareServer, sendResponse } from '../../protocol/grpc/http2-server.js'
-import { eventually } from '../../support/cluster.js'
-import { createManualClock, type ManualClock } from '../../support/manual-clock.js'
+import { createManualClock, type ManualClock } from '../../support/clocks/manual-clock.js'
+import { eventually } from '../../support/servers/cluster.js'
 import { runWithFastPath } from './run.js'
 
 type Handler = (stream: ServerHttp2Stream) => void

@@ -7,9 +7,9 @@ import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { rawServer, serve } from '../../protocol/grpc/harness.js'
-import { programArgv } from '../../support/program.js'
-import { repetitions } from '../../support/repetitions.js'
-import { needsBash } from '../../support/system-programs.js'
+import { programArgv } from '../../support/programs/program.js'
+import { needsBash } from '../../support/programs/system-programs.js'
+import { repetitions } from '../../support/runner/repetitions.js'
 import { createSlowConnectClock, runWithFastPath } from './run.js'
 
 const tls = path.join(import.meta.dirname, '../../../fixtures/tls')

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { pagerCommand } from '../../../src/cli/host/pager.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
-import { usePlatform } from '../../support/other-systems.js'
+import { usePlatform } from '../../support/programs/other-systems.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { run } from '../framework/run.js'
 
 let server: EmbeddedServer

@@ -9,7 +9,7 @@ import { expect, test } from 'vitest'
 import { loadFormat } from '../../../src/cli/output/format.js'
 import { type FormatName, formatNames, type Result } from '../../../src/cli/output/result.js'
 import { noPaint, renderSpans } from '../../../src/cli/output/text/colors.js'
-import { checkout } from '../../support/program.js'
+import { checkout } from '../../support/programs/program.js'
 import { samples } from './samples.js'
 
 const folder = new URL('../../../fixtures/golden/output/', import.meta.url)

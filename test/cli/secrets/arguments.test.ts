@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { titleWithoutSecrets } from '../../../src/cli/framework/arguments/secret-arguments.js'
 import { resolveSettings } from '../../../src/cli/framework/flags/settings.js'
 import { formatSuggestedCommand } from '../../../src/cli/framework/hints/suggested-command.js'
-import { tlsFixture } from '../../support/tls-fixture.js'
+import { tlsFixture } from '../../support/network/tls-fixture.js'
 import { run } from '../framework/run.js'
 import { mark } from './mark.js'
 

@@ -3,8 +3,8 @@ import { inspect } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Etcd, type EtcdOptions } from '../../../src/sdk/index.js'
 import { connected } from '../../connection/connecting.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
-import { type ForwardProxyServer, startSocksProxy } from '../../support/forward-proxies.js'
+import { type ForwardProxyServer, startSocksProxy } from '../../support/network/forward-proxies.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { findMarkedLines, mark } from './mark.js'
 
 let server: EmbeddedServer

@@ -8,7 +8,7 @@ import { main } from '../../../src/cli/main.js'
 import { type Connection, connect } from '../../../src/connection/connect.js'
 import { systemFiles } from '../../../src/platform/files/files.js'
 import { systemRandom } from '../../../src/platform/random.js'
-import { createManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
 
 export interface Invocation {
   readonly argv: readonly string[]

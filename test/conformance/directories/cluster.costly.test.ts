@@ -5,17 +5,17 @@ import { rename } from 'node:fs/promises'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { liveTsctl } from '../../cli/framework/live-tsctl.js'
+import { needsFlock } from '../../support/disks/kernel-locks.js'
+import { isScheduledTier, repetitions } from '../../support/runner/repetitions.js'
+import { needsLinux } from '../../support/runner/skipping.js'
 import {
   type ClusterMember,
   eventually,
   waitForLeader,
   waitForSameHash,
   withMember,
-} from '../../support/cluster.js'
-import { startCluster } from '../../support/embedded-cluster.js'
-import { needsFlock } from '../../support/kernel-locks.js'
-import { isScheduledTier, repetitions } from '../../support/repetitions.js'
-import { needsLinux } from '../../support/skipping.js'
+} from '../../support/servers/cluster.js'
+import { startCluster } from '../../support/servers/embedded-cluster.js'
 
 const programs = ['tsctl', 'tsctl', 'tsctl'] as const
 const flags = ['--heartbeat-interval=50', '--election-timeout=500']

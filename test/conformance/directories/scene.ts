@@ -7,11 +7,11 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished } from 'vitest'
 import { liveTsctl } from '../../cli/framework/live-tsctl.js'
-import { eventually, withMember } from '../../support/cluster.js'
-import { findProgram } from '../../support/find-program.js'
-import { freePorts } from '../../support/free-ports.js'
-import { nodeScript } from '../../support/program.js'
-import { type SkipOptions, skipWhen } from '../../support/skipping.js'
+import { freePorts } from '../../support/network/free-ports.js'
+import { findProgram } from '../../support/programs/find-program.js'
+import { nodeScript } from '../../support/programs/program.js'
+import { type SkipOptions, skipWhen } from '../../support/runner/skipping.js'
+import { eventually, withMember } from '../../support/servers/cluster.js'
 
 export interface Program {
   readonly name: string

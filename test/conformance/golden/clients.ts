@@ -8,8 +8,8 @@ import { main } from '../../../src/cli/main.js'
 import { systemFiles } from '../../../src/platform/files/files.js'
 import { systemRandom } from '../../../src/platform/random.js'
 import { type Clock, systemClock } from '../../../src/platform/time/clock.js'
-import { binary, programArgv } from '../../support/program.js'
-import { needsBash, needsScript } from '../../support/system-programs.js'
+import { binary, programArgv } from '../../support/programs/program.js'
+import { needsBash, needsScript } from '../../support/programs/system-programs.js'
 import type { Outcome } from './recording.js'
 
 export interface LaunchOptions {

@@ -6,7 +6,7 @@
 
 import { bytesToArg } from '../../../src/cli/framework/command.js'
 import { systemClock } from '../../../src/platform/time/clock.js'
-import { startResponseCountingProxy } from '../../support/response-counting-proxy.js'
+import { startResponseCountingProxy } from '../../support/network/response-counting-proxy.js'
 import type { GoldenClient, RunningClient } from './clients.js'
 import type { Command, GoldenCase, Outcome, Step } from './recording.js'
 import { fromPythonPattern } from './text.js'

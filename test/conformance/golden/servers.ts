@@ -3,8 +3,8 @@
 // server. They use free ports, and `addresses` maps the recorded addresses to them.
 import { type Clock, systemClock } from '../../../src/platform/time/clock.js'
 import { AdvancingClock } from '../../../src/sdk/test-server/clock.js'
-import { startEmbedded } from '../../support/embedded.js'
-import { freePorts, startRealEtcd } from '../../support/real-etcd.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
+import { freePorts, startRealEtcd } from '../../support/servers/real-etcd.js'
 
 export type ServerKind = 'etcd' | 'bundled'
 

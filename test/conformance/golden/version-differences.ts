@@ -3,12 +3,12 @@
 // not have; the tests of the output formats cover those. The client rules also include tsctl's own
 // extensions, such as tables that etcdctl does not support.
 import { etcdVersion } from '../../../src/protocol/etcd/version.js'
-import { installedVersion, isEtcdSince } from '../../support/etcd-version.js'
 import {
   differences,
   extraTableCommands,
   withAsciiBorders,
 } from '../../support/etcdctl-differences.js'
+import { installedVersion, isEtcdSince } from '../../support/servers/etcd-version.js'
 import {
   type DifferenceRule,
   isCommand,

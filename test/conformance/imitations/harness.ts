@@ -8,14 +8,14 @@ import type { Channel, ClientStream } from '../../../src/protocol/grpc/client/ch
 import type { ServerConfig } from '../../../src/server/config.js'
 import { TokenClient } from '../../server/token-client.js'
 import { byVersion, type VersionDifference } from '../../server/version-differences.js'
-import { startEmbedded } from '../../support/embedded.js'
-import { openPlainChannel } from '../../support/open-plain-channel.js'
+import { openPlainChannel } from '../../support/network/open-plain-channel.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
 import {
   defaultTimingFlags,
   describeWithEtcd,
   freePorts,
   startRealEtcd,
-} from '../../support/real-etcd.js'
+} from '../../support/servers/real-etcd.js'
 
 /** The settings with which both servers are started. */
 export interface ServerOptions {

@@ -12,8 +12,8 @@ import {
   type Program,
   startProcessCluster,
   waitForLeader,
-} from '../../support/cluster.js'
-import { describeWithEtcd } from '../../support/real-etcd.js'
+} from '../../support/servers/cluster.js'
+import { describeWithEtcd } from '../../support/servers/real-etcd.js'
 import {
   bytes,
   connectToServer,

@@ -4,9 +4,9 @@ import { beforeAll, expect, it } from 'vitest'
 import { LockRequest, LockResponse } from '../../../src/protocol/etcd/gen/lock.js'
 import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
 import { outcomeOf } from '../../server/token-client.js'
-import { eventually } from '../../support/cluster.js'
-import { createManualClock } from '../../support/manual-clock.js'
-import { openPlainChannel } from '../../support/open-plain-channel.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
+import { openPlainChannel } from '../../support/network/open-plain-channel.js'
+import { eventually } from '../../support/servers/cluster.js'
 import {
   bytes,
   deadlineExceededPattern,

@@ -6,9 +6,9 @@ import { prefixRange } from '../../../src/protocol/etcd/key-range.js'
 import type { Etcd } from '../../../src/sdk/client/etcd.js'
 import { type LiveRun, liveRun } from '../../cli/framework/live-run.js'
 import { run } from '../../cli/framework/run.js'
-import { eventually } from '../../support/cluster.js'
-import { isScheduledTier } from '../../support/repetitions.js'
-import { createWebUiCaller } from '../../support/web-ui-server.js'
+import { isScheduledTier } from '../../support/runner/repetitions.js'
+import { eventually } from '../../support/servers/cluster.js'
+import { createWebUiCaller } from '../../support/servers/web-ui-server.js'
 
 /** The TTL of the workers' leases. Only the scheduled tier waits for it to pass. */
 export const leaseTtlSeconds = isScheduledTier ? 30 : 3600

@@ -9,16 +9,16 @@ import {
 } from '../../../src/protocol/etcd/gen/rpc.js'
 import type { Fields, Method } from '../../server/token-client.js'
 import { bytes } from '../../support/bytes.js'
+import { freePorts } from '../../support/network/free-ports.js'
+import { repetitions } from '../../support/runner/repetitions.js'
 import {
   type ClusterMember,
   eventually,
   longElectionTimeoutFlag,
   type ProcessCluster,
-} from '../../support/cluster.js'
-import { startCluster } from '../../support/embedded-cluster.js'
-import { freePorts } from '../../support/free-ports.js'
-import { describeWithEtcd } from '../../support/real-etcd.js'
-import { repetitions } from '../../support/repetitions.js'
+} from '../../support/servers/cluster.js'
+import { startCluster } from '../../support/servers/embedded-cluster.js'
+import { describeWithEtcd } from '../../support/servers/real-etcd.js'
 import { type Login, MemberClients, rootLogin } from './session.js'
 
 const programs = ['tsctl', 'etcd', 'tsctl'] as const

@@ -3,7 +3,7 @@
 import { expect } from 'vitest'
 import { type Fields, type Method, TokenClient } from '../../server/token-client.js'
 import { bytes } from '../../support/bytes.js'
-import type { ClusterMember } from '../../support/cluster.js'
+import type { ClusterMember } from '../../support/servers/cluster.js'
 
 export const rootLogin = { name: 'root', password: 'secret' }
 

@@ -1,6 +1,6 @@
 // This module turns a cell of the table, which is a scenario in a setting, into a test.
 import { expect, test } from 'vitest'
-import type { Program } from '../../support/cluster.js'
+import type { Program } from '../../support/servers/cluster.js'
 import { canUseRoute, noLogin } from './logins.js'
 import { direct } from './routes.js'
 import { type Scenario, withoutNewWatches } from './scenario.js'

@@ -1,6 +1,7 @@
 // Runs every scenario through every route, on members that run the etcd on the PATH.
-import { describeWithEtcd } from '../../support/real-etcd.js'
-import { ignoreStalls } from '../../support/stalls.js'
+
+import { ignoreStalls } from '../../support/clocks/stalls.js'
+import { describeWithEtcd } from '../../support/servers/real-etcd.js'
 import { testCell, withoutLogin } from './cells.js'
 import { allRoutes } from './routes.js'
 import { scenarios } from './table.js'

@@ -1,8 +1,8 @@
 // Runs every scenario with every login, on the bundled server and on the etcd on the PATH.
 import { describe } from 'vitest'
-import type { Program } from '../../support/cluster.js'
-import { describeWithEtcd } from '../../support/real-etcd.js'
-import { ignoreStalls } from '../../support/stalls.js'
+import { ignoreStalls } from '../../support/clocks/stalls.js'
+import type { Program } from '../../support/servers/cluster.js'
+import { describeWithEtcd } from '../../support/servers/real-etcd.js'
 import { testCell } from './cells.js'
 import { selectLoginCells } from './login-cells.js'
 

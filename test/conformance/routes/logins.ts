@@ -1,5 +1,5 @@
 // This module lists the logins with which a client identifies itself, and the ways to give them.
-import { tlsFixture } from '../../support/tls-fixture.js'
+import { tlsFixture } from '../../support/network/tls-fixture.js'
 
 export interface Login {
   readonly name: string

@@ -4,6 +4,8 @@
 import { isAccessRefused } from '../../../src/connection/auth/login.js'
 import type { Connection } from '../../../src/connection/connect.js'
 import { connected } from '../../connection/connecting.js'
+import { freePorts } from '../../support/network/free-ports.js'
+import { serverTlsFiles, serverTlsFlags, tlsFixture } from '../../support/network/tls-fixture.js'
 import {
   type ClusterMember,
   type ClusterOptions,
@@ -11,10 +13,8 @@ import {
   longElectionTimeoutFlag,
   type ProcessCluster,
   type Program,
-} from '../../support/cluster.js'
-import { createEmbeddedCluster } from '../../support/embedded-cluster.js'
-import { freePorts } from '../../support/free-ports.js'
-import { serverTlsFiles, serverTlsFlags, tlsFixture } from '../../support/tls-fixture.js'
+} from '../../support/servers/cluster.js'
+import { createEmbeddedCluster } from '../../support/servers/embedded-cluster.js'
 import { type Login, noLogin, root, usesTls } from './logins.js'
 
 export interface Member {

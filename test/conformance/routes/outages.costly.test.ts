@@ -1,10 +1,10 @@
 // Runs the commands that report on the members, with a password, while one member is down and while
 // two are. The scheduled tier adds the etcd on the PATH, and a client certificate.
 import { describe, expect, test } from 'vitest'
-import { eventually, type Program } from '../../support/cluster.js'
-import { describeWithEtcd } from '../../support/real-etcd.js'
-import { repetitions } from '../../support/repetitions.js'
-import { ignoreStalls } from '../../support/stalls.js'
+import { ignoreStalls } from '../../support/clocks/stalls.js'
+import { repetitions } from '../../support/runner/repetitions.js'
+import { eventually, type Program } from '../../support/servers/cluster.js'
+import { describeWithEtcd } from '../../support/servers/real-etcd.js'
 import { logins } from './logins.js'
 import { makeLeader } from './members.js'
 import { direct } from './routes.js'

@@ -1,10 +1,19 @@
 // This module lists the routes by which a client reaches a cluster.
-import { type Balancer, startHttp2Proxy, startTcpBalancer } from '../../support/balancers.js'
-import { startConnectProxy, startSocksProxy } from '../../support/forward-proxies.js'
-import { needsHaproxy, needsNginx, startHaproxy, startNginx } from '../../support/real-balancers.js'
-import { needsEtcd, startGrpcProxy } from '../../support/real-etcd.js'
-import type { SkipOptions } from '../../support/skipping.js'
-import type { ServerTlsFiles } from '../../support/tls-fixture.js'
+import {
+  type Balancer,
+  startHttp2Proxy,
+  startTcpBalancer,
+} from '../../support/network/balancers.js'
+import { startConnectProxy, startSocksProxy } from '../../support/network/forward-proxies.js'
+import {
+  needsHaproxy,
+  needsNginx,
+  startHaproxy,
+  startNginx,
+} from '../../support/network/real-balancers.js'
+import type { ServerTlsFiles } from '../../support/network/tls-fixture.js'
+import type { SkipOptions } from '../../support/runner/skipping.js'
+import { needsEtcd, startGrpcProxy } from '../../support/servers/real-etcd.js'
 import type { Member } from './members.js'
 
 /**

@@ -2,8 +2,8 @@
 // each route, and one with each login. The scheduled files of this folder run the rest.
 import { expect, test } from 'vitest'
 import { seededRandom } from '../../server/raft/seeded-random.js'
+import { ignoreStalls } from '../../support/clocks/stalls.js'
 import { listCommandNames } from '../../support/command-names.js'
-import { ignoreStalls } from '../../support/stalls.js'
 import { mustWork, testCell, withoutLogin } from './cells.js'
 import { selectLoginCells } from './login-cells.js'
 import { canUseRoute, logins, noLogin, sources } from './logins.js'

@@ -1,5 +1,5 @@
 // This module declares a row of the table of scenarios.
-import { isEtcdSince } from '../../support/etcd-version.js'
+import { isEtcdSince } from '../../support/servers/etcd-version.js'
 import { noLogin } from './logins.js'
 import type { Route } from './routes.js'
 import type { Setting, Trial } from './trial.js'

@@ -5,8 +5,8 @@
 // may repeat one login and one read for each race that its member has lost. A cell in which etcdctl
 // fails is skipped. `-t '600 ms'` selects one setting, whose commands always run together.
 import { beforeAll, describe, expect, test } from 'vitest'
-import { describeWithEtcd } from '../../support/real-etcd.js'
-import { needsStrace } from '../../support/slow-disk.js'
+import { needsStrace } from '../../support/disks/slow-disk.js'
+import { describeWithEtcd } from '../../support/servers/real-etcd.js'
 import { type Login, logins, noLogin } from './logins.js'
 import { slowCommands } from './slow/commands.js'
 import { describeCalls, measureLoad } from './slow/load.js'

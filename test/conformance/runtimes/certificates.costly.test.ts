@@ -6,9 +6,9 @@ import path from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { serve } from '../../protocol/grpc/harness.js'
-import { startSocksProxy } from '../../support/forward-proxies.js'
-import { createIssuer, type Template } from '../../support/issue-certificates.js'
-import { repetitions } from '../../support/repetitions.js'
+import { startSocksProxy } from '../../support/network/forward-proxies.js'
+import { createIssuer, type Template } from '../../support/network/issue-certificates.js'
+import { repetitions } from '../../support/runner/repetitions.js'
 import { onEachRuntime, type Runtime, runScript, runtimes } from './runtimes.js'
 
 const folder = mkdtempSync(path.join(tmpdir(), 'certificates-'))

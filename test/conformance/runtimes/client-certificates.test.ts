@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
 import { run } from '../../cli/framework/run.js'
-import { eventually } from '../../support/cluster.js'
-import { freePorts } from '../../support/free-ports.js'
-import { createIssuer, type Template } from '../../support/issue-certificates.js'
+import { freePorts } from '../../support/network/free-ports.js'
+import { createIssuer, type Template } from '../../support/network/issue-certificates.js'
+import { eventually } from '../../support/servers/cluster.js'
 import { needsExecutable, type Runtime, runtimes, startScript } from './runtimes.js'
 
 const folder = mkdtempSync(path.join(tmpdir(), 'certificates-'))

@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import net from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
-import { freePorts } from '../../support/free-ports.js'
+import { freePorts } from '../../support/network/free-ports.js'
 import { needsExecutable, startScript } from './runtimes.js'
 
 test(

@@ -6,8 +6,8 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished } from 'vitest'
-import { binary, nodeScript } from '../../support/program.js'
-import { skipWhen } from '../../support/skipping.js'
+import { binary, nodeScript } from '../../support/programs/program.js'
+import { skipWhen } from '../../support/runner/skipping.js'
 
 export const needsExecutable = skipWhen(
   binary === undefined,

@@ -1,7 +1,7 @@
 // These tests give both runtimes each kind of standard input and output.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
-import { needsLinux } from '../../support/skipping.js'
+import { needsLinux } from '../../support/runner/skipping.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { onEachRuntime, runScript } from './runtimes.js'
 
 let server: EmbeddedServer

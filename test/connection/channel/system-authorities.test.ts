@@ -7,9 +7,9 @@ import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { loadSystemAuthorities } from '../../../src/connection/channel/system-authorities.js'
 import { run } from '../../cli/framework/run.js'
-import { startEmbedded } from '../../support/embedded.js'
-import { usePlatform } from '../../support/other-systems.js'
-import { describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
+import { usePlatform } from '../../support/programs/other-systems.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
+import { describeWithEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
 
 const chain = path.join(import.meta.dirname, '../../../fixtures/tls/chain')
 const fixture = (name: string): string => path.join(chain, name)

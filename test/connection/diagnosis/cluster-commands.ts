@@ -1,6 +1,6 @@
 // This module runs `doctor`, `status` and other commands on given endpoints.
 import { run } from '../../cli/framework/run.js'
-import { freePorts } from '../../support/free-ports.js'
+import { freePorts } from '../../support/network/free-ports.js'
 
 export const tsctl = (endpoints: readonly string[], ...args: string[]) =>
   run([...args, `--endpoints=${endpoints}`], { connection: 'real' })

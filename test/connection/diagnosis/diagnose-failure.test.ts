@@ -6,8 +6,8 @@ import { diagnoseDialError } from '../../../src/connection/diagnosis/diagnose-fa
 import { systemClock } from '../../../src/platform/time/clock.js'
 import { toDialError } from '../../../src/protocol/grpc/client/dial-error.js'
 import { serve } from '../../protocol/grpc/harness.js'
-import { startEmbedded } from '../../support/embedded.js'
-import { tlsFixture } from '../../support/tls-fixture.js'
+import { tlsFixture } from '../../support/network/tls-fixture.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
 
 test('an etcd that closed one connection is not mistaken for another service because it speaks HTTP/1.1', async () => {
   const { address } = await serve({}, { http1: (_request, response) => response.end('{}') })

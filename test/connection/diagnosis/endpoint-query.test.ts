@@ -11,7 +11,7 @@ import {
   queryEndpoint,
 } from '../../../src/connection/diagnosis/endpoint-query.js'
 import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
-import { createManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
 import { connected } from '../connecting.js'
 import { startFakeServer, status } from '../fake-server.js'
 import { timeUntil } from '../pass-time.js'

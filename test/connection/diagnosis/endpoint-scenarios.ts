@@ -9,9 +9,9 @@ import { systemClock } from '../../../src/platform/time/clock.js'
 import { startServer } from '../../../src/sdk/test-server/library.js'
 import { createSelfSignedCertificate } from '../../../src/server/tls/self-signed.js'
 import type { RunOptions } from '../../cli/framework/run.js'
-import { startConnectProxy, startSocksProxy } from '../../support/forward-proxies.js'
-import { freePorts } from '../../support/free-ports.js'
-import { tlsFixture } from '../../support/tls-fixture.js'
+import { startConnectProxy, startSocksProxy } from '../../support/network/forward-proxies.js'
+import { freePorts } from '../../support/network/free-ports.js'
+import { tlsFixture } from '../../support/network/tls-fixture.js'
 import { startFakeServer } from '../fake-server.js'
 import {
   endpointFlags,

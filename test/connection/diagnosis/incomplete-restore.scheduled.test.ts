@@ -2,9 +2,9 @@
 // real elections.
 import { expect, test } from 'vitest'
 import { run } from '../../cli/framework/run.js'
-import { eventually, withMember } from '../../support/cluster.js'
-import { createInProcessMembers } from '../../support/in-process-members.js'
-import { ignoreStalls } from '../../support/stalls.js'
+import { ignoreStalls } from '../../support/clocks/stalls.js'
+import { eventually, withMember } from '../../support/servers/cluster.js'
+import { createInProcessMembers } from '../../support/servers/in-process-members.js'
 import { doctor, freeUrls, tsctl } from './cluster-commands.js'
 
 ignoreStalls()

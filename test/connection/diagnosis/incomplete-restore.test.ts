@@ -4,8 +4,8 @@ import { describe, expect, test } from 'vitest'
 import { detectMixedClusters } from '../../../src/health/cluster-view.js'
 import { Member } from '../../../src/protocol/etcd/gen/rpc.js'
 import { memberViews } from '../../health/member-reports.js'
-import { startEmbedded } from '../../support/embedded.js'
-import { ignoreStalls } from '../../support/stalls.js'
+import { ignoreStalls } from '../../support/clocks/stalls.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
 import { doctor, freeUrls, status } from './cluster-commands.js'
 
 ignoreStalls()

@@ -4,12 +4,12 @@ import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { startCluster } from '../../../src/sdk/test-server/cluster.js'
 import { run } from '../../cli/framework/run.js'
-import { eventually, waitForLeader, withMember } from '../../support/cluster.js'
-import { startEmbedded } from '../../support/embedded.js'
-import { freePorts } from '../../support/free-ports.js'
-import { createInProcessMembers } from '../../support/in-process-members.js'
-import { startGrpcProxy, startRealEtcd } from '../../support/real-etcd.js'
-import { tlsFixture } from '../../support/tls-fixture.js'
+import { freePorts } from '../../support/network/free-ports.js'
+import { tlsFixture } from '../../support/network/tls-fixture.js'
+import { eventually, waitForLeader, withMember } from '../../support/servers/cluster.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
+import { createInProcessMembers } from '../../support/servers/in-process-members.js'
+import { startGrpcProxy, startRealEtcd } from '../../support/servers/real-etcd.js'
 import {
   endpointFlags,
   pem,

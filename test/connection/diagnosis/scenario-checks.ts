@@ -4,7 +4,7 @@
 import { describe, expect, test } from 'vitest'
 import type { Symptom } from '../../../src/connection/diagnosis/diagnosis.js'
 import type { Run } from '../../cli/framework/run.js'
-import { etcdSkipReason, skipsEtcd } from '../../support/real-etcd.js'
+import { etcdSkipReason, skipsEtcd } from '../../support/servers/real-etcd.js'
 import { applyRemedy } from './apply-remedy.js'
 import { explanationPattern } from './explanation-patterns.js'
 import { runIn, type Scenario, ScenarioResources, type ScenarioSetup } from './scenario.js'

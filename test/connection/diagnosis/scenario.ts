@@ -7,8 +7,8 @@ import path from 'node:path'
 import type { Symptom } from '../../../src/connection/diagnosis/diagnosis.js'
 import { startServer } from '../../../src/sdk/test-server/library.js'
 import { type Run, type RunOptions, run } from '../../cli/framework/run.js'
-import { repetitions } from '../../support/repetitions.js'
-import { tlsFixture } from '../../support/tls-fixture.js'
+import { tlsFixture } from '../../support/network/tls-fixture.js'
+import { repetitions } from '../../support/runner/repetitions.js'
 
 export interface Scenario {
   readonly name: string

@@ -7,12 +7,12 @@ import { beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'v
 import { Etcd, EtcdError } from '../../../src/sdk/client/client.js'
 import { liveRun } from '../../cli/framework/live-run.js'
 import { run } from '../../cli/framework/run.js'
-import { eventually } from '../../support/cluster.js'
-import { startDroppingProxy } from '../../support/dropping-proxy.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
-import { describeWithKine, type RealKine, startKine } from '../../support/real-kine.js'
-import { repetitions } from '../../support/repetitions.js'
-import { startWebUiServer } from '../../support/web-ui-server.js'
+import { startDroppingProxy } from '../../support/network/dropping-proxy.js'
+import { repetitions } from '../../support/runner/repetitions.js'
+import { eventually } from '../../support/servers/cluster.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { describeWithKine, type RealKine, startKine } from '../../support/servers/real-kine.js'
+import { startWebUiServer } from '../../support/servers/web-ui-server.js'
 import { connected } from '../connecting.js'
 
 describeWithKine('kine', () => {

@@ -7,7 +7,7 @@ import { LeaseExpiry } from '../../../src/connection/lease/lease-expiry.js'
 import { readClocks } from '../../../src/platform/time/clock-jumps.js'
 import { LeaseKeepAliveResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { allAbilities } from '../../support/all-abilities.js'
-import { createManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
 
 /** Returns a clock whose time the test sets and whose timers never fire. */
 function stoppedTimers() {

@@ -7,7 +7,7 @@ import {
   LeaseKeepAliveResponse,
 } from '../../../src/protocol/etcd/gen/rpc.js'
 import type { ServerStream } from '../../../src/protocol/grpc/server/server.js'
-import { createManualClock, type ManualClock } from '../../support/manual-clock.js'
+import { createManualClock, type ManualClock } from '../../support/clocks/manual-clock.js'
 import { connected, defaults, failure, onManualClock } from '../connecting.js'
 import { startFakeServer, status, untilAborted } from '../fake-server.js'
 

@@ -12,7 +12,7 @@ import {
   RangeResponse,
 } from '../../../src/protocol/etcd/gen/rpc.js'
 import { openEnd } from '../../../src/protocol/etcd/key-order.js'
-import { createManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
 
 const everything = { key: openEnd, range_end: openEnd }
 const names = Array.from({ length: 2000 }, (_, at) => String(at).padStart(4, '0'))

@@ -6,8 +6,8 @@ import { isHistoryChanged } from '../../../src/connection/errors.js'
 import { WatchHistory } from '../../../src/connection/watch/watch-history.js'
 import { RangeResponse, ResponseHeader, WatchResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { prefixRange } from '../../../src/protocol/etcd/key-range.js'
-import { startCuttingProxy } from '../../support/cutting-proxy.js'
-import { startEmbedded } from '../../support/embedded.js'
+import { startCuttingProxy } from '../../support/network/cutting-proxy.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
 import { connected } from '../connecting.js'
 
 const watched = prefixRange(Buffer.from('w'))

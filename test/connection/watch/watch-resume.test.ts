@@ -4,10 +4,10 @@
 // catches up.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
-import { seededRandom, startCuttingProxy } from '../../support/cutting-proxy.js'
-import { startEmbedded } from '../../support/embedded.js'
-import { describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
-import { firstSeeds, repetitions } from '../../support/repetitions.js'
+import { seededRandom, startCuttingProxy } from '../../support/network/cutting-proxy.js'
+import { firstSeeds, repetitions } from '../../support/runner/repetitions.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
+import { describeWithEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
 import { connected, type Disposable } from '../connecting.js'
 
 /**

@@ -1,7 +1,7 @@
 // An S3 server for the backup chaos test. It is killed periodically, and runs behind a proxy that
 // loses responses or reports that the server is busy.
-import { startFaultyS3 } from '../../support/faulty-s3.js'
-import { startS3Server } from '../../support/s3-server.js'
+import { startFaultyS3 } from '../../support/s3/faulty-s3.js'
+import { startS3Server } from '../../support/s3/s3-server.js'
 import { bucketTarget, type ChaosOptions } from './chaos.js'
 
 /**

@@ -3,8 +3,8 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, test } from 'vitest'
-import { startProcessCluster } from '../../support/cluster.js'
-import { seededRandom } from '../../support/fake-files.js'
+import { seededRandom } from '../../support/disks/fake-files.js'
+import { startProcessCluster } from '../../support/servers/cluster.js'
 import { folderTarget, runBackupChaos } from './chaos.js'
 
 test('a backup matches the cluster while members and the backup agent are being killed', async () => {

@@ -26,9 +26,9 @@ import { systemRandom } from '../../../src/platform/random.js'
 import { systemClock } from '../../../src/platform/time/clock.js'
 import { openEnd } from '../../../src/protocol/etcd/key-order.js'
 import { connected } from '../../connection/connecting.js'
-import { eventually, type ProcessCluster } from '../../support/cluster.js'
-import { seededRandom } from '../../support/fake-files.js'
-import { programArgv } from '../../support/program.js'
+import { seededRandom } from '../../support/disks/fake-files.js'
+import { programArgv } from '../../support/programs/program.js'
+import { eventually, type ProcessCluster } from '../../support/servers/cluster.js'
 
 export interface ChaosOptions {
   /** The location of the backup, as it is given on the command line. */

@@ -16,7 +16,7 @@ import { restoreMember } from '../../simulation/backup/restores.js'
 import { copyContents, createFolder, type Storage } from '../../simulation/backup/storage.js'
 import { VirtualTime } from '../../simulation/virtual-time.js'
 import { captureLog } from '../../support/capture-log.js'
-import { seededRandom } from '../../support/fake-files.js'
+import { seededRandom } from '../../support/disks/fake-files.js'
 
 interface AgentOptions extends Partial<BackupAgentDeps> {
   intervalMs?: number

@@ -7,8 +7,12 @@ import { FolderClaim } from '../../../src/data/claim/folder-claim.js'
 import { resolveTarget } from '../../../src/data/claim/target.js'
 import { type Files, systemFiles as files } from '../../../src/platform/files/files.js'
 import { temporaryDir } from '../../storage/bbolt/databases.js'
-import { createMacOsFiles, createWindowsFiles, symlinkOrSkip } from '../../support/other-systems.js'
-import { needsLinux, needsRoot } from '../../support/skipping.js'
+import {
+  createMacOsFiles,
+  createWindowsFiles,
+  symlinkOrSkip,
+} from '../../support/programs/other-systems.js'
+import { needsLinux, needsRoot } from '../../support/runner/skipping.js'
 
 async function replace(file: string, withFiles: Files = files): Promise<void> {
   await using claim = await FileClaim.acquire(file, { files: withFiles, createsParents: true })

@@ -1,6 +1,6 @@
 // This module has generators of text for the tests that compare a parser with another one.
 import fc from 'fast-check'
-import { repetitions } from '../../support/repetitions.js'
+import { repetitions } from '../../support/runner/repetitions.js'
 
 const surrogates = { first: 0xd800, count: 0x800 }
 

@@ -8,7 +8,7 @@ import { isJsonObject, parseExactJson } from '../../../src/data/kubernetes/json.
 import { toManifest } from '../../../src/data/kubernetes/manifest/manifest.js'
 import { decodeKubernetesObject, isKubernetesObject } from '../../../src/data/kubernetes/object.js'
 import { InvalidDataError, isInvalidData } from '../../../src/platform/operating-error.js'
-import { repetitions } from '../../support/repetitions.js'
+import { repetitions } from '../../support/runner/repetitions.js'
 
 interface Recorded {
   key: string

@@ -6,8 +6,8 @@ import { liveRun } from '../../cli/framework/live-run.js'
 import { type RunOptions, run } from '../../cli/framework/run.js'
 import { connected } from '../../connection/connecting.js'
 import { frozenClock, longTimeoutClock } from '../../connection/timeout-clocks.js'
-import { eventually } from '../../support/cluster.js'
-import { startEmbedded } from '../../support/embedded.js'
+import { eventually } from '../../support/servers/cluster.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
 
 async function startSide(config: Partial<ServerConfig> = {}) {
   const server = await startEmbedded({ storage: 'memory', config, clock: longTimeoutClock })

@@ -5,7 +5,7 @@ import { systemFiles as files } from '../../../src/platform/files/files.js'
 import { withContexts } from '../../cli/framework/contexts/with-contexts.js'
 import { connected } from '../../connection/connecting.js'
 import { frozenClock, longTimeoutClock } from '../../connection/timeout-clocks.js'
-import { startEmbedded } from '../../support/embedded.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
 import { startTestAgent } from '../backup/test-agent.js'
 import { createMember, type put, puts } from '../salvage/member.js'
 

@@ -2,9 +2,14 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type Bucket, openBucket } from '../../../src/data/s3/bucket.js'
 import type { BucketSettings } from '../../../src/data/s3/settings.js'
-import { type FaultyS3, startFaultyS3 } from '../../support/faulty-s3.js'
-import { repetitions } from '../../support/repetitions.js'
-import { describeWithS3, isMinio, type S3Server, startS3Server } from '../../support/s3-server.js'
+import { repetitions } from '../../support/runner/repetitions.js'
+import { type FaultyS3, startFaultyS3 } from '../../support/s3/faulty-s3.js'
+import {
+  describeWithS3,
+  isMinio,
+  type S3Server,
+  startS3Server,
+} from '../../support/s3/s3-server.js'
 import { credentialsOf, testSettings } from './test-settings.js'
 
 describeWithS3('a bucket', () => {

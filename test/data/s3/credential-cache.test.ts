@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { CredentialCache } from '../../../src/data/s3/credential-cache.js'
 import { BucketError } from '../../../src/data/s3/errors.js'
 import { noSecret } from '../../../src/platform/secret.js'
-import { createManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
 
 const minuteMs = 60_000
 

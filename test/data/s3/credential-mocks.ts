@@ -1,5 +1,5 @@
 // Scripts with which `ScriptedS3` plays the services that issue AWS credentials.
-import type { ReceivedRequest, ScriptedResponse } from '../../support/scripted-s3.js'
+import type { ReceivedRequest, ScriptedResponse } from '../../support/s3/scripted-s3.js'
 
 const expiry = new Date(Date.now() + 24 * 3_600_000)
 export const roleArn = 'arn:aws:iam::123456789012:role/backup'

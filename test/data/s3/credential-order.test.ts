@@ -15,8 +15,8 @@ import {
   vi,
 } from 'vitest'
 import { run } from '../../cli/framework/run.js'
-import { eventually } from '../../support/cluster.js'
-import { type ScriptedS3, startScriptedS3 } from '../../support/scripted-s3.js'
+import { type ScriptedS3, startScriptedS3 } from '../../support/s3/scripted-s3.js'
+import { eventually } from '../../support/servers/cluster.js'
 import { type CredentialCase, credentialCases, homeFiles } from './credential-cases.js'
 import { serveLogins, serveMetadata } from './credential-mocks.js'
 import { testSettings } from './test-settings.js'

@@ -6,7 +6,7 @@ import {
   splitWindowsCommand,
 } from '../../../src/data/s3/credential-process.js'
 import { systemClock } from '../../../src/platform/time/clock.js'
-import { skipWhen } from '../../support/skipping.js'
+import { skipWhen } from '../../support/runner/skipping.js'
 
 test('a command is split by the rules of its system', () => {
   expect(splitPosixCommand(String.raw`a\ b 'c\'"\"\d" ''`)).toEqual(['a b', 'c\\"\\d', ''])

@@ -12,15 +12,15 @@ import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { openBucket } from '../../../src/data/s3/bucket.js'
 import { revealCredentials } from '../../../src/data/s3/credentials.js'
-import { programArgv } from '../../support/program.js'
-import { repetitions } from '../../support/repetitions.js'
+import { tlsFixture } from '../../support/network/tls-fixture.js'
+import { programArgv } from '../../support/programs/program.js'
+import { repetitions } from '../../support/runner/repetitions.js'
 import {
   type ScriptedResponse,
   type ScriptedS3,
   s3Error,
   startScriptedS3,
-} from '../../support/scripted-s3.js'
-import { tlsFixture } from '../../support/tls-fixture.js'
+} from '../../support/s3/scripted-s3.js'
 import { roleArn, serveLogins, serveMetadata } from './credential-mocks.js'
 import { madeUpKeys, testSettings } from './test-settings.js'
 

@@ -11,7 +11,7 @@ import {
   type ScriptedS3,
   s3Error,
   startScriptedS3,
-} from '../../support/scripted-s3.js'
+} from '../../support/s3/scripted-s3.js'
 import { madeUpKeys, testSettings } from './test-settings.js'
 
 let server: ScriptedS3

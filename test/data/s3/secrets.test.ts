@@ -8,7 +8,7 @@ import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
 import { openBucket } from '../../../src/data/s3/bucket.js'
 import { parseS3Location } from '../../../src/data/s3/location.js'
 import { findMarkedLines, mark } from '../../cli/secrets/mark.js'
-import { type ScriptedS3, s3Error, startScriptedS3 } from '../../support/scripted-s3.js'
+import { type ScriptedS3, s3Error, startScriptedS3 } from '../../support/s3/scripted-s3.js'
 import { roleArn } from './credential-mocks.js'
 import { madeUpKeys, testSettings } from './test-settings.js'
 

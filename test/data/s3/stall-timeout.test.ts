@@ -3,7 +3,7 @@ import { Readable } from 'node:stream'
 import { HttpRequest, HttpResponse } from '@smithy/core/protocols'
 import { expect, test } from 'vitest'
 import { withStallTimeout } from '../../../src/data/s3/stall-timeout.js'
-import { createManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
 
 /** Uploads 1 MB to a server that pauses for `pauseMs` after each chunk that it reads or writes. */
 async function transfer({ pauseMs }: { pauseMs: number }): Promise<string> {

@@ -2,7 +2,7 @@
 // advances.
 import { expect, test } from 'vitest'
 import { openBucket } from '../../../src/data/s3/bucket.js'
-import { createManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
 import { madeUpKeys, testSettings } from './test-settings.js'
 
 type Server = (method: string) => Promise<number>

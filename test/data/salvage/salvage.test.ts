@@ -7,7 +7,7 @@ import { verifySnapshot } from '../../../src/data/snapshot/checks/verify.js'
 import { SnapshotError } from '../../../src/data/snapshot/errors.js'
 import { systemFiles as files } from '../../../src/platform/files/files.js'
 import { systemRandom as random } from '../../../src/platform/random.js'
-import { repetitions } from '../../support/repetitions.js'
+import { repetitions } from '../../support/runner/repetitions.js'
 import {
   compact,
   createMember,

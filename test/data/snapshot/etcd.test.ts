@@ -10,8 +10,8 @@ import { systemFiles } from '../../../src/platform/files/files.js'
 import { silentLog } from '../../../src/platform/log.js'
 import { connected } from '../../connection/connecting.js'
 import { bytes } from '../../support/bytes.js'
-import { needsSnapshotTool, runSnapshotTool } from '../../support/etcd-version.js'
-import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/real-etcd.js'
+import { needsSnapshotTool, runSnapshotTool } from '../../support/servers/etcd-version.js'
+import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
 
 const deps = { files: systemFiles, log: silentLog }
 

@@ -10,7 +10,7 @@ import {
 } from '../../../src/sdk/index.js'
 import { connected } from '../../connection/connecting.js'
 import { temporaryDir } from '../../storage/bbolt/databases.js'
-import { startEmbedded } from '../../support/embedded.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
 
 test('a program can save, inspect, verify and restore a snapshot', async () => {
   await using tempDir = await temporaryDir()

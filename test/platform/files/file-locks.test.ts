@@ -1,7 +1,7 @@
 // Tests the file locks of macOS and Windows on a model of each system's open call.
 import { describe, expect, test } from 'vitest'
 import { createFileLocks } from '../../../src/platform/files/file-locks.js'
-import { fakeLockingOpen } from '../../support/other-systems.js'
+import { fakeLockingOpen } from '../../support/programs/other-systems.js'
 
 describe.each(['darwin', 'win32'] as const)('on %s', (platform) => {
   test('a file is held until it is released, and testing it leaves no lock behind', async () => {

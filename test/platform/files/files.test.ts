@@ -6,8 +6,8 @@ import fs, { lstat, writeFile } from 'node:fs/promises'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { blockingFiles, systemFiles } from '../../../src/platform/files/files.js'
 import { temporaryDir } from '../../storage/bbolt/databases.js'
-import { usePlatform } from '../../support/other-systems.js'
-import { needsRoot } from '../../support/skipping.js'
+import { usePlatform } from '../../support/programs/other-systems.js'
+import { needsRoot } from '../../support/runner/skipping.js'
 
 const mebibyte = 1024 * 1024
 

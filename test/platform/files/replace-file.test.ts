@@ -1,7 +1,7 @@
 // Tests that a replaced file is whole after a power failure at any point.
 import { expect, test } from 'vitest'
 import { replaceFile, replaceFileWith } from '../../../src/platform/files/replace-file.js'
-import { FakeFiles, PowerFailure, seededRandom } from '../../support/fake-files.js'
+import { FakeFiles, PowerFailure, seededRandom } from '../../support/disks/fake-files.js'
 
 const [oldText, newText] = ['old', 'new'.repeat(1_000)]
 const tempFile = '/state.next'

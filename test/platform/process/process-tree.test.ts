@@ -5,9 +5,9 @@ import { once } from 'node:events'
 import { expect, onTestFinished, test } from 'vitest'
 import { listProcesses, type ProcessInfo } from '../../../src/platform/process/process-list.js'
 import { type ProcessControl, ProcessTree } from '../../../src/platform/process/process-tree.js'
-import { createManualClock } from '../../support/manual-clock.js'
-import { isWindows, usePlatform } from '../../support/other-systems.js'
-import { needsPs } from '../../support/system-programs.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
+import { isWindows, usePlatform } from '../../support/programs/other-systems.js'
+import { needsPs } from '../../support/programs/system-programs.js'
 
 /** We are process 5. Our child 10 has the child 11 and the grandchild 12. 20 is unrelated. */
 function fakeProcesses(platform: NodeJS.Platform, { ignoresTerm = 0, hasTools = true } = {}) {

@@ -10,8 +10,8 @@ import {
   OutputClosed,
 } from '../../../src/cli/framework/terminal/output-writer.js'
 import { DescriptorOutput } from '../../../src/platform/streams/descriptor-output.js'
-import { programArgv } from '../../support/program.js'
-import { needsLinux } from '../../support/skipping.js'
+import { programArgv } from '../../support/programs/program.js'
+import { needsLinux } from '../../support/runner/skipping.js'
 
 test('writes everything in order, after the existing content', async () => {
   const dir = await mkdtemp(path.join(tmpdir(), 'tsctl-output-'))

@@ -7,8 +7,8 @@ import { afterAll, afterEach, describe, expect, test } from 'vitest'
 import { formatLocalTime, parseTime } from '../../../src/data/keyspace/sources/time-spec.js'
 import { runtimeZone, setLocalZone } from '../../../src/platform/time/local-time.js'
 import { loadTimeZone } from '../../../src/platform/time/time-zone.js'
-import { skipWhen } from '../../support/skipping.js'
-import { needsGnuDate } from '../../support/system-programs.js'
+import { needsGnuDate } from '../../support/programs/system-programs.js'
+import { skipWhen } from '../../support/runner/skipping.js'
 
 const berlin = '/usr/share/zoneinfo/Europe/Berlin'
 const hasZones = process.platform === 'linux' && existsSync(berlin)

@@ -4,7 +4,7 @@ import { BinaryWriter, BinaryReader as LibraryReader } from '@bufbuild/protobuf/
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { BinaryReader } from '../../../src/protocol/etcd/binary-reader.js'
-import { repetitions } from '../../support/repetitions.js'
+import { repetitions } from '../../support/runner/repetitions.js'
 
 const unsigned = fc.bigInt({ min: 0n, max: 2n ** 64n - 1n })
 const signed = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n })

@@ -6,7 +6,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { describeWithEtcd } from '../../support/real-etcd.js'
+import { describeWithEtcd } from '../../support/servers/real-etcd.js'
 import { deadPort, failure, open } from './harness.js'
 
 const range = '/etcdserverpb.KV/Range'

@@ -16,8 +16,8 @@ import {
   type Handler,
 } from '../../../src/protocol/grpc/server/server.js'
 import { RpcError } from '../../../src/protocol/grpc/status.js'
-import { freePorts } from '../../support/free-ports.js'
-import { openPlainChannel } from '../../support/open-plain-channel.js'
+import { freePorts } from '../../support/network/free-ports.js'
+import { openPlainChannel } from '../../support/network/open-plain-channel.js'
 
 const cleanups: (() => Promise<unknown> | unknown)[] = []
 

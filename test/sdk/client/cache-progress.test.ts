@@ -6,8 +6,8 @@ import { bugsOfVersion } from '../../../src/connection/watch/server-bugs.js'
 import { systemClock } from '../../../src/platform/time/clock.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import { CacheProgress } from '../../../src/sdk/client/cache-progress.js'
-import { eventually } from '../../support/cluster.js'
-import { createManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
+import { eventually } from '../../support/servers/cluster.js'
 
 test('a rejected progress request is ignored, and the next poll sends another one', async () => {
   let requestCount = 0

@@ -2,10 +2,10 @@
 // and each step is an hour, so a lease is unconfirmed after it.
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { Etcd } from '../../../src/sdk/client/client.js'
-import { eventually } from '../../support/cluster.js'
-import { startCuttingProxy } from '../../support/cutting-proxy.js'
-import { ignoreStalls } from '../../support/stalls.js'
-import { useSteppedClock } from '../../support/stepped-clock.js'
+import { ignoreStalls } from '../../support/clocks/stalls.js'
+import { useSteppedClock } from '../../support/clocks/stepped-clock.js'
+import { startCuttingProxy } from '../../support/network/cutting-proxy.js'
+import { eventually } from '../../support/servers/cluster.js'
 import { type Server, startBundled } from './on-both-servers.js'
 
 ignoreStalls()

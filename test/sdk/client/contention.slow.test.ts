@@ -4,8 +4,8 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { systemClock } from '../../../src/platform/time/clock.js'
 import { Etcd, TimeoutError } from '../../../src/sdk/client/client.js'
 import { type CallDeadline, KeyQueue } from '../../../src/sdk/client/key-queue.js'
-import { startEmbedded } from '../../support/embedded.js'
-import { repetitions } from '../../support/repetitions.js'
+import { repetitions } from '../../support/runner/repetitions.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
 
 const increment = (count = '0'): string => String(Number(count) + 1)
 

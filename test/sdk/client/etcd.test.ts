@@ -9,10 +9,10 @@ import {
   TimeoutError,
 } from '../../../src/sdk/client/client.js'
 import { startServer } from '../../../src/sdk/test-server/library.js'
-import { eventually } from '../../support/cluster.js'
-import { startEmbedded } from '../../support/embedded.js'
-import { freePorts } from '../../support/free-ports.js'
-import { ignoreStalls } from '../../support/stalls.js'
+import { ignoreStalls } from '../../support/clocks/stalls.js'
+import { freePorts } from '../../support/network/free-ports.js'
+import { eventually } from '../../support/servers/cluster.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
 import { onBothServers } from './on-both-servers.js'
 
 ignoreStalls()

@@ -3,8 +3,8 @@
 // frozen one, leases stay alive and locks are handed over.
 import { describe, expect, test } from 'vitest'
 import { Etcd } from '../../../src/sdk/client/client.js'
-import { type Program, startProcessCluster, waitForLeader } from '../../support/cluster.js'
-import { describeWithEtcd } from '../../support/real-etcd.js'
+import { type Program, startProcessCluster, waitForLeader } from '../../support/servers/cluster.js'
+import { describeWithEtcd } from '../../support/servers/real-etcd.js'
 
 /** A renewal is due after a third of this time. The rest outlasts a stall of the machine. */
 const ttlSeconds = 15

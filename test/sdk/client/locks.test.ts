@@ -3,8 +3,8 @@
 import { once } from 'node:events'
 import { expect, test } from 'vitest'
 import { Etcd, type Lock, TimeoutError } from '../../../src/sdk/client/client.js'
-import { startCuttingProxy } from '../../support/cutting-proxy.js'
-import { ignoreStalls } from '../../support/stalls.js'
+import { ignoreStalls } from '../../support/clocks/stalls.js'
+import { startCuttingProxy } from '../../support/network/cutting-proxy.js'
 import { onBothServers, untilQueued } from './on-both-servers.js'
 
 ignoreStalls()

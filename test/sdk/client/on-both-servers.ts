@@ -1,10 +1,14 @@
 // This helper runs the same client tests on the bundled server and on a real etcd.
 import { afterAll, beforeAll, describe } from 'vitest'
 import { Etcd } from '../../../src/sdk/client/client.js'
-import { eventually } from '../../support/cluster.js'
-import { startEmbedded } from '../../support/embedded.js'
-import { defaultTimingFlags, describeWithEtcd, startRealEtcd } from '../../support/real-etcd.js'
-import { repetitions } from '../../support/repetitions.js'
+import { repetitions } from '../../support/runner/repetitions.js'
+import { eventually } from '../../support/servers/cluster.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
+import {
+  defaultTimingFlags,
+  describeWithEtcd,
+  startRealEtcd,
+} from '../../support/servers/real-etcd.js'
 
 export interface Server extends AsyncDisposable {
   readonly endpoint: string

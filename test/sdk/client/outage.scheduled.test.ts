@@ -4,14 +4,18 @@
 import { describe, expect, test } from 'vitest'
 import { ConnectionError, Etcd, EtcdError, TimeoutError } from '../../../src/sdk/client/client.js'
 import {
+  type CuttingProxy,
+  seededRandom,
+  startCuttingProxy,
+} from '../../support/network/cutting-proxy.js'
+import {
   type ClusterMember,
   type ProcessCluster,
   type Program,
   startProcessCluster,
   waitForLeader,
-} from '../../support/cluster.js'
-import { type CuttingProxy, seededRandom, startCuttingProxy } from '../../support/cutting-proxy.js'
-import { describeWithEtcd } from '../../support/real-etcd.js'
+} from '../../support/servers/cluster.js'
+import { describeWithEtcd } from '../../support/servers/real-etcd.js'
 
 const callCount = 1000
 const concurrency = 20

@@ -10,8 +10,8 @@ import {
   status,
   untilAborted,
 } from '../../connection/fake-server.js'
-import { eventually } from '../../support/cluster.js'
-import { ignoreStalls } from '../../support/stalls.js'
+import { ignoreStalls } from '../../support/clocks/stalls.js'
+import { eventually } from '../../support/servers/cluster.js'
 import { untilQueued } from './on-both-servers.js'
 
 ignoreStalls()

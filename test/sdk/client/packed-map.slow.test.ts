@@ -3,7 +3,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { PackedMap } from '../../../src/sdk/client/packed-map.js'
-import { repetitions } from '../../support/repetitions.js'
+import { repetitions } from '../../support/runner/repetitions.js'
 
 /**
  * The keys are few enough to recur, use several scripts, and include some whose length needs more

@@ -3,9 +3,9 @@
 import { once } from 'node:events'
 import { expect, test } from 'vitest'
 import { Etcd, TimeoutError } from '../../../src/sdk/client/client.js'
-import { eventually } from '../../support/cluster.js'
-import { startCuttingProxy } from '../../support/cutting-proxy.js'
-import { startEmbedded } from '../../support/embedded.js'
+import { startCuttingProxy } from '../../support/network/cutting-proxy.js'
+import { eventually } from '../../support/servers/cluster.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
 
 async function startClusters() {
   const before = await startEmbedded({ storage: 'memory' })

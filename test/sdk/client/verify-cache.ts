@@ -8,7 +8,7 @@ import path from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { restoreSnapshot } from '../../../src/data/snapshot/public-api.js'
 import { type Cache, Etcd } from '../../../src/sdk/client/client.js'
-import { startCuttingProxy } from '../../support/cutting-proxy.js'
+import { startCuttingProxy } from '../../support/network/cutting-proxy.js'
 import type { StartServer } from './on-both-servers.js'
 
 export interface CacheVerificationOptions {

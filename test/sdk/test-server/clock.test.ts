@@ -1,7 +1,7 @@
 // Tests that the timers of an `AdvancingClock` follow the time that it reports.
 import { expect, test, vi } from 'vitest'
 import { AdvancingClock } from '../../../src/sdk/test-server/clock.js'
-import { createManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
 
 test('after a shift, a timer waits only for the rest of its delay', () => {
   const base = createManualClock()

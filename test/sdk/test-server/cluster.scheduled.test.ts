@@ -7,7 +7,7 @@ import { describe, expect, test } from 'vitest'
 import { type ClusterMember, startCluster } from '../../../src/sdk/index.js'
 import type { Server } from '../../../src/server/server.js'
 import { connected, failure } from '../../connection/connecting.js'
-import { eventually } from '../../support/cluster.js'
+import { eventually } from '../../support/servers/cluster.js'
 import { deadlineMs, get, key, otherMembers, put } from './member-calls.js'
 
 /** The deadline for calls that are expected to get no response. */

@@ -9,7 +9,7 @@ import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Registration } from '../../../src/sdk/client/client.js'
 import { type RunningServer, startServer, useServer } from '../../../src/sdk/test-server/vitest.js'
-import { eventually } from '../../support/cluster.js'
+import { eventually } from '../../support/servers/cluster.js'
 
 const server = useServer()
 const ports = new Set<number>()

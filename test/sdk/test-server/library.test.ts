@@ -12,7 +12,7 @@ import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } fro
 import { PutRequest, RangeRequest, RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { type RunningServer, startServer } from '../../../src/sdk/test-server/library.js'
 import { unstoppedServerWarnings } from '../../../src/sdk/test-server/shutdown.js'
-import { openPlainChannel } from '../../support/open-plain-channel.js'
+import { openPlainChannel } from '../../support/network/open-plain-channel.js'
 
 let server: RunningServer
 let client: Etcd3

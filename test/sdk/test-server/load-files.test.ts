@@ -7,8 +7,8 @@ import { pathToFileURL } from 'node:url'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type LoadOptions, startServer } from '../../../src/sdk/test-server/library.js'
 import { run } from '../../cli/framework/run.js'
-import { checkout, programArgv } from '../../support/program.js'
-import { repetitions } from '../../support/repetitions.js'
+import { checkout, programArgv } from '../../support/programs/program.js'
+import { repetitions } from '../../support/runner/repetitions.js'
 
 let dir = ''
 const file = (name: string): string => path.join(dir, name)

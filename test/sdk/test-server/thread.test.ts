@@ -7,7 +7,7 @@ import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import type { RunningServer, StartOptions } from '../../../src/sdk/test-server/library.js'
-import { repetitions } from '../../support/repetitions.js'
+import { repetitions } from '../../support/runner/repetitions.js'
 
 const dist = path.join(import.meta.dirname, '../../../dist')
 type TestServerModule = { startServer(options?: StartOptions): Promise<RunningServer> }

@@ -4,8 +4,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { resolveServerConfig } from '../../../src/server/config.js'
 import { checkAccess, stripPort } from '../../../src/server/http/access-control.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
-import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/real-etcd.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
 import { type RawResponse, sendRawRequest } from './raw-response.js'
 
 test.each([

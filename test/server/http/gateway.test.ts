@@ -5,8 +5,8 @@ import { once } from 'node:events'
 import http from 'node:http'
 import http2 from 'node:http2'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
-import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/real-etcd.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
 
 let ours: EmbeddedServer
 beforeAll(async () => {

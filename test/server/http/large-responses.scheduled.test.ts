@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { WebSocket } from 'ws'
-import { binary } from '../../support/program.js'
-import { startServerProcess } from '../../support/server-process.js'
+import { binary } from '../../support/programs/program.js'
+import { startServerProcess } from '../../support/servers/server-process.js'
 
 const allKeys = { key: 'AA==', range_end: 'AA==' }
 const keysPerTxn = 128

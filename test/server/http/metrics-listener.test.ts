@@ -4,14 +4,14 @@ import { once } from 'node:events'
 import https from 'node:https'
 import net from 'node:net'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
+import { tlsFixture } from '../../support/network/tls-fixture.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import {
   describeWithEtcd,
   freePorts,
   type RealEtcd,
   startRealEtcd,
-} from '../../support/real-etcd.js'
-import { tlsFixture } from '../../support/tls-fixture.js'
+} from '../../support/servers/real-etcd.js'
 import { sendRawRequest } from './raw-response.js'
 
 /** Returns the metrics port from the server's log, because the port is chosen by the OS. */

@@ -9,13 +9,13 @@ import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { hexId } from '../../../src/protocol/etcd/ids.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import {
   describeWithEtcd,
   freePorts,
   type RealEtcd,
   startRealEtcd,
-} from '../../support/real-etcd.js'
+} from '../../support/servers/real-etcd.js'
 
 /**
  * Families of etcd that our server does not export, with the reason. docs/reference/server.md

@@ -5,8 +5,8 @@ import http from 'node:http'
 import net from 'node:net'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { PutRequest, WatchRequest } from '../../../src/protocol/etcd/gen/rpc.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
-import { openPlainChannel } from '../../support/open-plain-channel.js'
+import { openPlainChannel } from '../../support/network/open-plain-channel.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 
 let server: EmbeddedServer
 beforeAll(async () => {

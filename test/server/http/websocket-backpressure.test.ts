@@ -10,7 +10,7 @@ import {
   handshakeRejection,
   rejectHandshake,
 } from '../../../src/server/http/websocket.js'
-import { createManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
 import { clientFrame } from './websocket-client.js'
 
 const headers = {

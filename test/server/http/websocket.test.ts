@@ -6,15 +6,15 @@ import net from 'node:net'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
-import { isEtcdSince, needsEtcdBefore } from '../../support/etcd-version.js'
+import { repetitions } from '../../support/runner/repetitions.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { isEtcdSince, needsEtcdBefore } from '../../support/servers/etcd-version.js'
 import {
   describeWithEtcd,
   freePorts,
   type RealEtcd,
   startRealEtcd,
-} from '../../support/real-etcd.js'
-import { repetitions } from '../../support/repetitions.js'
+} from '../../support/servers/real-etcd.js'
 import { TokenClient } from '../token-client.js'
 import { sendRawRequest } from './raw-response.js'
 import { clientFrame, openWebSocket, type WebSocketClient } from './websocket-client.js'

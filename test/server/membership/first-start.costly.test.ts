@@ -13,9 +13,9 @@ import type { Server } from '../../../src/server/server.js'
 import type { MemberRecord } from '../../../src/storage/schema.js'
 import { encodeV2Request } from '../../../src/storage/v2-request.js'
 import { connected } from '../../connection/connecting.js'
-import { eventually } from '../../support/cluster.js'
-import { createInProcessMembers } from '../../support/in-process-members.js'
-import { createManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
+import { eventually } from '../../support/servers/cluster.js'
+import { createInProcessMembers } from '../../support/servers/in-process-members.js'
 
 const member = (id: bigint, isStarted = false): MemberRecord => ({
   id,

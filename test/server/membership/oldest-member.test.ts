@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { Membership } from '../../../src/server/membership/membership.js'
 import { OldestMember } from '../../../src/server/membership/oldest-member.js'
-import { createManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
 
 type Version = string | undefined
 

@@ -1,6 +1,6 @@
 // Tests that a peer URL that would make an etcd member panic is rejected before it reaches the log.
 import { expect, test } from 'vitest'
-import { startEmbedded } from '../../support/embedded.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
 
 test('a malformed peer URL is rejected by both member add and member update', async () => {
   await using server = await startEmbedded({ storage: 'memory' })

@@ -4,9 +4,9 @@ import { expect, test } from 'vitest'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import { promoteMember } from '../../../src/server/peer/client.js'
 import { lastLine, run } from '../../cli/framework/run.js'
-import { eventually } from '../../support/cluster.js'
-import { freePorts } from '../../support/free-ports.js'
-import { createInProcessMembers } from '../../support/in-process-members.js'
+import { freePorts } from '../../support/network/free-ports.js'
+import { eventually } from '../../support/servers/cluster.js'
+import { createInProcessMembers } from '../../support/servers/in-process-members.js'
 
 test("a promotion needs root's token, which a follower forwards", async () => {
   await using members = await createInProcessMembers(2)

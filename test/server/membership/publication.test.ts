@@ -6,7 +6,7 @@ import { EtcdError, type EtcdErrorCode } from '../../../src/protocol/etcd/rpc-er
 import { Membership } from '../../../src/server/membership/membership.js'
 import { Publication } from '../../../src/server/membership/publication.js'
 import type { MemberRecord } from '../../../src/storage/schema.js'
-import { createManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
 
 const retryMs = 100
 const urls = ['http://127.0.0.1:2379']

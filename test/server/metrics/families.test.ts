@@ -7,7 +7,7 @@ import { expect, test } from 'vitest'
 import { methods } from '../../../src/protocol/etcd/gen/schema.js'
 import { statusNames } from '../../../src/protocol/grpc/status.js'
 import { connected } from '../../connection/connecting.js'
-import { startEmbedded } from '../../support/embedded.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
 
 const root = path.join(import.meta.dirname, '../../..')
 const readRepoFile = (file: string): string => readFileSync(path.join(root, file), 'utf8')

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { silentLog } from '../../../src/platform/log.js'
 import { Message, MessageType } from '../../../src/protocol/etcd/gen/raft.js'
 import { LateHeartbeatDetector } from '../../../src/server/metrics/member-stats.js'
-import { createManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
 
 const message = (to: bigint, type: MessageType): Message =>
   Message.fromPartial({ type, to, from: 1n, term: 1 })

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { silentLog } from '../../../src/platform/log.js'
 import { MemberStats } from '../../../src/server/metrics/member-stats.js'
 import { Histogram, MetricsRegistry } from '../../../src/server/metrics/registry.js'
-import { createManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
 
 test('the duration of an apply is the time since the previous one', () => {
   const clock = createManualClock()

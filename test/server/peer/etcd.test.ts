@@ -5,8 +5,8 @@ import { type Message, MessageType } from '../../../src/protocol/etcd/gen/raft.j
 import { PutRequest } from '../../../src/protocol/etcd/gen/rpc.js'
 import { getMembers, getVersion } from '../../../src/server/peer/client.js'
 import { encodeLogEntry, requestField } from '../../../src/server/proposer.js'
-import { waitForSnapshots } from '../../support/etcd-snapshots.js'
-import { describeWithEtcd, freePorts, startRealEtcd } from '../../support/real-etcd.js'
+import { waitForSnapshots } from '../../support/servers/etcd-snapshots.js'
+import { describeWithEtcd, freePorts, startRealEtcd } from '../../support/servers/real-etcd.js'
 import {
   raftMessage,
   startTestMember,

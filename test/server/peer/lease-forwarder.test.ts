@@ -10,8 +10,8 @@ import {
 import { batchRenewalsMax } from '../../../src/server/peer/renewal-batch.js'
 import { connectionsMax } from '../../../src/server/peer/request-queue.js'
 import type { PeerHandlers } from '../../../src/server/peer/transport.js'
-import { eventually } from '../../support/cluster.js'
-import { createManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
+import { eventually } from '../../support/servers/cluster.js'
 import { startTestMember } from './test-members.js'
 
 const never = new Promise<never>(() => {})

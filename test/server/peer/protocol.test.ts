@@ -13,13 +13,13 @@ import {
   installedClusterVersion,
   installedVersion,
   isEtcdSince,
-} from '../../support/etcd-version.js'
+} from '../../support/servers/etcd-version.js'
 import {
   describeWithEtcd,
   freePorts,
   type RealEtcd,
   startRealEtcd,
-} from '../../support/real-etcd.js'
+} from '../../support/servers/real-etcd.js'
 import { clusterId, raftMessage, startTestMember, type TestMember, until } from './test-members.js'
 
 interface PeerRequest {

@@ -7,8 +7,8 @@ import { afterEach, describe, expect, test } from 'vitest'
 import { MessageType } from '../../../src/protocol/etcd/gen/raft.js'
 import { hexId } from '../../../src/protocol/etcd/ids.js'
 import { createMessageEncoder, encodeFramed } from '../../../src/server/peer/message-stream.js'
-import { freePorts } from '../../support/free-ports.js'
-import { createManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
+import { freePorts } from '../../support/network/free-ports.js'
 import {
   clusterId,
   raftMessage,

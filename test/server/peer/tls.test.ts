@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { getMembers } from '../../../src/server/peer/client.js'
-import { describeWithEtcd, freePorts, startRealEtcd } from '../../support/real-etcd.js'
+import { describeWithEtcd, freePorts, startRealEtcd } from '../../support/servers/real-etcd.js'
 import { connect, raftMessage, startTestMember, until } from './test-members.js'
 
 const fixtures = path.join(import.meta.dirname, '../../../fixtures/tls')

@@ -2,8 +2,8 @@
 import { describe, expect, test } from 'vitest'
 import { type Message, MessageType } from '../../../src/protocol/etcd/gen/raft.js'
 import type { SnapshotBody } from '../../../src/server/peer/transport.js'
-import { seededRandom, startCuttingProxy } from '../../support/cutting-proxy.js'
-import { firstSeeds, repetitions } from '../../support/repetitions.js'
+import { seededRandom, startCuttingProxy } from '../../support/network/cutting-proxy.js'
+import { firstSeeds, repetitions } from '../../support/runner/repetitions.js'
 import {
   connect,
   postMessage,

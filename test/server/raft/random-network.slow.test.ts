@@ -1,7 +1,7 @@
 // Runs random Raft simulations. A failure reports its seed; `RAFT_SEED=42` runs only
 // that seed and includes its trace.
 import { expect, test } from 'vitest'
-import { firstSeeds, repetitions } from '../../support/repetitions.js'
+import { firstSeeds, repetitions } from '../../support/runner/repetitions.js'
 import { RandomNetwork } from './random-network.js'
 
 const selectedSeed = process.env.RAFT_SEED

@@ -15,9 +15,9 @@ import { SimpleTokens } from '../../../src/storage/auth/token.js'
 import { checkDatabase } from '../../../src/storage/bbolt/check.js'
 import { createDatabase } from '../../../src/storage/bbolt/writer.js'
 import type { Wal } from '../../../src/storage/wal/open.js'
-import { FakeFiles, seededRandom } from '../../support/fake-files.js'
-import { createManualClock } from '../../support/manual-clock.js'
-import { repetitions } from '../../support/repetitions.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
+import { FakeFiles, seededRandom } from '../../support/disks/fake-files.js'
+import { repetitions } from '../../support/runner/repetitions.js'
 
 const db = '/snap/db'
 const megabyte = 1024 * 1024

@@ -8,8 +8,8 @@ import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
 import { connected } from '../../connection/connecting.js'
-import { seededRandom } from '../../support/cutting-proxy.js'
-import { type ServerProcess, startServerProcess } from '../../support/server-process.js'
+import { seededRandom } from '../../support/network/cutting-proxy.js'
+import { type ServerProcess, startServerProcess } from '../../support/servers/server-process.js'
 import { isInterruptedCall } from './interrupted-call.js'
 
 const rounds = 12

@@ -18,7 +18,7 @@ import { migrateMember } from '../../../src/data/snapshot/member/migrate.js'
 import { systemFiles } from '../../../src/platform/files/files.js'
 import { systemClock } from '../../../src/platform/time/clock.js'
 import { connected } from '../../connection/connecting.js'
-import { startEmbedded } from '../../support/embedded.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
 
 let parent = ''
 beforeAll(async () => {

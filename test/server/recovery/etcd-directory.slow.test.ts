@@ -6,9 +6,9 @@ import { describe, expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
 import { Permission_Type } from '../../../src/protocol/etcd/gen/auth.js'
 import { connected, failure } from '../../connection/connecting.js'
-import { copyLiveDataDir, startEmbedded } from '../../support/embedded.js'
-import { waitForSnapshots } from '../../support/etcd-snapshots.js'
-import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/real-etcd.js'
+import { copyLiveDataDir, startEmbedded } from '../../support/servers/embedded.js'
+import { waitForSnapshots } from '../../support/servers/etcd-snapshots.js'
+import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
 
 const everything = { key: Buffer.from([0]), range_end: Buffer.from([0]) }
 

@@ -10,8 +10,8 @@ import { resolveServerConfig } from '../../../src/server/config.js'
 import { type Server, startServer } from '../../../src/server/server.js'
 import { connected, failure } from '../../connection/connecting.js'
 import { sweepOffsets } from '../../storage/sweep.js'
-import { FakeFiles, seededRandom } from '../../support/fake-files.js'
-import { firstSeeds, repetitions } from '../../support/repetitions.js'
+import { FakeFiles, seededRandom } from '../../support/disks/fake-files.js'
+import { firstSeeds, repetitions } from '../../support/runner/repetitions.js'
 import { isInterruptedCall } from './interrupted-call.js'
 
 const writerCount = 6

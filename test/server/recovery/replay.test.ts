@@ -3,8 +3,8 @@
 import { cp, rm } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { connected } from '../../connection/connecting.js'
-import { startEmbedded } from '../../support/embedded.js'
-import { repetitions } from '../../support/repetitions.js'
+import { repetitions } from '../../support/runner/repetitions.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
 
 /** A single member keeps at most 200 entries in memory. */
 const putCount = repetitions({ always: 300, all: 1000 })

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { connected } from '../../connection/connecting.js'
-import { startEmbedded } from '../../support/embedded.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
 
 let dataDir = ''
 beforeAll(async () => {

@@ -7,7 +7,7 @@ import { IndexWait } from '../../../src/server/wait.js'
 import { PasswordHasher } from '../../../src/storage/auth/password.js'
 import { AuthStore } from '../../../src/storage/auth/store.js'
 import { SimpleTokens } from '../../../src/storage/auth/token.js'
-import { createManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
 
 function setUpAccess({ isCertificateChecked = true, linearizable = async () => {} } = {}) {
   const tokens = new SimpleTokens({ clock: createManualClock(), random: systemRandom }, 300)

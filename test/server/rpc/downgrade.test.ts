@@ -8,8 +8,8 @@ import { startCluster } from '../../../src/sdk/index.js'
 import { openDatabase } from '../../../src/storage/bbolt/reader.js'
 import { clusterKey } from '../../../src/storage/schema.js'
 import { connected, type Disposable, failure } from '../../connection/connecting.js'
-import { eventually } from '../../support/cluster.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
+import { eventually } from '../../support/servers/cluster.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 
 let server: EmbeddedServer
 let client: Disposable<Connection>

@@ -5,7 +5,7 @@ import type { Connection } from '../../../src/connection/connect.js'
 import type { DeepPartial, RangeRequest, TxnRequest } from '../../../src/protocol/etcd/gen/rpc.js'
 import { connected, type Disposable } from '../../connection/connecting.js'
 import { bytes } from '../../support/bytes.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 
 let server: EmbeddedServer
 let client: Disposable<Connection>

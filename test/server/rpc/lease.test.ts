@@ -8,9 +8,9 @@ import {
 } from '../../../src/protocol/etcd/gen/rpc.js'
 import { connected } from '../../connection/connecting.js'
 import { bytes } from '../../support/bytes.js'
-import { type EmbeddedOptions, startEmbedded } from '../../support/embedded.js'
-import { createManualClock } from '../../support/manual-clock.js'
-import { openPlainChannel } from '../../support/open-plain-channel.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
+import { openPlainChannel } from '../../support/network/open-plain-channel.js'
+import { type EmbeddedOptions, startEmbedded } from '../../support/servers/embedded.js'
 
 async function startFixture(options: EmbeddedOptions = {}) {
   const clock = createManualClock()

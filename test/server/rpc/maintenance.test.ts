@@ -10,8 +10,8 @@ import {
 import type { Channel } from '../../../src/protocol/grpc/client/channel.js'
 import { connected, type Disposable, failure } from '../../connection/connecting.js'
 import { bytes } from '../../support/bytes.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
-import { openPlainChannel } from '../../support/open-plain-channel.js'
+import { openPlainChannel } from '../../support/network/open-plain-channel.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 
 let server: EmbeddedServer
 let client: Disposable<Connection>

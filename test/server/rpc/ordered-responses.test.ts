@@ -5,7 +5,7 @@ import {
   respondInOrder,
   responseAgeMsMax,
 } from '../../../src/server/rpc/ordered-responses.js'
-import { createManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
 
 const never = new Promise<never>(() => {})
 const settle = () => new Promise(setImmediate)

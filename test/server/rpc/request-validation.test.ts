@@ -6,7 +6,7 @@ import type { DeepPartial, TxnRequest } from '../../../src/protocol/etcd/gen/rpc
 import { EtcdError, type EtcdErrorCode } from '../../../src/protocol/etcd/rpc-errors.js'
 import { RpcError } from '../../../src/protocol/grpc/status.js'
 import { connected, type Disposable, failure } from '../../connection/connecting.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 
 let server: EmbeddedServer
 let client: Disposable<Connection>

@@ -13,10 +13,10 @@ import {
 import type { Channel, ClientStream } from '../../../src/protocol/grpc/client/channel.js'
 import { connected, type Disposable } from '../../connection/connecting.js'
 import { bytes } from '../../support/bytes.js'
-import { seededRandom, startCuttingProxy } from '../../support/cutting-proxy.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/embedded.js'
-import { openPlainChannel } from '../../support/open-plain-channel.js'
-import { firstSeeds, repetitions } from '../../support/repetitions.js'
+import { seededRandom, startCuttingProxy } from '../../support/network/cutting-proxy.js'
+import { openPlainChannel } from '../../support/network/open-plain-channel.js'
+import { firstSeeds, repetitions } from '../../support/runner/repetitions.js'
+import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 
 let server: EmbeddedServer
 let client: Disposable<Connection>

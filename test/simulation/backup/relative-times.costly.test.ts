@@ -1,6 +1,6 @@
 // Simulates relative times with a few seeds. `npm run sim:times -- --seeds 2000` runs many.
 import { expect, test } from 'vitest'
-import { repetitions } from '../../support/repetitions.js'
+import { repetitions } from '../../support/runner/repetitions.js'
 import { simulateRelativeTimes } from './relative-times.js'
 
 /** Between them, the seeds of `always` have every kind of fault. */

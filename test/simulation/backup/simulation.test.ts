@@ -1,6 +1,6 @@
 // Runs a few seeds of the backup simulation. `npm run sim:backup -- --seeds 2000` runs many.
 import { expect, test } from 'vitest'
-import { firstSeeds, repetitions } from '../../support/repetitions.js'
+import { firstSeeds, repetitions } from '../../support/runner/repetitions.js'
 import { simulateBackup } from './simulation.js'
 
 /** Between them, the seeds of `always` have every kind of fault. */

@@ -2,8 +2,8 @@
 // interface through which the simulation copies and damages their contents.
 import { BucketStore } from '../../../src/data/backup/store/bucket-store.js'
 import type { StoreDeps } from '../../../src/data/backup/store/open-store.js'
-import { FakeBucket, noBucket } from '../../support/fake-bucket.js'
-import { FakeFiles } from '../../support/fake-files.js'
+import { FakeFiles } from '../../support/disks/fake-files.js'
+import { FakeBucket, noBucket } from '../../support/s3/fake-bucket.js'
 import type { SimulatedProcess } from './process.js'
 
 /** The files of a folder or the objects of a bucket, by name. */

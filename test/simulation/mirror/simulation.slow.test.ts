@@ -1,7 +1,7 @@
 // Runs a few seeds of the mirror simulation. `npm run sim:mirror -- --seeds 2000` runs many.
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { firstSeeds, repetitions } from '../../support/repetitions.js'
+import { firstSeeds, repetitions } from '../../support/runner/repetitions.js'
 import { bundledSimulation } from '../source-mutation.js'
 import { mirrorMutations, mirrorSimulation } from './mutations.js'
 

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { cpSync, existsSync, mkdirSync, realpathSync } from 'node:fs'
 import path from 'node:path'
-import { eventually } from '../../support/cluster.js'
+import { eventually } from '../../support/servers/cluster.js'
 import type { Member } from '../stopped-member/member.js'
 import type { Site } from './site.js'
 

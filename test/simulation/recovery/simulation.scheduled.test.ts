@@ -1,6 +1,6 @@
 // Runs one scenario of the recovery drill, and one guide. `npm run sim:recovery` runs them all.
 import { expect, test } from 'vitest'
-import { describeWithEtcd } from '../../support/real-etcd.js'
+import { describeWithEtcd } from '../../support/servers/real-etcd.js'
 import { drillRecovery } from './drill.js'
 import { drillGuide, procedures } from './guides.js'
 

@@ -1,6 +1,6 @@
 // Runs a few seeds of this simulation. `npm run sim:renewals -- --seeds 2000` runs many.
 import { expect, test } from 'vitest'
-import { firstSeeds, repetitions } from '../../support/repetitions.js'
+import { firstSeeds, repetitions } from '../../support/runner/repetitions.js'
 import { bundledSimulation } from '../source-mutation.js'
 import { renewalSimulation } from './mutations.js'
 

@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline'
 import type { Connection } from '../../../src/connection/connection.js'
 import { restoreSnapshot } from '../../../src/data/snapshot/public-api.js'
 import { connected } from '../../connection/connecting.js'
-import { freePorts } from '../../support/free-ports.js'
+import { freePorts } from '../../support/network/free-ports.js'
 import { passwords } from './model.js'
 
 export class EtcdStartError extends Error {}

@@ -1,7 +1,7 @@
 // Runs the seeds of one workload. `npm run sim:salvage -- --seeds 1000` runs many.
 import { beforeAll, expect, test } from 'vitest'
-import { describeWithEtcd } from '../../support/real-etcd.js'
-import { repetitions } from '../../support/repetitions.js'
+import { repetitions } from '../../support/runner/repetitions.js'
+import { describeWithEtcd } from '../../support/servers/real-etcd.js'
 import { simulateSalvage, workloadOfSeed } from './simulation.js'
 import { describeSeed } from './summary.js'
 import { type Recording, recordWorkload } from './workload/record.js'

@@ -2,7 +2,7 @@
 import assert from 'node:assert'
 import { chmodSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import type { Connection } from '../../../src/connection/connection.js'
-import { eventually } from '../../support/cluster.js'
+import { eventually } from '../../support/servers/cluster.js'
 import { bytes, callOptions, type Drill, retry } from './drill.js'
 import {
   enableAuth,

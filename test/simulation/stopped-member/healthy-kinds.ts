@@ -1,6 +1,6 @@
 // This module lists the histories of a healthy member, on which `doctor --from` must not fail.
 import { readdirSync, rmSync } from 'node:fs'
-import { eventually } from '../../support/cluster.js'
+import { eventually } from '../../support/servers/cluster.js'
 import { bytes, callOptions, type Drill, retry } from './drill.js'
 import type { Kind } from './kind.js'
 import { type Member, password } from './member.js'

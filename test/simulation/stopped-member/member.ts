@@ -3,8 +3,8 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import type { Connection } from '../../../src/connection/connection.js'
 import { connected } from '../../connection/connecting.js'
-import { eventually } from '../../support/cluster.js'
-import { freePorts } from '../../support/free-ports.js'
+import { freePorts } from '../../support/network/free-ports.js'
+import { eventually } from '../../support/servers/cluster.js'
 
 /** The command that starts a server, such as `['etcd']`. */
 export type Program = readonly string[]

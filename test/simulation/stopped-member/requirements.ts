@@ -1,5 +1,5 @@
 // This module decides whether a kind can run on this machine and with these programs.
-import { readEtcdVersion } from '../../support/etcd-version.js'
+import { readEtcdVersion } from '../../support/servers/etcd-version.js'
 import type { Programs } from './drill.js'
 import type { Kind } from './kind.js'
 

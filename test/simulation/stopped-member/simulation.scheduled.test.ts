@@ -1,6 +1,6 @@
 // Runs one seed of the quickest kinds. `npm run sim:stopped-member` runs all kinds.
 import { expect, test } from 'vitest'
-import { describeWithEtcd } from '../../support/real-etcd.js'
+import { describeWithEtcd } from '../../support/servers/real-etcd.js'
 import { findSkipReason, minorVersionOf } from './requirements.js'
 import { kinds, simulateKind } from './simulation.js'
 

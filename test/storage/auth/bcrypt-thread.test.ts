@@ -11,7 +11,7 @@ import {
 } from '../../../src/storage/auth/bcrypt-thread.js'
 import { PasswordHasher } from '../../../src/storage/auth/password.js'
 import { captureLog } from '../../support/capture-log.js'
-import { createManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
 
 // This vector is published with jBCrypt.
 const password = 'abcdefghijklmnopqrstuvwxyz'

@@ -3,7 +3,7 @@
 import { createHmac, createPublicKey, generateKeyPairSync, type KeyObject } from 'node:crypto'
 import { describe, expect, test } from 'vitest'
 import { type JwtOptions, JwtTokens } from '../../../src/storage/auth/jwt.js'
-import { createManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
 
 const login = { user: 'ann', tokenPrefix: '', index: 42, revision: 7 }
 const rsa = generateKeyPairSync('rsa', { modulusLength: 2048 })

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { systemRandom } from '../../../src/platform/random.js'
 import { PasswordError, PasswordHasher } from '../../../src/storage/auth/password.js'
-import { repetitions } from '../../support/repetitions.js'
+import { repetitions } from '../../support/runner/repetitions.js'
 
 const passwords = new PasswordHasher(5, systemRandom)
 

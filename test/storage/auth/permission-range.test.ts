@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest'
 import { Permission_Type as Type } from '../../../src/protocol/etcd/gen/auth.js'
 import { buildPermittedKeys, isGrantable } from '../../../src/storage/auth/permission-range.js'
 import { bytes } from '../../support/bytes.js'
-import { repetitions } from '../../support/repetitions.js'
+import { repetitions } from '../../support/runner/repetitions.js'
 
 const { READ, WRITE, READWRITE } = Type
 const permission = ([key, end]: readonly [string, string], permType: Type = READWRITE) => ({

@@ -7,7 +7,7 @@ import { PasswordHasher } from '../../../src/storage/auth/password.js'
 import { AuthStore } from '../../../src/storage/auth/store.js'
 import { SimpleTokens } from '../../../src/storage/auth/token.js'
 import { bytes } from '../../support/bytes.js'
-import { createManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
 
 const { READ, WRITE, READWRITE } = Type
 const permission = (key: string, end = '', permType: Type = READWRITE) => ({

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { systemRandom } from '../../../src/platform/random.js'
 import { SimpleTokens } from '../../../src/storage/auth/token.js'
-import { createManualClock } from '../../support/manual-clock.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
 
 function createTokens() {
   const clock = createManualClock()

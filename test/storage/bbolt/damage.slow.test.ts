@@ -8,7 +8,7 @@ import { writeMeta } from '../../../src/storage/bbolt/meta.js'
 import { pageFlag, writePageHeader } from '../../../src/storage/bbolt/page.js'
 import { planDatabase } from '../../../src/storage/bbolt/writer.js'
 import { CorruptionError } from '../../../src/storage/errors.js'
-import { repetitions } from '../../support/repetitions.js'
+import { repetitions } from '../../support/runner/repetitions.js'
 import { sweepOffsets } from '../sweep.js'
 import { inMemoryFiles, numberedItems, readContents } from './databases.js'
 

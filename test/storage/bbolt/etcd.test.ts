@@ -8,9 +8,13 @@ import { openDatabase } from '../../../src/storage/bbolt/reader.js'
 import { type Bucket, saveDatabase, type WriteOptions } from '../../../src/storage/bbolt/writer.js'
 import { crc32c } from '../../../src/storage/crc32c.js'
 import { encodeRevision } from '../../../src/storage/schema.js'
-import { isEtcdSince, needsSnapshotTool, runSnapshotTool } from '../../support/etcd-version.js'
-import { describeWithEtcd } from '../../support/real-etcd.js'
-import { repetitions } from '../../support/repetitions.js'
+import { repetitions } from '../../support/runner/repetitions.js'
+import {
+  isEtcdSince,
+  needsSnapshotTool,
+  runSnapshotTool,
+} from '../../support/servers/etcd-version.js'
+import { describeWithEtcd } from '../../support/servers/real-etcd.js'
 import { bucketsArbitrary, files, numberedItems, temporaryDir } from './databases.js'
 
 async function etcdctlStatus(file: string) {

@@ -15,7 +15,7 @@ import {
   saveDatabase,
   type WriteOptions,
 } from '../../../src/storage/bbolt/writer.js'
-import { repetitions } from '../../support/repetitions.js'
+import { repetitions } from '../../support/runner/repetitions.js'
 import {
   bucketsArbitrary,
   contentsOf,

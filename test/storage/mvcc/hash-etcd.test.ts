@@ -7,8 +7,8 @@
 import fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Store } from '../../../src/storage/mvcc/store.js'
-import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/real-etcd.js'
-import { repetitions } from '../../support/repetitions.js'
+import { repetitions } from '../../support/runner/repetitions.js'
+import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
 
 let etcd: RealEtcd | undefined
 

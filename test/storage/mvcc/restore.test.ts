@@ -5,7 +5,7 @@ import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'
 import { CorruptionError } from '../../../src/storage/errors.js'
 import { type BucketRecord, type RestoreOptions, Store } from '../../../src/storage/mvcc/store.js'
 import { encodeRevision } from '../../../src/storage/schema.js'
-import { repetitions } from '../../support/repetitions.js'
+import { repetitions } from '../../support/runner/repetitions.js'
 import { bucketRecord } from './bucket-record.js'
 
 interface KeyValueSpec {

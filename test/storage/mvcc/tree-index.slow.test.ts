@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { KeyIndex, StoredRecord } from '../../../src/storage/mvcc/key-index.js'
 import { SlabBlock } from '../../../src/storage/mvcc/slab.js'
 import { openEnd, TreeIndex } from '../../../src/storage/mvcc/tree-index.js'
-import { repetitions } from '../../support/repetitions.js'
+import { repetitions } from '../../support/runner/repetitions.js'
 
 const emptyLocation = { block: new SlabBlock(0), offset: 0, size: 0 }
 let revision = 1

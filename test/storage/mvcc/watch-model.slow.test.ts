@@ -8,7 +8,7 @@ import type { WatchBatch, WatchEvent } from '../../../src/storage/mvcc/watch-eve
 import { WatchHub } from '../../../src/storage/mvcc/watch-hub.js'
 import { WatchStream } from '../../../src/storage/mvcc/watch-stream.js'
 import { bytes } from '../../support/bytes.js'
-import { repetitions } from '../../support/repetitions.js'
+import { repetitions } from '../../support/runner/repetitions.js'
 import { Model, type Version, type Write } from './model.js'
 import { randomWrite } from './random-write.js'
 

@@ -8,8 +8,8 @@ import { expect, test } from 'vitest'
 import type { Entry, HardState } from '../../../src/protocol/etcd/gen/raft.js'
 import { DataDirError, NoSpaceError, WalBrokenError } from '../../../src/storage/errors.js'
 import { createWal, openWal, type Wal } from '../../../src/storage/wal/open.js'
-import { PowerFailure, seededRandom } from '../../support/fake-files.js'
-import { repetitions } from '../../support/repetitions.js'
+import { PowerFailure, seededRandom } from '../../support/disks/fake-files.js'
+import { repetitions } from '../../support/runner/repetitions.js'
 import { type Disk, dir, emptyDisk, entry, metadata, origin } from './small-log.js'
 
 /**

@@ -7,7 +7,7 @@ import { Entry } from '../../../src/protocol/etcd/gen/raft.js'
 import { CorruptionError } from '../../../src/storage/errors.js'
 import { openWal } from '../../../src/storage/wal/open.js'
 import { readWal, readWalSnapshots } from '../../../src/storage/wal/reader.js'
-import { repetitions } from '../../support/repetitions.js'
+import { repetitions } from '../../support/runner/repetitions.js'
 import { sweepOffsets } from '../sweep.js'
 import {
   dir,

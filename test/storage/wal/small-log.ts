@@ -5,7 +5,7 @@ import type { Entry, HardState } from '../../../src/protocol/etcd/gen/raft.js'
 import { createWal } from '../../../src/storage/wal/open.js'
 import { readFrameHeader } from '../../../src/storage/wal/record.js'
 import type { WalOptions } from '../../../src/storage/wal/segment.js'
-import { FakeFiles, seededRandom } from '../../support/fake-files.js'
+import { FakeFiles, seededRandom } from '../../support/disks/fake-files.js'
 
 export const dir = '/data/member/wal'
 export const metadata = { nodeId: 0x8e9e05c52164694dn, clusterId: 0xcdf818194e3a8c32n }

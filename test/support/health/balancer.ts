@@ -1,8 +1,8 @@
 // This module runs a TCP load balancer on loopback, which connects to each member in turn.
 import { once } from 'node:events'
 import net from 'node:net'
-import type { ClusterMember } from '../cluster.js'
-import { freePorts } from '../free-ports.js'
+import { freePorts } from '../network/free-ports.js'
+import type { ClusterMember } from '../servers/cluster.js'
 
 export async function startBalancer(members: readonly ClusterMember[]) {
   const sockets = new Set<net.Socket>()

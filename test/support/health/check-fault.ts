@@ -3,8 +3,13 @@
 // then returns the same keys, including the written ones.
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type ClusterMember, waitForLeader, waitForSameHash, withMember } from '../cluster.js'
-import { seededRandom } from '../cutting-proxy.js'
+import { seededRandom } from '../network/cutting-proxy.js'
+import {
+  type ClusterMember,
+  waitForLeader,
+  waitForSameHash,
+  withMember,
+} from '../servers/cluster.js'
 import { startBalancer } from './balancer.js'
 import { type Fault, initialKeys } from './faults.js'
 import { callOptions, PartitionableCluster } from './partitionable-cluster.js'

@@ -7,8 +7,8 @@
 // and every other failure or health warning of `doctor`, is a false alarm.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connected } from '../../connection/connecting.js'
-import { type ClusterMember, waitForLeader, withMember } from '../cluster.js'
-import { seededRandom } from '../cutting-proxy.js'
+import { seededRandom } from '../network/cutting-proxy.js'
+import { type ClusterMember, waitForLeader, withMember } from '../servers/cluster.js'
 import { callOptions, PartitionableCluster } from './partitionable-cluster.js'
 import { runDoctor, runStatus } from './verdicts.js'
 

@@ -3,7 +3,7 @@
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { AlarmRequest_AlarmAction, AlarmType } from '../../../src/protocol/etcd/gen/rpc.js'
-import { type ClusterMember, eventually, withMember } from '../cluster.js'
+import { type ClusterMember, eventually, withMember } from '../servers/cluster.js'
 import { callOptions, type PartitionableCluster } from './partitionable-cluster.js'
 
 export interface FaultTargets {

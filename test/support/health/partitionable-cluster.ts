@@ -4,6 +4,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import net from 'node:net'
 import type { Connection } from '../../../src/connection/connection.js'
+import { freePorts } from '../network/free-ports.js'
 import {
   type ClusterMember,
   createProcessCluster,
@@ -12,8 +13,7 @@ import {
   type Program,
   waitForLeader,
   withMember,
-} from '../cluster.js'
-import { freePorts } from '../free-ports.js'
+} from '../servers/cluster.js'
 
 export const callOptions = { deadlineMs: 5000 }
 

@@ -1,7 +1,7 @@
 // This module runs the guide's continuous backup, and waits for it and for compactions.
 import assert from 'node:assert/strict'
 import { parse } from 'yaml'
-import { eventually } from '../cluster.js'
+import { eventually } from '../servers/cluster.js'
 import type { ControlPlane } from './control-plane.js'
 import { codeBlocks } from './manual.js'
 

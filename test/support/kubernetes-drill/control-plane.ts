@@ -9,9 +9,9 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { shellQuote } from '../../../src/cli/framework/hints/shell-quote.js'
-import { eventually } from '../cluster.js'
-import { freePorts } from '../free-ports.js'
-import { programArgv } from '../program.js'
+import { freePorts } from '../network/free-ports.js'
+import { programArgv } from '../programs/program.js'
+import { eventually } from '../servers/cluster.js'
 
 interface Ports {
   readonly client: number

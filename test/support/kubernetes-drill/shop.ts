@@ -1,7 +1,7 @@
 // This module creates the drill's namespace, `shop`, with every kind of state that a restore can
 // lose. No node exists, so Pods stay Pending, and the drill itself ends the Job's Pod.
 import { randomBytes } from 'node:crypto'
-import { eventually } from '../cluster.js'
+import { eventually } from '../servers/cluster.js'
 import { waitForCompaction } from './backup.js'
 import type { ControlPlane } from './control-plane.js'
 import { listObjects, object, send } from './objects.js'

@@ -1,7 +1,7 @@
 // This module checks one situation: it creates it, requires the expected finding and no other,
 // executes the remedy exactly as it is printed, and requires that the finding is then gone.
 import assert from 'node:assert/strict'
-import type { Program } from '../cluster.js'
+import type { Program } from '../servers/cluster.js'
 import { type CommandRunner, commandLinesOf, formatCommandLine } from './command-runners.js'
 import {
   type CreatedSituation,

@@ -3,8 +3,8 @@
 import { execFile } from 'node:child_process'
 import { shellQuote } from '../../../src/cli/framework/hints/shell-quote.js'
 import { run } from '../../cli/framework/run.js'
-import { programArgv } from '../program.js'
-import type { ProcessResult } from '../server-process.js'
+import { programArgv } from '../programs/program.js'
+import type { ProcessResult } from '../servers/server-process.js'
 
 /** Runs a line of tsctl commands that are joined by `&&`. */
 export type CommandRunner = (

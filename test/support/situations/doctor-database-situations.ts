@@ -4,7 +4,7 @@ import type { Connection } from '../../../src/connection/connection.js'
 import { prefixRange } from '../../../src/protocol/etcd/key-range.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import { withContexts } from '../../cli/framework/contexts/with-contexts.js'
-import { eventually, waitForLeader, withMember } from '../cluster.js'
+import { eventually, waitForLeader, withMember } from '../servers/cluster.js'
 import { doctorArgs as args, enableAuth } from './doctor-situations.js'
 import type { Situation, SituationResources } from './situation.js'
 

@@ -1,10 +1,10 @@
 // This module has the situations of `doctor` that concern members, logins and stored values.
 import type { Connection } from '../../../src/connection/connection.js'
 import { prefixRange } from '../../../src/protocol/etcd/key-range.js'
-import { waitForLeader } from '../cluster.js'
-import { freePorts } from '../free-ports.js'
-import { knownWriters, startLoad } from '../known-load.js'
-import { slowSyncWrapper } from '../slow-disk.js'
+import { slowSyncWrapper } from '../disks/slow-disk.js'
+import { freePorts } from '../network/free-ports.js'
+import { waitForLeader } from '../servers/cluster.js'
+import { knownWriters, startLoad } from '../workloads/known-load.js'
 import type { Situation } from './situation.js'
 
 /** A member that is slow only because of other work on the machine must not count as down. */

@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import http2 from 'node:http2'
 import { WatchRequest } from '../../../src/protocol/etcd/gen/rpc.js'
-import { eventually } from '../cluster.js'
+import { eventually } from '../servers/cluster.js'
 
 function openCall(endpoint: string, method: string) {
   const session = http2.connect(`http://${endpoint}`).on('error', () => {})

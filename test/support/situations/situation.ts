@@ -9,7 +9,7 @@ import {
   type Program,
   startProcessCluster,
   waitForLeader,
-} from '../cluster.js'
+} from '../servers/cluster.js'
 
 export interface Situation {
   readonly name: string

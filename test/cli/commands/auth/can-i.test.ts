@@ -1,8 +1,8 @@
 // Tests `auth can-i`: it reports the server's decision even for a user who may not read roles, and
 // it changes nothing.
 import { describe, expect, test } from 'vitest'
-import { startEmbedded } from '../../../support/embedded.js'
-import { describeWithEtcd, startRealEtcd } from '../../../support/real-etcd.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
+import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
 import { run } from '../../framework/run.js'
 
 async function checkCanI(endpoint: string): Promise<void> {

@@ -1,7 +1,7 @@
 // Tests `auth who-can`: it lists exactly the users and roles that have a permission, with the
 // grants that provide it.
 import { expect, test } from 'vitest'
-import { startEmbedded } from '../../../support/embedded.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
 import { run } from '../../framework/run.js'
 
 test('lists the users and roles that have a permission, with their grants', async () => {

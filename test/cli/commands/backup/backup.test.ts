@@ -21,7 +21,7 @@ import { silentLog } from '../../../../src/platform/log.js'
 import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
 import { startTestAgent } from '../../../data/backup/test-agent.js'
 import { open } from '../../../data/keyspace/sample-history.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { run } from '../../framework/run.js'
 
 let server: EmbeddedServer

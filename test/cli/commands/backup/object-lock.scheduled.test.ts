@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { HeadObjectCommand, ListObjectVersionsCommand } from '@aws-sdk/client-s3'
 import { expect, onTestFinished, test } from 'vitest'
-import { describeWithS3, minioKmsKey, startS3Server } from '../../../support/s3-server.js'
+import { describeWithS3, minioKmsKey, startS3Server } from '../../../support/s3/s3-server.js'
 import { lastLine, run } from '../../framework/run.js'
 import { url, useBucketAgent } from './bucket-agent.js'
 

@@ -9,7 +9,7 @@ import { systemFiles } from '../../../../src/platform/files/files.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import { connected } from '../../../connection/connecting.js'
 import { startTestAgent } from '../../../data/backup/test-agent.js'
-import { startEmbedded } from '../../../support/embedded.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
 import { run } from '../../framework/run.js'
 
 const loss = 'the cluster has lost its data and started empty'

@@ -1,6 +1,6 @@
 // Tests `check datascale` on a real etcd. Its smallest workload writes 10,000 keys.
 import { expect, test } from 'vitest'
-import { describeWithEtcd, startRealEtcd } from '../../../support/real-etcd.js'
+import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
 import { run } from '../../framework/run.js'
 
 describeWithEtcd('check on a real etcd', () => {

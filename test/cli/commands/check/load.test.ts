@@ -3,7 +3,7 @@
 import { setImmediate } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { type LoadOptions, runLoad } from '../../../../src/cli/commands/check/load.js'
-import { createManualClock } from '../../../support/manual-clock.js'
+import { createManualClock } from '../../../support/clocks/manual-clock.js'
 
 const neverAborted = new AbortController().signal
 

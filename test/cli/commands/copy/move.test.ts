@@ -6,8 +6,8 @@ import {
   type Drop,
   type DroppingProxy,
   startDroppingProxy,
-} from '../../../support/dropping-proxy.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+} from '../../../support/network/dropping-proxy.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { type ContextsFixture, withContexts } from '../../framework/contexts/with-contexts.js'
 import type { Run, RunOptions } from '../../framework/run.js'
 

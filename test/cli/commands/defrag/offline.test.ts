@@ -1,6 +1,6 @@
 // Tests `defrag --data-dir` and `migrate`, which work on the database of a stopped member.
 import { describe, expect, test } from 'vitest'
-import { startEmbedded } from '../../../support/embedded.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
 import { lastLine, type Run, run } from '../../framework/run.js'
 
 const etcdutl = (...args: string[]): Promise<Run> => run(args, { program: 'etcdutl' })

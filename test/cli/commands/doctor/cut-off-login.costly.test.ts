@@ -1,8 +1,8 @@
 // Tests the reports about a cluster with a password, of which one member is cut off from its peers.
 import { expect, test } from 'vitest'
 import { startCluster } from '../../../../src/sdk/test-server/cluster.js'
-import { eventually } from '../../../support/cluster.js'
-import { ignoreStalls } from '../../../support/stalls.js'
+import { ignoreStalls } from '../../../support/clocks/stalls.js'
+import { eventually } from '../../../support/servers/cluster.js'
 import { run } from '../../framework/run.js'
 
 ignoreStalls()

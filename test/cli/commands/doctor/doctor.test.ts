@@ -3,8 +3,8 @@
 import { describe, expect, test } from 'vitest'
 import { diagnosisSteps } from '../../../../src/connection/diagnosis/diagnosis.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
-import { startDroppingProxy } from '../../../support/dropping-proxy.js'
-import { ignoreStalls } from '../../../support/stalls.js'
+import { ignoreStalls } from '../../../support/clocks/stalls.js'
+import { startDroppingProxy } from '../../../support/network/dropping-proxy.js'
 import { run } from '../../framework/run.js'
 
 ignoreStalls()

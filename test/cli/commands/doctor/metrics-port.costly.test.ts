@@ -6,8 +6,8 @@ import net from 'node:net'
 import tls from 'node:tls'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ScenarioResources } from '../../../connection/diagnosis/scenario.js'
-import { ignoreStalls } from '../../../support/stalls.js'
-import { tlsFixture } from '../../../support/tls-fixture.js'
+import { ignoreStalls } from '../../../support/clocks/stalls.js'
+import { tlsFixture } from '../../../support/network/tls-fixture.js'
 import { run } from '../../framework/run.js'
 
 ignoreStalls()

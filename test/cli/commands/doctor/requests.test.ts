@@ -5,7 +5,7 @@ import {
   checkLatency,
   checkLogin,
 } from '../../../../src/cli/commands/doctor/requests.js'
-import { createManualClock } from '../../../support/manual-clock.js'
+import { createManualClock } from '../../../support/clocks/manual-clock.js'
 
 const roundTripMs = 600
 

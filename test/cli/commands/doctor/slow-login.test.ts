@@ -6,7 +6,7 @@ import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
 import { explanationPattern } from '../../../connection/diagnosis/explanation-patterns.js'
 import { startFakeServer, status } from '../../../connection/fake-server.js'
-import { ignoreStalls } from '../../../support/stalls.js'
+import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import { type RunOptions, run } from '../../framework/run.js'
 
 ignoreStalls()

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { ContextError } from '../../../../src/platform/abort/context-error.js'
 import { RpcError, Status } from '../../../../src/protocol/grpc/status.js'
-import { freePorts } from '../../../support/free-ports.js'
+import { freePorts } from '../../../support/network/free-ports.js'
 import { run } from '../../framework/run.js'
 
 test('waits for the response of an HTTP/2 proxy without a server', async () => {

@@ -2,8 +2,8 @@
 // and diagnose connection failures as every other command does.
 import { expect, test } from 'vitest'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
-import { freePorts } from '../../../support/free-ports.js'
-import { ignoreStalls } from '../../../support/stalls.js'
+import { ignoreStalls } from '../../../support/clocks/stalls.js'
+import { freePorts } from '../../../support/network/free-ports.js'
 import { run } from '../../framework/run.js'
 
 ignoreStalls()

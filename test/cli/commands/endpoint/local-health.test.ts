@@ -3,8 +3,8 @@
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterAll, expect, test } from 'vitest'
-import { startProcessCluster } from '../../../support/cluster.js'
-import { freePorts } from '../../../support/free-ports.js'
+import { freePorts } from '../../../support/network/free-ports.js'
+import { startProcessCluster } from '../../../support/servers/cluster.js'
 import { run } from '../../framework/run.js'
 
 const localHealthArgs = ['endpoint', 'health', '--local']

@@ -11,7 +11,7 @@ import {
   type BackedUpCluster,
   startBackedUpCluster,
 } from '../../../data/keyspace/deleted/backed-up-cluster.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 import { type ContextCli, createContextCli } from './context-cli.js'
 
 let cluster: BackedUpCluster

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { formatNames } from '../../../../src/cli/output/result.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { type RunOptions, run } from '../../framework/run.js'
 
 const binary = Buffer.from([...Array.from({ length: 256 }, (_, byte) => byte), 0x0a, 0x0a])

@@ -4,7 +4,7 @@ import { connect } from '../../../../src/connection/connect.js'
 import { ContextError } from '../../../../src/platform/abort/context-error.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import { frozenClock } from '../../../connection/timeout-clocks.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { failing, longTimeoutEnv, run } from '../../framework/run.js'
 
 let server: EmbeddedServer

@@ -5,9 +5,9 @@ import { X509Certificate } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { expect, test } from 'vitest'
-import { startEmbedded } from '../../../support/embedded.js'
-import { describeWithEtcd, startRealEtcd } from '../../../support/real-etcd.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
+import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
 import { run } from '../../framework/run.js'
 
 async function writeAsSeveralUsers(endpoint: string): Promise<void> {

@@ -1,7 +1,7 @@
 // Tests `import` on files as people have them: each gives the right keys, or an error that names
 // the cause.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { lastLine, run } from '../../framework/run.js'
 
 let server: EmbeddedServer

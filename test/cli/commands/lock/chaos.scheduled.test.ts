@@ -1,7 +1,7 @@
 // This test is a short run of scripts/chaos/lock.ts. `npm run check:install` repeats it with the
 // single executable.
 import { expect, test } from 'vitest'
-import { startEmbedded } from '../../../support/embedded.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
 import { runLockChaos } from './chaos.js'
 
 test('the built program never lets two jobs overlap under one lock', async ({ skip }) => {

@@ -9,14 +9,14 @@ import { existsSync } from 'node:fs'
 import { appendFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { eventually } from '../../../support/cluster.js'
-import { seededRandom, startCuttingProxy } from '../../../support/cutting-proxy.js'
-import { programArgv } from '../../../support/program.js'
+import { seededRandom, startCuttingProxy } from '../../../support/network/cutting-proxy.js'
+import { programArgv } from '../../../support/programs/program.js'
 import {
   isBlocking,
   openStalledOutput,
   stalledOutputKinds,
-} from '../../../support/stalled-output.js'
+} from '../../../support/programs/stalled-output.js'
+import { eventually } from '../../../support/servers/cluster.js'
 import { queueKeys } from '../queue-keys.js'
 
 /** Each worker reports that it runs, and then works until the directory of the run is removed. */

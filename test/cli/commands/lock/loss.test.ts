@@ -1,7 +1,7 @@
 // Tests when `watchForLoss` has a job terminated, and how much time it gives the job.
 import { expect, test } from 'vitest'
 import { watchForLoss } from '../../../../src/cli/commands/lock/loss.js'
-import { createManualClock } from '../../../support/manual-clock.js'
+import { createManualClock } from '../../../support/clocks/manual-clock.js'
 
 function watch(ttlMs: number) {
   const clock = createManualClock()

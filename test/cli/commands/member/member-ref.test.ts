@@ -1,6 +1,6 @@
 // Tests that commands accept a member name where etcdctl accepts only an ID.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { lastLine, run } from '../../framework/run.js'
 
 let server: EmbeddedServer

@@ -13,8 +13,8 @@ import { systemRandom } from '../../../../src/platform/random.js'
 import type { Clock } from '../../../../src/platform/time/clock.js'
 import { frozenClock, longTimeoutClock } from '../../../connection/timeout-clocks.js'
 import { type MemberReport, memberViews } from '../../../health/member-reports.js'
-import { startEmbedded } from '../../../support/embedded.js'
-import { freePorts } from '../../../support/free-ports.js'
+import { freePorts } from '../../../support/network/free-ports.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
 import { run } from '../../framework/run.js'
 
 /** The members are healthy, dead, a healthy learner, and the leader of another cluster. */

@@ -12,18 +12,18 @@ import { afterEach, expect, test } from 'vitest'
 import type { ConnectOptions } from '../../../../src/connection/connect.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import { RangeResponse, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
+import { skippingClock } from '../../../support/clocks/skipping-clock.js'
+import { freePorts } from '../../../support/network/free-ports.js'
+import { programCommand } from '../../../support/programs/program.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 import {
   eventually,
   type ProcessCluster,
   type Program,
   startProcessCluster,
   waitForLeader,
-} from '../../../support/cluster.js'
-import { freePorts } from '../../../support/free-ports.js'
-import { programCommand } from '../../../support/program.js'
-import { etcdSkipReason, skipsEtcd } from '../../../support/real-etcd.js'
-import { repetitions } from '../../../support/repetitions.js'
-import { skippingClock } from '../../../support/skipping-clock.js'
+} from '../../../support/servers/cluster.js'
+import { etcdSkipReason, skipsEtcd } from '../../../support/servers/real-etcd.js'
 import { withContexts } from '../../framework/contexts/with-contexts.js'
 import { lastLine, type Run, run } from '../../framework/run.js'
 

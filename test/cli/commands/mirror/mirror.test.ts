@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import { frozenClock } from '../../../connection/timeout-clocks.js'
 import { startMirroredServers } from '../../../data/mirror/mirrored-servers.js'
-import { freePorts } from '../../../support/free-ports.js'
+import { freePorts } from '../../../support/network/free-ports.js'
 import { run } from '../../framework/run.js'
 
 test.each([

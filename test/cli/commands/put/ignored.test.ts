@@ -1,7 +1,7 @@
 // `put greeting hello world` stores only `hello`, as etcdctl does. This tests that an interactive
 // user is warned.
 import { expect, test } from 'vitest'
-import { startEmbedded } from '../../../support/embedded.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
 import { liveRun } from '../../framework/live-run.js'
 import { run } from '../../framework/run.js'
 

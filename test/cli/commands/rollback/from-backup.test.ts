@@ -7,7 +7,7 @@ import { prefixRange } from '../../../../src/protocol/etcd/key-range.js'
 import { startTestAgent } from '../../../data/backup/test-agent.js'
 import { open } from '../../../data/keyspace/sample-history.js'
 import { temporaryDir } from '../../../storage/bbolt/databases.js'
-import { startEmbedded } from '../../../support/embedded.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
 import { run } from '../../framework/run.js'
 
 const spanCount = 30

@@ -5,7 +5,7 @@ import {
   type BackedUpCluster,
   startBackedUpCluster,
 } from '../../../data/keyspace/deleted/backed-up-cluster.js'
-import { startEmbedded } from '../../../support/embedded.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
 import { type RunOptions, run } from '../../framework/run.js'
 
 let cluster: BackedUpCluster

@@ -6,14 +6,14 @@ import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { TxnRequest } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { openEnd } from '../../../../src/protocol/etcd/key-order.js'
-import { withMember } from '../../../support/cluster.js'
 import {
   type Drop,
   type DroppingProxy,
   startDroppingProxy,
-} from '../../../support/dropping-proxy.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
-import { repetitions } from '../../../support/repetitions.js'
+} from '../../../support/network/dropping-proxy.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
+import { withMember } from '../../../support/servers/cluster.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { type Run, run } from '../../framework/run.js'
 
 let server: EmbeddedServer

@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { createInterface } from 'node:readline'
 import { expect, test } from 'vitest'
-import { programArgv } from '../../../support/program.js'
-import { startServerProcess } from '../../../support/server-process.js'
+import { programArgv } from '../../../support/programs/program.js'
+import { startServerProcess } from '../../../support/servers/server-process.js'
 
 type Line = Readonly<Record<string, unknown>>
 

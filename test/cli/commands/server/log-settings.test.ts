@@ -8,7 +8,7 @@ import { resolveLogConfig } from '../../../../src/cli/framework/log/log-settings
 import { createLineLog } from '../../../../src/platform/log.js'
 import { defaultsOf } from '../../../../src/server/setting.js'
 import { type LogSettings, logSettings } from '../../../../src/server/settings.js'
-import { startServerProcess } from '../../../support/server-process.js'
+import { startServerProcess } from '../../../support/servers/server-process.js'
 
 const plan = (settings: Partial<LogSettings>) =>
   resolveLogConfig({ ...defaultsOf(logSettings), ...settings })

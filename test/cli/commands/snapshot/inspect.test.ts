@@ -11,9 +11,9 @@ import {
   snapshotOf,
 } from '../../../data/snapshot/snapshot-files.js'
 import { inMemoryFiles } from '../../../storage/bbolt/databases.js'
-import { startEmbedded } from '../../../support/embedded.js'
-import { FakeFiles, seededRandom } from '../../../support/fake-files.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { FakeFiles, seededRandom } from '../../../support/disks/fake-files.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
 import { lastLine, type Run, run } from '../../framework/run.js'
 
 const snapshot = (...args: string[]): Promise<Run> => run(['snapshot', ...args])

@@ -13,7 +13,7 @@ import { systemFiles } from '../../../../src/platform/files/files.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import { addSnapshot, changesFrom } from '../../../data/backup/changes.js'
 import { recordedFile } from '../../../data/snapshot/snapshot-files.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 import { type RunOptions, run } from '../../framework/run.js'
 
 const start = Date.parse('2026-12-23T14:00:00Z')

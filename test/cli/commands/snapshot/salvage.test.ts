@@ -15,7 +15,7 @@ import {
   readSnapshot,
   zeroAround,
 } from '../../../data/salvage/member.js'
-import { isWindows, symlinkOrSkip } from '../../../support/other-systems.js'
+import { isWindows, symlinkOrSkip } from '../../../support/programs/other-systems.js'
 import { lastLine, run } from '../../framework/run.js'
 
 const salvage = (target: string, from: string, ...flags: string[]) =>

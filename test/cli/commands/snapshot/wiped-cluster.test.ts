@@ -8,7 +8,7 @@ import { createFolderStore } from '../../../../src/data/backup/store/store.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
 import { connected } from '../../../connection/connecting.js'
 import { startTestAgent } from '../../../data/backup/test-agent.js'
-import { startEmbedded } from '../../../support/embedded.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
 import { run } from '../../framework/run.js'
 
 test('rollback and copy need a history after a wipe, but not after a restore', async () => {

@@ -1,7 +1,7 @@
 // Tests the live screen of `tsctl top` on an emulated terminal, which throws if a line is too wide.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { eventually, withMember } from '../../../support/cluster.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { eventually, withMember } from '../../../support/servers/cluster.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { runOnTerminal } from '../../ui/terminal/terminal.js'
 import { createSteppedClock } from './stepped-top.js'
 

@@ -3,8 +3,8 @@ import { request } from 'node:http'
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { browserCommand } from '../../../../src/cli/commands/ui/browser.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
-import { startWebUiServer, type WebUiServer } from '../../../support/web-ui-server.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { startWebUiServer, type WebUiServer } from '../../../support/servers/web-ui-server.js'
 
 let server: EmbeddedServer
 let page: WebUiServer

@@ -1,7 +1,7 @@
 // Tests `wait` with --where and --prefix, on scripted reads and events.
 import { expect, test } from 'vitest'
 import { RangeResponse, WatchResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
-import { skippingClock } from '../../../support/skipping-clock.js'
+import { skippingClock } from '../../../support/clocks/skipping-clock.js'
 import { lastLine, run } from '../../framework/run.js'
 
 /** The state of each key. In a transaction, null deletes the key. */

@@ -7,8 +7,8 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
-import { startEmbedded } from '../../../support/embedded.js'
-import { programArgv } from '../../../support/program.js'
+import { programArgv } from '../../../support/programs/program.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
 
 const killCount = 20
 const writeCount = 500 * killCount

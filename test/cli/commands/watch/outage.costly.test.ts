@@ -2,7 +2,7 @@
 import { writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { temporaryDir } from '../../../storage/bbolt/databases.js'
-import { startEmbeddedCluster } from '../../../support/embedded-cluster.js'
+import { startEmbeddedCluster } from '../../../support/servers/embedded-cluster.js'
 import { liveRun } from '../../framework/live-run.js'
 import { run } from '../../framework/run.js'
 

@@ -6,9 +6,9 @@ import { ConnectionError } from '../../../../src/connection/errors.js'
 import { ContextError } from '../../../../src/platform/abort/context-error.js'
 import { MemberListResponse, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
-import { startEmbedded } from '../../../support/embedded.js'
-import { skippingClock } from '../../../support/skipping-clock.js'
-import { ignoreStalls } from '../../../support/stalls.js'
+import { skippingClock } from '../../../support/clocks/skipping-clock.js'
+import { ignoreStalls } from '../../../support/clocks/stalls.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
 import { longTimeoutEnv, type RunOptions, run } from '../run.js'
 
 ignoreStalls()

@@ -6,14 +6,14 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parseFastCommand } from '../../../../src/cli/fast-path/commands.js'
 import { Etcd } from '../../../../src/sdk/client/etcd.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
+import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import {
   type ForwardProxyServer,
   startConnectProxy,
   startSocksProxy,
-} from '../../../support/forward-proxies.js'
-import { freePorts } from '../../../support/free-ports.js'
-import { ignoreStalls } from '../../../support/stalls.js'
-import { tlsFixture } from '../../../support/tls-fixture.js'
+} from '../../../support/network/forward-proxies.js'
+import { freePorts } from '../../../support/network/free-ports.js'
+import { tlsFixture } from '../../../support/network/tls-fixture.js'
 import { withContexts } from '../contexts/with-contexts.js'
 import { type RunOptions, run } from '../run.js'
 

@@ -9,11 +9,15 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { createSelfSignedCertificate } from '../../../../src/server/tls/self-signed.js'
-import { createProcessCluster, eventually, type ProcessCluster } from '../../../support/cluster.js'
-import { findProgram } from '../../../support/find-program.js'
-import { freePorts } from '../../../support/free-ports.js'
-import { programArgv } from '../../../support/program.js'
-import { needsInstalled, skipWhen } from '../../../support/skipping.js'
+import { freePorts } from '../../../support/network/free-ports.js'
+import { findProgram } from '../../../support/programs/find-program.js'
+import { programArgv } from '../../../support/programs/program.js'
+import { needsInstalled, skipWhen } from '../../../support/runner/skipping.js'
+import {
+  createProcessCluster,
+  eventually,
+  type ProcessCluster,
+} from '../../../support/servers/cluster.js'
 
 // Only root has /usr/sbin on its PATH.
 const sshd = findProgram('sshd') ?? '/usr/sbin/sshd'

@@ -1,6 +1,6 @@
 // Tests where a command prints the password prompt.
 import { expect, test } from 'vitest'
-import { startEmbedded } from '../../../support/embedded.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
 import { run } from '../run.js'
 
 test.each([

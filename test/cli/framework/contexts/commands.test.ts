@@ -3,8 +3,8 @@ import { mkdir, mkdtemp, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
-import { freePorts } from '../../../support/free-ports.js'
+import { freePorts } from '../../../support/network/free-ports.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { lastLine, run } from '../run.js'
 
 let server: EmbeddedServer

@@ -4,7 +4,11 @@ import { chmod, lstat, mkdir, readdir, rm, stat, writeFile } from 'node:fs/promi
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { applyContextEdit } from '../../../../src/cli/framework/contexts/edit.js'
-import { isWindows, privateFileMode, symlinkOrSkip } from '../../../support/other-systems.js'
+import {
+  isWindows,
+  privateFileMode,
+  symlinkOrSkip,
+} from '../../../support/programs/other-systems.js'
 import { type ContextsFixture, connectOptionsFor, withContexts } from './with-contexts.js'
 
 const unixText = `# ours

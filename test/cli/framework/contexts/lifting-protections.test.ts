@@ -1,6 +1,6 @@
 // Tests that the hint after a refused deletion lifts exactly the protections that refuse it.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { withContexts } from './with-contexts.js'
 
 let server: EmbeddedServer

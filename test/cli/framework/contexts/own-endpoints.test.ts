@@ -10,7 +10,7 @@ import {
   formatCommandAtEndpoint,
   formatSuggestedCommand,
 } from '../../../../src/cli/framework/hints/suggested-command.js'
-import { tlsFixture } from '../../../support/tls-fixture.js'
+import { tlsFixture } from '../../../support/network/tls-fixture.js'
 import { run } from '../run.js'
 import { withContexts } from './with-contexts.js'
 

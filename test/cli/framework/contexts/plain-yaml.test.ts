@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { parseContextsDocument } from '../../../../src/cli/framework/contexts/document.js'
 import { applyContextEdit } from '../../../../src/cli/framework/contexts/edit.js'
 import { parsePlainYaml } from '../../../../src/cli/framework/contexts/plain-yaml.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 
 /** Returns the path of every key in `content`, and of a missing key below each. */
 const keyPaths = (content: unknown, path: string[] = []): string[][] => [

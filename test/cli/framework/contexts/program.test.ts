@@ -4,7 +4,7 @@ import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
-import { programArgv } from '../../../support/program.js'
+import { programArgv } from '../../../support/programs/program.js'
 import { longTimeoutEnv } from '../run.js'
 import { withContexts } from './with-contexts.js'
 

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { table } from '../../../../src/cli/commands/table.js'
 import { resolveCommand } from '../../../../src/cli/framework/arguments/resolve-command.js'
 import { globalFlags } from '../../../../src/cli/framework/flags/global-flags.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { type ContextsFixture, connectOptionsFor, withContexts } from '../contexts/with-contexts.js'
 
 /** Valid arguments, where `x` for each of them is not. DIR is a temporary folder. */

@@ -11,10 +11,10 @@ import {
 } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { connected } from '../../../connection/connecting.js'
 import { respondInOrder, startFakeServer, status } from '../../../connection/fake-server.js'
-import { startCuttingProxy } from '../../../support/cutting-proxy.js'
-import { startEmbedded } from '../../../support/embedded.js'
-import { freePorts } from '../../../support/free-ports.js'
-import { createManualClock } from '../../../support/manual-clock.js'
+import { createManualClock } from '../../../support/clocks/manual-clock.js'
+import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
+import { freePorts } from '../../../support/network/free-ports.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
 import { liveRun } from '../live-run.js'
 
 /** Runs periodic checks a hundred times as often. */

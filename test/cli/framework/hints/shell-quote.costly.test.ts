@@ -8,7 +8,7 @@ import { argToBytes } from '../../../../src/cli/framework/arguments/argument.js'
 import { shellQuote } from '../../../../src/cli/framework/hints/shell-quote.js'
 import { formatAssignment } from '../../../../src/data/keyspace/export/env-variables.js'
 import { temporaryDir } from '../../../storage/bbolt/databases.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 
 test.each([
   ['/app/a=b', '/app/a=b', '/app/a=b'],

@@ -21,7 +21,7 @@ import {
   settingsAsUser,
 } from '../../../../src/cli/framework/hints/suggested-command.js'
 import type { ConnectOptions } from '../../../../src/connection/connect.js'
-import { splitWithShell } from '../../../support/split-with-shell.js'
+import { splitWithShell } from '../../../support/programs/split-with-shell.js'
 import { withContexts } from '../contexts/with-contexts.js'
 
 const contexts = await withContexts(`current: dev

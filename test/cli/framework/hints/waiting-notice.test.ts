@@ -1,7 +1,7 @@
 // These tests check the notices that a command prints when it has no result or is waiting. Only
 // interactive users may see them.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { runWithFastPath } from '../../fast-path/run.js'
 import { liveRun } from '../live-run.js'
 import { run } from '../run.js'

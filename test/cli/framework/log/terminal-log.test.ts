@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { formatReadyMessage } from '../../../../src/cli/commands/server.js'
 import { formatTerminalLogLine } from '../../../../src/cli/framework/log/terminal-log.js'
-import { freePorts } from '../../../support/free-ports.js'
+import { freePorts } from '../../../support/network/free-ports.js'
 import { liveRun } from '../../framework/live-run.js'
 
 test('formats a log line in the short form', () => {

@@ -1,7 +1,7 @@
 // Tests the --exit-code of `rollback`, `copy` and `import`, and that the advice for leased keys
 // says when it would delete a lock.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { run } from '../run.js'
 
 let server: EmbeddedServer

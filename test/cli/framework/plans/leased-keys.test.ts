@@ -17,8 +17,8 @@ import {
   type BackedUpCluster,
   startBackedUpCluster,
 } from '../../../data/keyspace/deleted/backed-up-cluster.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { type RunOptions, run } from '../run.js'
 
 let cluster: BackedUpCluster

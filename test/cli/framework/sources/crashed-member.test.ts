@@ -1,7 +1,7 @@
 // Tests that the readers of a data directory warn exactly when they leave out writes of its WAL.
 import { expect, test } from 'vitest'
 import { createMember, grant, puts } from '../../../data/salvage/member.js'
-import { startEmbedded } from '../../../support/embedded.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
 import { run } from '../run.js'
 
 const addRole = { auth_role_add: { name: 'reader' } }

@@ -19,8 +19,8 @@ import {
   type BackedUpCluster,
   startBackedUpCluster,
 } from '../../../data/keyspace/deleted/backed-up-cluster.js'
-import { eventually } from '../../../support/cluster.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
+import { eventually } from '../../../support/servers/cluster.js'
 import { type ContextsFixture, withContexts } from '../contexts/with-contexts.js'
 import { liveRun } from '../live-run.js'
 

@@ -8,7 +8,7 @@ import {
   startProgressLine,
   withSpinner,
 } from '../../../../src/cli/framework/terminal/progress-line.js'
-import { createManualClock } from '../../../support/manual-clock.js'
+import { createManualClock } from '../../../support/clocks/manual-clock.js'
 
 /** A fake terminal. If `isStopped` is set, writes complete only when the test calls `flush`. */
 class FakeTerminal {

@@ -9,7 +9,7 @@ import { createValueComparer } from '../../../../src/cli/output/changes/value-co
 import { formatRowList } from '../../../../src/cli/output/row-list.js'
 import { decodeValue } from '../../../../src/cli/output/text/decode.js'
 import { jsonTexts } from '../../../support/json-texts.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 
 /** Many of these look like another one, or like the escape of another one. */
 const fragments = fc.constantFrom(

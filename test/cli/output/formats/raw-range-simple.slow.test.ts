@@ -6,7 +6,7 @@ import { loadFormat } from '../../../../src/cli/output/format.js'
 import type { FormatName } from '../../../../src/cli/output/result.js'
 import { InvalidDataError } from '../../../../src/platform/operating-error.js'
 import { RangeResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 
 const data = fc.uint8Array({ maxLength: 40 }).map((bytes) => Buffer.from(bytes))
 const int64 = fc

@@ -13,7 +13,7 @@ import { loadDeclaredColumns } from '../../../../src/cli/framework/flags/row-fla
 import { columnTitle } from '../../../../src/cli/output/columns/column.js'
 import { resultColumns } from '../../../../src/cli/output/columns/result-columns.js'
 import { loadFormat } from '../../../../src/cli/output/format.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { startSyntheticBackup } from '../../../support/synthetic-backup.js'
 import { lastLine, run } from '../../framework/run.js'
 import { samples } from '../samples.js'

@@ -6,7 +6,7 @@ import { keyValueColumns } from '../../../../src/cli/output/columns/key-value-co
 import { formatRowList } from '../../../../src/cli/output/row-list.js'
 import { createRowQuery } from '../../../../src/cli/output/selection/row-query.js'
 import { jsonTexts } from '../../../support/json-texts.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 
 async function print(values: readonly string[], format: string, columns: string[], where = '') {
   const warnings: string[] = []

@@ -5,7 +5,7 @@ import fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
 import { drawStreaming, drawTable, drawWithLibrary } from '../../../../src/cli/output/tables/box.js'
 import { loadPaint, noPaint } from '../../../../src/cli/output/text/colors.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 
 const titles = ['KEY', 'HEALTH', 'ERROR']
 const unit = fc.constantFrom(...'ab |宽é\n', 'true', 'e\u0301', 'น้ำ', '👨\u200d👩\u200d👧', '🫠')

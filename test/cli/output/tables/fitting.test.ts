@@ -12,7 +12,7 @@ import { loadTerminal } from '../../../../src/cli/output/terminal.js'
 import { noPaint } from '../../../../src/cli/output/text/colors.js'
 import { textWidth, truncateText, wrapText } from '../../../../src/cli/output/text/text-width.js'
 import { frozenClock, longTimeoutClock } from '../../../connection/timeout-clocks.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { run } from '../../framework/run.js'
 
 let server: EmbeddedServer

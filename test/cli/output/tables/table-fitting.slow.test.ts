@@ -5,7 +5,7 @@ import stringWidth from 'string-width'
 import { expect, test } from 'vitest'
 import type { Column, ColumnFit } from '../../../../src/cli/output/columns/column.js'
 import { formatRowList } from '../../../../src/cli/output/row-list.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 
 const characters = [...'abcxyz/-:019', '漢', 'é', 'e\u0301', '😀', '👨\u200d👩\u200d👧', '🫠']
 const word = fc

@@ -1,8 +1,8 @@
 // These tests check that output is colored on a terminal, but not with NO_COLOR, with --color never
 // or when invoked as etcdctl. Color is never the only carrier of information.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
-import { ignoreStalls } from '../../../support/stalls.js'
+import { ignoreStalls } from '../../../support/clocks/stalls.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { run } from '../../framework/run.js'
 
 ignoreStalls()

@@ -7,8 +7,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import { encryptValue } from '../../../data/kubernetes/encrypted.js'
 import { encodeDataObject, jsonObject } from '../../../data/kubernetes/objects.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
-import { startWebUiServer, type WebUiServer } from '../../../support/web-ui-server.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { startWebUiServer, type WebUiServer } from '../../../support/servers/web-ui-server.js'
 
 const encryptionKey = { provider: 'aesgcm', name: 'one', secret: Buffer.alloc(32, 7) } as const
 

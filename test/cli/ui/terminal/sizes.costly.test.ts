@@ -16,9 +16,9 @@ import { Terminal } from '../../../../src/cli/ui/terminal/terminal.js'
 import { update } from '../../../../src/cli/ui/terminal/update.js'
 import { renderFrame } from '../../../../src/cli/ui/terminal/view.js'
 import { tsctl } from '../../../conformance/tools.js'
-import { startEmbedded } from '../../../support/embedded.js'
-import { repetitions } from '../../../support/repetitions.js'
-import { startWebUiServer, type WebUiServer } from '../../../support/web-ui-server.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
+import { startWebUiServer, type WebUiServer } from '../../../support/servers/web-ui-server.js'
 import { TerminalEmulator } from './terminal.js'
 
 const colorPaint = await loadPaint(true)

@@ -6,7 +6,7 @@ import { textWidth } from '../../../../src/cli/output/text/text-width.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
 import { systemRandom } from '../../../../src/platform/random.js'
 import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
-import { eventually } from '../../../support/cluster.js'
+import { eventually } from '../../../support/servers/cluster.js'
 import { longTimeoutEnv } from '../../framework/run.js'
 
 export interface Size {

@@ -2,9 +2,9 @@
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type RunningCluster, startCluster } from '../../../../src/sdk/test-server/cluster.js'
-import { describeWithBrowser, startBrowser } from '../../../support/browser.js'
-import { eventually } from '../../../support/cluster.js'
-import { startWebUiServer, type WebUiServer } from '../../../support/web-ui-server.js'
+import { describeWithBrowser, startBrowser } from '../../../support/programs/browser.js'
+import { eventually } from '../../../support/servers/cluster.js'
+import { startWebUiServer, type WebUiServer } from '../../../support/servers/web-ui-server.js'
 
 describeWithBrowser('a cluster', () => {
   let cluster: RunningCluster

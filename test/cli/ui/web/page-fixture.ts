@@ -6,10 +6,10 @@ import path from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect } from 'vitest'
 import { tsctl } from '../../../conformance/tools.js'
-import { startBrowser } from '../../../support/browser.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
+import { startBrowser } from '../../../support/programs/browser.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { startWebUiServer, type WebUiServer } from '../../../support/servers/web-ui-server.js'
 import { startSyntheticBackup } from '../../../support/synthetic-backup.js'
-import { startWebUiServer, type WebUiServer } from '../../../support/web-ui-server.js'
 
 /**
  * Gives each test of the calling suite the same keys, and a page that shows them. With

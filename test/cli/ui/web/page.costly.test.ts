@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest'
 import { connected } from '../../../connection/connecting.js'
 import { put } from '../../../data/backup/random-writes.js'
-import { describeWithBrowser } from '../../../support/browser.js'
+import { describeWithBrowser } from '../../../support/programs/browser.js'
 import { useWebPage } from './page-fixture.js'
 
 describeWithBrowser('the web UI', () => {

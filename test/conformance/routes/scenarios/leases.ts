@@ -1,6 +1,6 @@
 // The scenarios of leases, and of the commands that hold one.
 import { expect } from 'vitest'
-import { eventually } from '../../../support/cluster.js'
+import { eventually } from '../../../support/servers/cluster.js'
 import { type Scenario, withoutRenewals } from '../scenario.js'
 import type { Trial } from '../trial.js'
 import { appLease, timePattern, writeAppKeys } from './app-keys.js'

@@ -2,7 +2,7 @@
 import { expect } from 'vitest'
 import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
 import { AlarmRequest_AlarmAction, AlarmType } from '../../../../src/protocol/etcd/gen/rpc.js'
-import { eventually } from '../../../support/cluster.js'
+import { eventually } from '../../../support/servers/cluster.js'
 import { findLeader, type Member } from '../members.js'
 import { oldGrpcProxy, type Scenario, withoutMembers } from '../scenario.js'
 import type { Trial } from '../trial.js'

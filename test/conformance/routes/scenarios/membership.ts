@@ -1,8 +1,8 @@
 // The scenarios of the commands that list and change the members.
 import { expect } from 'vitest'
-import { eventually } from '../../../support/cluster.js'
-import { isEtcdSince } from '../../../support/etcd-version.js'
-import { freePorts } from '../../../support/free-ports.js'
+import { freePorts } from '../../../support/network/free-ports.js'
+import { eventually } from '../../../support/servers/cluster.js'
+import { isEtcdSince } from '../../../support/servers/etcd-version.js'
 import { noLogin } from '../logins.js'
 import { grpcProxy, type Scenario } from '../scenario.js'
 import type { Trial } from '../trial.js'

@@ -1,7 +1,7 @@
 // The scenarios of the terminal UI and the web UI.
 import { expect } from 'vitest'
-import { eventually } from '../../../support/cluster.js'
-import { createWebUiCaller } from '../../../support/web-ui-server.js'
+import { eventually } from '../../../support/servers/cluster.js'
+import { createWebUiCaller } from '../../../support/servers/web-ui-server.js'
 import { type Scenario, withoutMembers } from '../scenario.js'
 import type { Trial } from '../trial.js'
 import { writeAppKeys } from './app-keys.js'

@@ -1,6 +1,6 @@
 // This module derives the load that a command has caused from the calls that reached the members.
 import { LeaseGrantRequest, RangeRequest } from '../../../../src/protocol/etcd/gen/rpc.js'
-import type { RelayedCall } from '../../../support/slow-link.js'
+import type { RelayedCall } from '../../../support/network/slow-link.js'
 
 export interface Load {
   readonly logins: number

@@ -1,8 +1,9 @@
 // This module lists the settings in which a cluster is slow but alive, and starts their members.
-import { eventually, longElectionTimeoutFlag } from '../../../support/cluster.js'
-import { freePorts } from '../../../support/free-ports.js'
-import { createAgingDisk } from '../../../support/slow-disk.js'
-import type { LinkShape } from '../../../support/slow-link.js'
+
+import { createAgingDisk } from '../../../support/disks/slow-disk.js'
+import { freePorts } from '../../../support/network/free-ports.js'
+import type { LinkShape } from '../../../support/network/slow-link.js'
+import { eventually, longElectionTimeoutFlag } from '../../../support/servers/cluster.js'
 import type { Login } from '../logins.js'
 import { type Members, makeLeader, startMembers } from '../members.js'
 

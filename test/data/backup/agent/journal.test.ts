@@ -16,8 +16,8 @@ import { systemRandom } from '../../../../src/platform/random.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import type { Change } from '../../../../src/protocol/etcd/key-value-view.js'
 import { createBucket, stallable } from '../../../simulation/backup/storage.js'
-import { FakeBucket } from '../../../support/fake-bucket.js'
-import { FakeFiles, seededRandom } from '../../../support/fake-files.js'
+import { FakeFiles, seededRandom } from '../../../support/disks/fake-files.js'
+import { FakeBucket } from '../../../support/s3/fake-bucket.js'
 import { changesFrom } from '../changes.js'
 
 test('a fragmented revision counts once it is complete or the next one arrives, and a gap is detected', async () => {

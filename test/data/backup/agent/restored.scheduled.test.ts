@@ -10,9 +10,9 @@ import { systemFiles as files } from '../../../../src/platform/files/files.js'
 import { run } from '../../../cli/framework/run.js'
 import { credentials, fillEverything, readWholeState } from '../../../conformance/whole-state.js'
 import { connected } from '../../../connection/connecting.js'
-import { startEmbedded } from '../../../support/embedded.js'
-import { describeWithEtcd, startRealEtcd } from '../../../support/real-etcd.js'
-import { tlsFixture } from '../../../support/tls-fixture.js'
+import { tlsFixture } from '../../../support/network/tls-fixture.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
+import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
 import { startTestAgent } from '../test-agent.js'
 
 /** Returns the flags for TLS and for JWT tokens that are valid for two seconds. */

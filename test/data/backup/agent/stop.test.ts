@@ -12,7 +12,7 @@ import { SimulatedProcess } from '../../../simulation/backup/process.js'
 import { createBucket, stallable } from '../../../simulation/backup/storage.js'
 import { VirtualTime } from '../../../simulation/virtual-time.js'
 import { captureLog } from '../../../support/capture-log.js'
-import { seededRandom } from '../../../support/fake-files.js'
+import { seededRandom } from '../../../support/disks/fake-files.js'
 
 const outage = new BucketError('the bucket is down', { code: 'EAGAIN', isTransient: true })
 

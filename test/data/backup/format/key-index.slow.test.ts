@@ -20,10 +20,10 @@ import { KeyValue } from '../../../../src/protocol/etcd/gen/kv.js'
 import { type Change, KeyValueView } from '../../../../src/protocol/etcd/key-value-view.js'
 import { pageFlag, readPageHeader } from '../../../../src/storage/bbolt/page.js'
 import { encodeRevision } from '../../../../src/storage/schema.js'
-import { FakeFiles, seededRandom } from '../../../support/fake-files.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { FakeFiles, seededRandom } from '../../../support/disks/fake-files.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 import { database, snapshotOf, withDigest } from '../../snapshot/snapshot-files.js'
-import '../../../support/seed.js'
+import '../../../support/runner/seed.js'
 
 const identity = { history: 'h', clusterId: 'c' }
 

@@ -6,7 +6,7 @@ import { writeIndex } from '../../../../src/data/backup/format/key-index.js'
 import { planPrune, removePrunedFiles } from '../../../../src/data/backup/maintenance/prune.js'
 import { verifyBackup } from '../../../../src/data/backup/maintenance/verify.js'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
-import { FakeFiles, seededRandom } from '../../../support/fake-files.js'
+import { FakeFiles, seededRandom } from '../../../support/disks/fake-files.js'
 import { addSnapshot, changesFrom } from '../changes.js'
 
 const ids = { history: 'h', clusterId: 'c' }

@@ -10,8 +10,8 @@ import {
   segmentsBetween,
 } from '../../../../src/data/backup/read/changed-keys.js'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
-import { FakeFiles, seededRandom } from '../../../support/fake-files.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { FakeFiles, seededRandom } from '../../../support/disks/fake-files.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 import { changesFrom } from '../changes.js'
 
 const seeds = repetitions({ always: [3], all: [1, 2, 3] })

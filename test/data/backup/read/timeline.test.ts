@@ -5,7 +5,7 @@ import { readChain } from '../../../../src/data/backup/chain/chain.js'
 import type { RevisionSample } from '../../../../src/data/backup/format/segment-header.js'
 import { revisionAtTime } from '../../../../src/data/backup/read/timeline.js'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
-import { FakeFiles, seededRandom } from '../../../support/fake-files.js'
+import { FakeFiles, seededRandom } from '../../../support/disks/fake-files.js'
 import { changesFrom } from '../changes.js'
 
 const [history, cluster] = ['h1', 'c1']

@@ -18,9 +18,9 @@ import {
 import { silentLog } from '../../../../src/platform/log.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import { captureLog } from '../../../support/capture-log.js'
-import { FakeBucket } from '../../../support/fake-bucket.js'
-import { seededRandom } from '../../../support/fake-files.js'
-import { createManualClock } from '../../../support/manual-clock.js'
+import { createManualClock } from '../../../support/clocks/manual-clock.js'
+import { seededRandom } from '../../../support/disks/fake-files.js'
+import { FakeBucket } from '../../../support/s3/fake-bucket.js'
 import { changesFrom } from '../changes.js'
 
 const [history, cluster] = ['h1', 'c1']

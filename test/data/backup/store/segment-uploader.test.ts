@@ -8,8 +8,8 @@ import type { Bucket } from '../../../../src/data/s3/bucket.js'
 import { BucketError } from '../../../../src/data/s3/errors.js'
 import { Upload } from '../../../../src/data/s3/upload.js'
 import { silentLog } from '../../../../src/platform/log.js'
-import { FakeBucket } from '../../../support/fake-bucket.js'
-import { createManualClock } from '../../../support/manual-clock.js'
+import { createManualClock } from '../../../support/clocks/manual-clock.js'
+import { FakeBucket } from '../../../support/s3/fake-bucket.js'
 
 afterEach(() => vi.restoreAllMocks())
 

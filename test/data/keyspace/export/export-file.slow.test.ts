@@ -16,7 +16,7 @@ import {
 } from '../../../../src/data/keyspace/export/open-export.js'
 import { systemFiles as files } from '../../../../src/platform/files/files.js'
 import { openEnd } from '../../../../src/protocol/etcd/key-order.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 
 /** A file must be longer than the chunks of 256 KiB in which it is read. */
 const count = repetitions({ always: 3000, all: 4000 })

@@ -8,7 +8,7 @@ import {
   isIgnoredName,
   keyToFileNames,
 } from '../../../../src/data/keyspace/export/file-names.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 import { anyCharacter } from '../../documents/generated-text.js'
 
 const separator = Buffer.from('/')

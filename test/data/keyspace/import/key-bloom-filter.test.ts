@@ -1,7 +1,7 @@
 // Tests that the Bloom filter detects every duplicate key and has few false positives.
 import { expect, test } from 'vitest'
 import { KeyBloomFilter } from '../../../../src/data/keyspace/import/key-bloom-filter.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 
 const keyCount = repetitions({ always: 10_000, all: 100_000 })
 

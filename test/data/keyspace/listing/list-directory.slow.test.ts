@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest'
 import type { KeyDirectory } from '../../../../src/data/keyspace/key-directory.js'
 import { measureDirectory } from '../../../../src/data/keyspace/listing/directory-usage.js'
 import { listDirectory } from '../../../../src/data/keyspace/listing/list-directory.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 import { type ListedKeys, listedKeys } from '../listed-keys.js'
 
 const levelAt = (prefix: string, separator = '/'): KeyDirectory => ({

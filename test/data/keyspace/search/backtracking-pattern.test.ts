@@ -6,7 +6,7 @@ import { compileBacktrackingPattern } from '../../../../src/data/keyspace/search
 import { compileRegex } from '../../../../src/data/keyspace/search/pattern.js'
 import { parseRegex } from '../../../../src/data/keyspace/search/regex-syntax.js'
 import { SourceError } from '../../../../src/data/keyspace/sources/source.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 
 const compile = (expression: RegExp, reserveSteps?: number) =>
   compileBacktrackingPattern(expression, parseRegex(expression), reserveSteps)

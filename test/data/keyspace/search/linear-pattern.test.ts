@@ -4,7 +4,7 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { compileLinearPattern } from '../../../../src/data/keyspace/search/linear-pattern.js'
 import { compileGlob, compileRegex } from '../../../../src/data/keyspace/search/pattern.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 
 const atoms = [
   'a',

@@ -1,7 +1,7 @@
 // Tests the globs and regular expressions that users type on the command line.
 import { expect, test } from 'vitest'
 import { compileGlob, compileRegex } from '../../../../src/data/keyspace/search/pattern.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 
 test.each([
   ['*.json', 'a.json', 'ajson'],

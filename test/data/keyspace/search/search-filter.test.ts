@@ -7,7 +7,7 @@ import { compileGlob, compileRegex } from '../../../../src/data/keyspace/search/
 import { createMatcher, type Search } from '../../../../src/data/keyspace/search/search-filter.js'
 import { KeyValue } from '../../../../src/protocol/etcd/gen/kv.js'
 import { RangeResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 
 interface KeyAndValue {
   key: Buffer

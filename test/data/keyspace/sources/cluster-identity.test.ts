@@ -2,8 +2,12 @@
 import { expect, test } from 'vitest'
 import { reachSameCluster } from '../../../../src/data/keyspace/sources/cluster-identity.js'
 import { connected } from '../../../connection/connecting.js'
-import { startEmbedded } from '../../../support/embedded.js'
-import { describeWithEtcd, startGrpcProxy, startRealEtcd } from '../../../support/real-etcd.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
+import {
+  describeWithEtcd,
+  startGrpcProxy,
+  startRealEtcd,
+} from '../../../support/servers/real-etcd.js'
 import { open } from '../sample-history.js'
 
 test('servers with the same ID and client URLs are told apart by their revisions', async () => {

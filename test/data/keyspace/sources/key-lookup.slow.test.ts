@@ -16,7 +16,7 @@ import {
   RangeResponse,
 } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { RpcError, Status } from '../../../../src/protocol/grpc/status.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 import { listedKeys } from '../listed-keys.js'
 
 const numRuns = repetitions({ always: 12, all: 100 })

@@ -4,9 +4,9 @@ import { describe, expect, test } from 'vitest'
 import { WriteCounter } from '../../../../src/data/keyspace/writes/write-counter.js'
 import { delayMsMax, WriteWatch } from '../../../../src/data/keyspace/writes/write-watch.js'
 import { prefixRange } from '../../../../src/protocol/etcd/key-range.js'
-import { eventually, withMember } from '../../../support/cluster.js'
-import { startEmbedded } from '../../../support/embedded.js'
-import { createManualClock } from '../../../support/manual-clock.js'
+import { createManualClock } from '../../../support/clocks/manual-clock.js'
+import { eventually, withMember } from '../../../support/servers/cluster.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
 import { change, grouping } from './sample-changes.js'
 
 describe('the counter', () => {

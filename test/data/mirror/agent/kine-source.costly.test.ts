@@ -3,9 +3,9 @@
 import { expect, test } from 'vitest'
 import { liveRun } from '../../../cli/framework/live-run.js'
 import { run } from '../../../cli/framework/run.js'
-import { startEmbedded } from '../../../support/embedded.js'
-import { describeWithKine, startKine } from '../../../support/real-kine.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
+import { describeWithKine, startKine } from '../../../support/servers/real-kine.js'
 
 async function tsctl({ endpoint }: { endpoint: string }, line: string): Promise<string> {
   const argv = [`--endpoints=${endpoint}`, ...line.split(' ')]

@@ -1,6 +1,6 @@
 // Tests the mirror agent at the limit of the changes that one transaction can copy.
 import { expect, test } from 'vitest'
-import { ignoreStalls } from '../../../support/stalls.js'
+import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import { put } from '../../backup/random-writes.js'
 import { startMirroredServers } from '../mirrored-servers.js'
 

@@ -1,7 +1,7 @@
 // Tests the mirror agent on real connections. test/simulation/mirror/ covers its races and faults.
 import { expect, test } from 'vitest'
 import { liveRun } from '../../../cli/framework/live-run.js'
-import { startDelayingProxy } from '../../../support/delaying-proxy.js'
+import { startDelayingProxy } from '../../../support/network/delaying-proxy.js'
 import { startMirroredServers } from '../mirrored-servers.js'
 
 test.each([false, true])('a restart copies deletions (compacted: %s)', async (isCompacted) => {

@@ -5,7 +5,7 @@ import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { liveRun } from '../../../cli/framework/live-run.js'
 import { run } from '../../../cli/framework/run.js'
-import { describeWithEtcd, startRealEtcd } from '../../../support/real-etcd.js'
+import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
 
 describeWithEtcd('an agent whose passwords are rotated', () => {
   test('continues with the new passwords', async () => {

@@ -3,8 +3,8 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import { liveRun } from '../../../cli/framework/live-run.js'
-import { eventually } from '../../../support/cluster.js'
-import { startCuttingProxy } from '../../../support/cutting-proxy.js'
+import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
+import { eventually } from '../../../support/servers/cluster.js'
 import { startMirroredServers } from '../mirrored-servers.js'
 
 const hourMs = 3_600_000

@@ -2,9 +2,9 @@
 import assert from 'node:assert'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { eventually } from '../../../support/cluster.js'
-import { seededRandom } from '../../../support/cutting-proxy.js'
-import { programArgv } from '../../../support/program.js'
+import { seededRandom } from '../../../support/network/cutting-proxy.js'
+import { programArgv } from '../../../support/programs/program.js'
+import { eventually } from '../../../support/servers/cluster.js'
 import { checkRecordings, Recorder } from './recorder.js'
 import { cacert, call, type SecureCluster } from './secure-cluster.js'
 

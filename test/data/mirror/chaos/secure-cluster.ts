@@ -5,8 +5,8 @@ import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { run } from '../../../cli/framework/run.js'
 import { connected, defaults } from '../../../connection/connecting.js'
-import { eventually, startProcessCluster } from '../../../support/cluster.js'
-import { freePorts } from '../../../support/free-ports.js'
+import { freePorts } from '../../../support/network/free-ports.js'
+import { eventually, startProcessCluster } from '../../../support/servers/cluster.js'
 
 const projectFile = (name: string): string => path.join(import.meta.dirname, '../../../..', name)
 

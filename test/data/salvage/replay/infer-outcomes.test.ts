@@ -9,7 +9,7 @@ import { applyLoggedRequest, createReplayState } from '../../../../src/data/snap
 import { systemFiles as files } from '../../../../src/platform/files/files.js'
 import { systemRandom } from '../../../../src/platform/random.js'
 import { InternalRaftRequest } from '../../../../src/protocol/etcd/gen/raft_internal.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 import { createMember, del, grant, put, puts } from '../member.js'
 
 const ifModRevision = (key: string, revision: number, operation: object) => ({

@@ -1,7 +1,7 @@
 // Tests that a lost write is found, and that no healthy history is taken for one.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 import { compare, from, noDifference } from '../compare.js'
 import { alarm, compact, createMember, del, grant, put, puts } from '../member.js'
 

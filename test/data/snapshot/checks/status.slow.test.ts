@@ -11,7 +11,7 @@ import { crc32c } from '../../../../src/storage/crc32c.js'
 import { bucketNames, encodeRevision, metaKey } from '../../../../src/storage/schema.js'
 import { inMemoryFiles } from '../../../storage/bbolt/databases.js'
 import { sweepOffsets } from '../../../storage/sweep.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 import {
   database,
   readRecordedResults,

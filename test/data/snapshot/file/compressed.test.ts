@@ -9,8 +9,8 @@ import { unpackSnapshot } from '../../../../src/data/snapshot/file/compressed.js
 import * as library from '../../../../src/data/snapshot/public-api.js'
 import { type FileHandle, type Files, systemFiles } from '../../../../src/platform/files/files.js'
 import { lastLine, run } from '../../../cli/framework/run.js'
-import { repetitions } from '../../../support/repetitions.js'
-import { startScriptedS3 } from '../../../support/scripted-s3.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
+import { startScriptedS3 } from '../../../support/s3/scripted-s3.js'
 import { madeUpKeys } from '../../s3/test-settings.js'
 import { database, record, snapshotOf } from '../snapshot-files.js'
 

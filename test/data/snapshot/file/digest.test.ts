@@ -7,7 +7,7 @@ import { readDigest } from '../../../../src/data/snapshot/file/digest.js'
 import { hashOnThread } from '../../../../src/data/snapshot/file/hash-thread.js'
 import type { FileHandle } from '../../../../src/platform/files/files.js'
 import { files, inMemoryFiles, temporaryDir } from '../../../storage/bbolt/databases.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 import { withDigest } from '../snapshot-files.js'
 
 const mebibyte = 1024 * 1024

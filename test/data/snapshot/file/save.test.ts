@@ -10,7 +10,7 @@ import {
 } from '../../../../src/data/snapshot/file/save.js'
 import { type FileHandle, type Files, systemFiles } from '../../../../src/platform/files/files.js'
 import { temporaryDir } from '../../../storage/bbolt/databases.js'
-import { privateFileMode, symlinkOrSkip } from '../../../support/other-systems.js'
+import { privateFileMode, symlinkOrSkip } from '../../../support/programs/other-systems.js'
 import { blobsOf, withDigest } from '../snapshot-files.js'
 
 const files = systemFiles

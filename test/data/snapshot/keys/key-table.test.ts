@@ -2,7 +2,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { KeyTable } from '../../../../src/data/snapshot/keys/key-table.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 
 test('keeps the last number set for each key, as a Map does', () => {
   const entry = fc.tuple(fc.uint8Array({ maxLength: 6 }), fc.nat(255))

@@ -9,7 +9,7 @@ import { KeyValue } from '../../../../src/protocol/etcd/gen/kv.js'
 import type { Item } from '../../../../src/storage/bbolt/writer.js'
 import { encodeRevision } from '../../../../src/storage/schema.js'
 import { inMemoryFiles } from '../../../storage/bbolt/databases.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 import { database, record, snapshotOf } from '../snapshot-files.js'
 
 const key = fc.oneof(

@@ -3,7 +3,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { LazySortedKeys } from '../../../../src/data/snapshot/keys/lazy-key-sort.js'
-import '../../../support/seed.js'
+import '../../../support/runner/seed.js'
 
 /** A small alphabet, so that many keys are equal or share a prefix. */
 const key = fc.string({ unit: fc.constantFrom('a', 'b', '\u0000', '\u00ff'), maxLength: 8 })

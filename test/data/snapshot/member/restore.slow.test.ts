@@ -29,7 +29,7 @@ import {
   readContents,
   temporaryDir,
 } from '../../../storage/bbolt/databases.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 import { recordedFile, snapshotOf } from '../snapshot-files.js'
 
 const deps = { files: systemFiles, log: silentLog }

@@ -14,8 +14,12 @@ import type { DeepPartial, TxnRequest } from '../../../../src/protocol/etcd/gen/
 import { openEnd } from '../../../../src/protocol/etcd/key-order.js'
 import { TokenClient } from '../../../server/token-client.js'
 import { bytes } from '../../../support/bytes.js'
-import { copyLiveDataDir, type EmbeddedServer, startEmbedded } from '../../../support/embedded.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
+import {
+  copyLiveDataDir,
+  type EmbeddedServer,
+  startEmbedded,
+} from '../../../support/servers/embedded.js'
 import { open } from '../../keyspace/sample-history.js'
 
 /** The last lease is never granted. */

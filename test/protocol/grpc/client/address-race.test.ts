@@ -9,8 +9,8 @@ import { ProxyUrl, parseProxyUrl } from '../../../../src/connection/proxy/proxy-
 import { routeThrough } from '../../../../src/connection/proxy/tunnel.js'
 import { dial } from '../../../../src/protocol/grpc/client/dial.js'
 import { toDialError } from '../../../../src/protocol/grpc/client/dial-error.js'
-import { startSocksProxy } from '../../../support/forward-proxies.js'
-import { createManualClock } from '../../../support/manual-clock.js'
+import { createManualClock } from '../../../support/clocks/manual-clock.js'
+import { startSocksProxy } from '../../../support/network/forward-proxies.js'
 import {
   clientTls,
   deadPort,

@@ -7,7 +7,7 @@ import { describe, expect, test } from 'vitest'
 import { frameMessage } from '../../../../src/protocol/grpc/message-framing.js'
 import type { RpcError } from '../../../../src/protocol/grpc/status.js'
 import { sweepOffsets } from '../../../storage/sweep.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 import { frameBytes, literals, preface, readFrames } from '../h2/raw-peer.js'
 import { failure, open, rawServer } from '../harness.js'
 

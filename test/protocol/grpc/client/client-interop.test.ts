@@ -14,8 +14,8 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Channel } from '../../../../src/protocol/grpc/client/channel.js'
 import { frameMessage, frameMessages } from '../../../../src/protocol/grpc/message-framing.js'
-import { openPlainChannel } from '../../../support/open-plain-channel.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { openPlainChannel } from '../../../support/network/open-plain-channel.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 
 interface PeerConfig {
   settings: http2.Settings

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import type { ClientSession } from '../../../../src/protocol/grpc/client/client-session.js'
 import { Pool } from '../../../../src/protocol/grpc/client/pool.js'
-import { createManualClock } from '../../../support/manual-clock.js'
+import { createManualClock } from '../../../support/clocks/manual-clock.js'
 
 const sessionOn = (port: number) =>
   ({

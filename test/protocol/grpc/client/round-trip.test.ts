@@ -1,6 +1,6 @@
 // Tests what a channel reports as its round trip before the server has sent anything.
 import { expect, test } from 'vitest'
-import { createManualClock } from '../../../support/manual-clock.js'
+import { createManualClock } from '../../../support/clocks/manual-clock.js'
 import { open, rawServer } from '../harness.js'
 
 test.each([

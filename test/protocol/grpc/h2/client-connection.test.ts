@@ -1,7 +1,7 @@
 // Tests the HTTP/2 client connection against the rules of RFC 9113, frame by frame and without
 // sockets.
 import { describe, expect, test } from 'vitest'
-import { frameBytes, frameType } from '../../../support/raw-http2.js'
+import { frameBytes, frameType } from '../../../support/network/raw-http2.js'
 import {
   type ClientInMemory,
   clientInMemory,

@@ -7,7 +7,7 @@ import {
 import type { Http2ConnectionError } from '../../../../src/protocol/grpc/h2/frames.js'
 import type { HeaderField } from '../../../../src/protocol/grpc/h2/literals.js'
 import type { Stream } from '../../../../src/protocol/grpc/h2/stream.js'
-import { frameBytes, frameType, headerBlock } from '../../../support/raw-http2.js'
+import { frameBytes, frameType, headerBlock } from '../../../support/network/raw-http2.js'
 import { emptySettings, Wire } from './wire.js'
 
 export type ClientInMemory = ReturnType<typeof clientInMemory>

@@ -4,8 +4,8 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { frameMessages, MessageReader } from '../../../../src/protocol/grpc/message-framing.js'
-import { frameBytes, frameType, headerBlock } from '../../../support/raw-http2.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { frameBytes, frameType, headerBlock } from '../../../support/network/raw-http2.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 import {
   clientInMemory,
   goaway,

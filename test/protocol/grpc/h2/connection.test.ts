@@ -2,7 +2,7 @@
 // sockets. The standard defines which errors close the connection and which reset a stream; h2spec
 // checks the same rules on a complete server.
 import { describe, expect, test } from 'vitest'
-import { frameBytes, frameType } from '../../../support/raw-http2.js'
+import { frameBytes, frameType } from '../../../support/network/raw-http2.js'
 import { connectedServer, requestHeaders, serverInMemory, withFields } from './in-memory.js'
 import {
   code,

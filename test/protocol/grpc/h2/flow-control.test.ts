@@ -1,7 +1,7 @@
 // Tests HTTP/2 flow control of the server in both directions (RFC 9113 §5.2, §6.9), and the order
 // in which blocked streams are served.
 import { describe, expect, test } from 'vitest'
-import { type Frame, frameType } from '../../../support/raw-http2.js'
+import { type Frame, frameType } from '../../../support/network/raw-http2.js'
 import { connectedServer, requestHeaders } from './in-memory.js'
 import { data, recordStream, setting, uint32Frame, windowUpdate } from './wire.js'
 

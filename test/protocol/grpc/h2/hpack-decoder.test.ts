@@ -4,7 +4,7 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { HpackDecoder } from '../../../../src/protocol/grpc/h2/hpack-decoder.js'
 import { HpackError } from '../../../../src/protocol/grpc/h2/huffman.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 
 const listBytesMax = 16 * 1024
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex')

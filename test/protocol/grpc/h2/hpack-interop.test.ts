@@ -8,7 +8,7 @@ import { HpackDecoder } from '../../../../src/protocol/grpc/h2/hpack-decoder.js'
 import { HpackEncoder } from '../../../../src/protocol/grpc/h2/hpack-encoder.js'
 import { HpackError } from '../../../../src/protocol/grpc/h2/huffman.js'
 import type { HeaderField } from '../../../../src/protocol/grpc/h2/literals.js'
-import { repetitions } from '../../../support/repetitions.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 import { connectToRawServer, type Frame, frameBytes } from './raw-peer.js'
 
 const type = { headers: 1, settings: 4, continuation: 9 }

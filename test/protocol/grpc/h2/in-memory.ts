@@ -6,7 +6,7 @@ import {
   type ServerConnectionOptions,
 } from '../../../../src/protocol/grpc/h2/server-connection.js'
 import type { Stream } from '../../../../src/protocol/grpc/h2/stream.js'
-import { frameBytes, frameType, headerBlock } from '../../../support/raw-http2.js'
+import { frameBytes, frameType, headerBlock } from '../../../support/network/raw-http2.js'
 import { ManualClock } from '../manual-clock.js'
 import { emptySettings, preface, Wire } from './wire.js'
 

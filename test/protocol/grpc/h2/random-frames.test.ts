@@ -2,7 +2,7 @@
 // or send GOAWAY, and no stream or timer may remain after the client disconnects.
 import fc from 'fast-check'
 import { test } from 'vitest'
-import { frameBytes, frameType } from '../../../support/raw-http2.js'
+import { frameBytes, frameType } from '../../../support/network/raw-http2.js'
 import { requestHeaders, serverInMemory } from './in-memory.js'
 import { data, emptySettings, preface, setting, uint32Frame } from './wire.js'
 

@@ -5,7 +5,7 @@ import type { Transport } from '../../../../src/protocol/grpc/h2/frame-dispatche
 import { HpackDecoder } from '../../../../src/protocol/grpc/h2/hpack-decoder.js'
 import type { SocketEndpoint } from '../../../../src/protocol/grpc/h2/socket.js'
 import type { Stream } from '../../../../src/protocol/grpc/h2/stream.js'
-import { type Frame, frameBytes, frameType } from '../../../support/raw-http2.js'
+import { type Frame, frameBytes, frameType } from '../../../support/network/raw-http2.js'
 
 export const preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n')
 export const emptySettings = frameBytes(frameType.settings)

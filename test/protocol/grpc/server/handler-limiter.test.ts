@@ -11,7 +11,7 @@ import {
   frameType,
   headerBlock,
   RawHttp2,
-} from '../../../support/raw-http2.js'
+} from '../../../support/network/raw-http2.js'
 import { code, data, uint32Frame, windowUpdate } from '../h2/wire.js'
 import { echo, echoStream, gate, serve } from '../harness.js'
 

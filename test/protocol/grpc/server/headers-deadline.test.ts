@@ -4,8 +4,8 @@ import type { ServerResponse } from 'node:http'
 import net from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import { Http1Server } from '../../../../src/protocol/grpc/server/http1.js'
-import { eventually } from '../../../support/cluster.js'
-import { createManualClock } from '../../../support/manual-clock.js'
+import { createManualClock } from '../../../support/clocks/manual-clock.js'
+import { eventually } from '../../../support/servers/cluster.js'
 
 const unfinished = 'GET / HTTP/1.1\r\nHost: a\r\n'
 const request = `${unfinished}\r\n`

@@ -1,7 +1,12 @@
 // Tests that the server closes connections whose output is stalled, and keeps those that are merely
 // idle.
 import { expect, test } from 'vitest'
-import { callHeadersFrame, frameBytes, frameType, RawHttp2 } from '../../../support/raw-http2.js'
+import {
+  callHeadersFrame,
+  frameBytes,
+  frameType,
+  RawHttp2,
+} from '../../../support/network/raw-http2.js'
 import { gate, onTestEnd, serve, keepalive as usual } from '../harness.js'
 import { ManualClock } from '../manual-clock.js'
 

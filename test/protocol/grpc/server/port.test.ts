@@ -9,7 +9,7 @@ import tls from 'node:tls'
 import { describe, expect, test } from 'vitest'
 import type { Log } from '../../../../src/platform/log.js'
 import type { ServerStream } from '../../../../src/protocol/grpc/server/server.js'
-import { callHeadersFrame, frameBytes, frameType } from '../../../support/raw-http2.js'
+import { callHeadersFrame, frameBytes, frameType } from '../../../support/network/raw-http2.js'
 import {
   ca,
   clientTls,

@@ -11,9 +11,9 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import type { ServerTls } from '../../../../src/protocol/grpc/address.js'
 import { findChainProblem } from '../../../../src/protocol/grpc/tls/client-chain.js'
 import { TlsAcceptor } from '../../../../src/protocol/grpc/tls/tls-acceptor.js'
-import { createIssuer, type Template } from '../../../support/issue-certificates.js'
-import { repetitions } from '../../../support/repetitions.js'
-import { tlsFixture } from '../../../support/tls-fixture.js'
+import { createIssuer, type Template } from '../../../support/network/issue-certificates.js'
+import { tlsFixture } from '../../../support/network/tls-fixture.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 
 const folder = mkdtempSync(path.join(tmpdir(), 'client-chain-'))
 afterAll(() => rmSync(folder, { recursive: true }))

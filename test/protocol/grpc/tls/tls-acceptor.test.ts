@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import net from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import { TlsAcceptor } from '../../../../src/protocol/grpc/tls/tls-acceptor.js'
-import { tlsFixture } from '../../../support/tls-fixture.js'
+import { tlsFixture } from '../../../support/network/tls-fixture.js'
 
 test('a stalled handshake is rejected after the timeout', async () => {
   const reasons: string[] = []

@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { createSelfSignedCertificate } from '../../../../src/server/tls/self-signed.js'
-import { tlsFixture } from '../../../support/tls-fixture.js'
+import { tlsFixture } from '../../../support/network/tls-fixture.js'
 
 /** Paths or PEM texts, depending on the use. */
 export interface TlsFiles {

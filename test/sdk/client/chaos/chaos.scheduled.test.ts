@@ -1,7 +1,7 @@
 // This is the short form of scripts/chaos/client.ts: one real etcd, and one round for each of the
 // faults that need no further members and little processor time.
 import { expect, test } from 'vitest'
-import { describeWithEtcd } from '../../../support/real-etcd.js'
+import { describeWithEtcd } from '../../../support/servers/real-etcd.js'
 import { type FaultName, runClientChaos } from './run.js'
 
 const cases: { tokens: 'simple' | 'jwt'; faults: FaultName[] }[] = [

@@ -9,15 +9,15 @@ import https from 'node:https'
 import path from 'node:path'
 import { restoreSnapshot } from '../../../../src/data/snapshot/public-api.js'
 import { type Connection, connect } from '../../../../src/sdk/client/client.js'
+import { type CuttingProxy, startCuttingProxy } from '../../../support/network/cutting-proxy.js'
+import { freePorts } from '../../../support/network/free-ports.js'
 import {
   type ClusterMember,
   createProcessCluster,
   eventually,
   type ProcessCluster,
   type Program,
-} from '../../../support/cluster.js'
-import { type CuttingProxy, startCuttingProxy } from '../../../support/cutting-proxy.js'
-import { freePorts } from '../../../support/free-ports.js'
+} from '../../../support/servers/cluster.js'
 import { adminFiles, Certificates, readTlsFiles, type TlsFiles } from './certificates.js'
 
 export interface ChaosClusterOptions {

@@ -2,7 +2,7 @@
 //
 // Some of its objects are older than an admission rule, or have duplicates in a list.
 import assert from 'node:assert/strict'
-import { eventually } from '../../cluster.js'
+import { eventually } from '../../servers/cluster.js'
 import type { ControlPlane } from '../control-plane.js'
 import { codeBlocks, follow, followNotes } from '../manual.js'
 import { byName, listObjects, readState } from '../objects.js'

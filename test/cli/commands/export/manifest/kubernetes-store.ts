@@ -3,7 +3,7 @@ import { afterAll, beforeAll } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { Etcd } from '../../../../../src/sdk/client/client.js'
 import { jsonObject, type ObjectFields } from '../../../../data/kubernetes/objects.js'
-import { type EmbeddedServer, startEmbedded } from '../../../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../../../support/servers/embedded.js'
 import { run } from '../../../framework/run.js'
 
 /** Starts a server for the tests of the calling file. */

@@ -2,7 +2,7 @@
 // history has been compacted.
 import { rm } from 'node:fs/promises'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { startWebUiServer, type WebUiServer } from '../../../../support/web-ui-server.js'
+import { startWebUiServer, type WebUiServer } from '../../../../support/servers/web-ui-server.js'
 import { type ClusterWithLostKeys, startClusterWithLostKeys } from '../../lost-keys.js'
 
 let cluster: ClusterWithLostKeys

@@ -5,7 +5,7 @@ import { searchRows, streamChangedRows } from '../../../../../src/cli/ui/model/k
 import { createKeyValue } from '../../../../../src/data/keyspace/key-values.js'
 import type { Source } from '../../../../../src/data/keyspace/sources/source.js'
 import type { KeyValueView } from '../../../../../src/protocol/etcd/key-value-view.js'
-import { createManualClock } from '../../../../support/manual-clock.js'
+import { createManualClock } from '../../../../support/clocks/manual-clock.js'
 
 /** Creates a source with ten batches of 100 keys. Each batch takes one second on a manual clock. */
 function slowSource(valueAt: (index: number) => string) {

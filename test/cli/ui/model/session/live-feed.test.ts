@@ -5,7 +5,7 @@ import type { Connection } from '../../../../../src/connection/connect.js'
 import { WatchResponse } from '../../../../../src/protocol/etcd/gen/rpc.js'
 import { prefixRange } from '../../../../../src/protocol/etcd/key-range.js'
 import { EtcdError } from '../../../../../src/protocol/etcd/rpc-errors.js'
-import { createManualClock } from '../../../../support/manual-clock.js'
+import { createManualClock } from '../../../../support/clocks/manual-clock.js'
 
 test('watches again and makes the UIs reload after a compaction and after a restore', async () => {
   const startRevisions: unknown[] = []

@@ -18,9 +18,9 @@ import { openEnd } from '../../../../../src/protocol/etcd/key-order.js'
 import { tsctl } from '../../../../conformance/tools.js'
 import { connected } from '../../../../connection/connecting.js'
 import { put } from '../../../../data/backup/random-writes.js'
-import { type EmbeddedServer, startEmbedded } from '../../../../support/embedded.js'
+import { type EmbeddedServer, startEmbedded } from '../../../../support/servers/embedded.js'
+import { startWebUiServer, type WebUiServer } from '../../../../support/servers/web-ui-server.js'
 import { startSyntheticBackup } from '../../../../support/synthetic-backup.js'
-import { startWebUiServer, type WebUiServer } from '../../../../support/web-ui-server.js'
 
 let server: EmbeddedServer
 let connection: Connection

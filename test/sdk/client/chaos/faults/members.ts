@@ -2,7 +2,7 @@
 import { rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import type { ClusterMember } from '../../../../support/cluster.js'
+import type { ClusterMember } from '../../../../support/servers/cluster.js'
 import { Reader } from '../programs/reader.js'
 import { changeKeys, type Fault, type FaultContext, pick } from './fault.js'
 

@@ -1,7 +1,7 @@
 // These faults break the programs' connections, and kill the command `watch`.
 import assert from 'node:assert/strict'
 import { setTimeout as delay } from 'node:timers/promises'
-import { eventually } from '../../../../support/cluster.js'
+import { eventually } from '../../../../support/servers/cluster.js'
 import { changeKeys, disconnect, type Fault, pick } from './fault.js'
 
 export const cut: Fault = { inject: disconnect }

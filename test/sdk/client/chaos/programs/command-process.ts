@@ -1,7 +1,7 @@
 // `CommandProcess` runs a command of the built program against the cluster of the chaos run.
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { programArgv } from '../../../../support/program.js'
+import { programArgv } from '../../../../support/programs/program.js'
 import { appUser, type Scene } from '../scene.js'
 
 export class CommandProcess {

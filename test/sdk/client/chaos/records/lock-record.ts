@@ -1,7 +1,7 @@
 // `LockRecord` records when the programs and commands believed that they held one lock. It checks
 // that no two did so at once, and that their fencing tokens increase. It does no I/O.
 import assert from 'node:assert/strict'
-import { checkHolds, type LockHold } from '../../../../support/lock-holders.js'
+import { checkHolds, type LockHold } from '../../../../support/workloads/lock-holders.js'
 
 export interface TokenHold extends LockHold {
   token: number
