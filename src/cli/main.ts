@@ -7,7 +7,7 @@ import { ExitCode } from '../platform/process/exit-codes.js'
 import { formatFileError, originalError } from '../platform/system-error.js'
 import { setLocalZone } from '../platform/time/local-time.js'
 import { loadTimeZone } from '../platform/time/time-zone.js'
-import { table } from './commands/table.js'
+import { registry } from './commands/registry.js'
 import {
   checkConflicts,
   checkEmptyArgs,
@@ -86,17 +86,17 @@ export async function main(argv: readonly string[], io: ProcessIo): Promise<numb
 
 async function loadProgram(name: ProgramName): Promise<Program> {
   // As etcd, the program runs `tsctl server`, and has its flags and its help.
-  if (name !== 'etcdutl') return { name: name === 'etcd' ? 'tsctl' : name, table }
-  return { name, table: (await import('./commands/etcdutl-table.js')).etcdutlTable }
+  if (name !== 'etcdutl') return { name: name === 'etcd' ? 'tsctl' : name, registry }
+  return { name, registry: (await import('./commands/etcdutl-registry.js')).etcdutlRegistry }
 }
 
 async function runCommandLine(
   argv: readonly string[],
-  { name, table }: Program,
+  { name, registry }: Program,
   io: ProcessIo,
   output: OutputState,
 ): Promise<void> {
-  const resolved = await resolveCommand(argv, table, name)
+  const resolved = await resolveCommand(argv, registry, name)
   const isServer = resolved.node?.kind === 'command' && resolved.node.isServer
   const parsed = (isServer ? parseServerArgs : parseCommandLine)(
     resolved.remainingArgs,
@@ -116,7 +116,7 @@ async function runCommandLine(
     await pageOutput(io, output)
   if (isHelp) {
     const { formatHelp } = await import('./framework/manual/help.js')
-    return output.writer.write(await formatHelp(resolved, table))
+    return output.writer.write(await formatHelp(resolved, registry))
   }
   const { explicitFlags, values, positionalsBeforeSeparator, positionals } = parsed
   const { env, program = 'tsctl' } = io

@@ -2,7 +2,7 @@
 // and output handling. No server runs; a stub replaces the connection.
 import { Writable } from 'node:stream'
 import { describe, expect, test } from 'vitest'
-import { table } from '../../src/cli/commands/table.js'
+import { registry } from '../../src/cli/commands/registry.js'
 import { helpSections } from '../../src/cli/framework/arguments/resolve-command.js'
 import { bytesToArg } from '../../src/cli/framework/command.js'
 import { ConnectionError } from '../../src/connection/errors.js'
@@ -163,10 +163,10 @@ describe('help', () => {
   test('lists the commands by group, sorted by name', async () => {
     const text = `${(await run(['help'])).stdout}`
     const titles = text.split('\n').filter((line) => / commands$/.test(line))
-    const usedGroups = table.map(({ helpSection }) => helpSection)
+    const usedGroups = registry.map(({ helpSection }) => helpSection)
     expect(titles).toEqual(helpSections.filter((group) => usedGroups.includes(group)))
     const kv = /Key-value commands\n((?: .*\n)*)/.exec(text)?.[1]?.match(/^ {2}\S+/gm)
-    const kvCommands = table.filter(({ helpSection }) => helpSection === 'Key-value commands')
+    const kvCommands = registry.filter(({ helpSection }) => helpSection === 'Key-value commands')
     expect(kv).toEqual(kvCommands.map(({ name }) => `  ${name}`).sort())
   })
 

@@ -4,7 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { table } from '../../src/cli/commands/table.js'
+import { registry } from '../../src/cli/commands/registry.js'
 import { liveRun } from '../cli/framework/live-run.js'
 import { run } from '../cli/framework/run.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
@@ -57,7 +57,7 @@ const omitted: Readonly<Record<string, string>> = {
 
 test('every command of our own is listed', async () => {
   const names: string[] = []
-  for (const { name, isTsctlOnly, load } of table) {
+  for (const { name, isTsctlOnly, load } of registry) {
     const node = await load()
     if (name in omitted) continue
     if (node.kind !== 'group') names.push(...(isTsctlOnly ? [name] : []))

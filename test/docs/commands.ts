@@ -1,7 +1,7 @@
 // Generates docs/reference/commands.md from the command declarations, their manual pages, and the
 // output of their examples.
 import { Command, type Option } from 'commander'
-import { table } from '../../src/cli/commands/table.js'
+import { registry } from '../../src/cli/commands/registry.js'
 import {
   type CommandEntry,
   helpSections,
@@ -43,7 +43,7 @@ export async function commandsPage(
   previousText: string,
   only?: readonly string[],
 ): Promise<string> {
-  const commands = (await Promise.all(table.map(loadCommands))).flat()
+  const commands = (await Promise.all(registry.map(loadCommands))).flat()
   const sharedRows = findSharedRows(commands.flatMap(({ options }) => options))
   const previousBlocks = indexBlocks(previousText)
   const sections = [
@@ -53,7 +53,7 @@ export async function commandsPage(
     sharedFlagsSection(sharedRows),
   ]
   for (const group of helpSections) {
-    const entries = table.filter((entry) => entry.helpSection === group)
+    const entries = registry.filter((entry) => entry.helpSection === group)
     if (entries.length === 0) continue
     sections.push(`## ${group}\n`)
     for (const entry of entries) {
@@ -75,7 +75,7 @@ export async function commandsPage(
 
 function tableOfContents(): string {
   const rows = helpSections.flatMap((group) => {
-    const names = table.filter((entry) => entry.helpSection === group).map(({ name }) => name)
+    const names = registry.filter((entry) => entry.helpSection === group).map(({ name }) => name)
     const links = names.sort().map((name) => `[${name}](#${name})`)
     return links.length === 0 ? [] : [`| ${group} | ${links.join(', ')} |\n`]
   })

@@ -3,7 +3,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { table } from '../../src/cli/commands/table.js'
+import { registry } from '../../src/cli/commands/registry.js'
 import { resolveCommand } from '../../src/cli/framework/arguments/resolve-command.js'
 import { pages as helpPages } from '../../src/cli/framework/manual/pages.js'
 import { pages } from './pages.js'
@@ -95,7 +95,7 @@ async function findUnknownUsage(text: string): Promise<string[]> {
     const args = line.split(/\s+/)
     // Arguments after -- belong to another program.
     const tsctlArgs = args.includes('--') ? args.slice(0, args.indexOf('--')) : args
-    const command = await resolveCommand(tsctlArgs, table).catch(() => undefined)
+    const command = await resolveCommand(tsctlArgs, registry).catch(() => undefined)
     if (command === undefined) missing.push(`tsctl ${line}`)
     for (const arg of command === undefined ? [] : tsctlArgs) {
       const [, flag] = /^--([a-z][\w-]*)/.exec(arg) ?? []

@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { Command } from 'commander'
-import { table } from '../../src/cli/commands/table.js'
+import { registry } from '../../src/cli/commands/registry.js'
 import type { DefinedCommand, DefinedGroup } from '../../src/cli/framework/command.js'
 import { globalFlags } from '../../src/cli/framework/flags/global-flags.js'
 import { checkout } from '../support/programs/program.js'
@@ -36,7 +36,7 @@ const globals = (): string[] =>
 
 async function commands(): Promise<Record<string, CommandSyntax>> {
   const result: Record<string, CommandSyntax> = {}
-  for (const { name, load } of table) {
+  for (const { name, load } of registry) {
     const definition: DefinedCommand | DefinedGroup = await load()
     result[name] = syntaxOf(definition.declareArgs(new Command(name)))
     if (definition.kind !== 'group') continue

@@ -11,7 +11,7 @@ const scripts = { bash, zsh, fish, powershell }
 
 const findShell = (text: string | undefined) => shellNames.find((name) => name === text)
 
-export const createCompletionCommand = (table: readonly CommandEntry[]) =>
+export const createCompletionCommand = (registry: readonly CommandEntry[]) =>
   defineCommand({
     hasHiddenArgs: true,
     declareArgs: (command) => command.argument('<bash|zsh|fish|powershell>', shellNames),
@@ -30,6 +30,6 @@ export const createCompletionCommand = (table: readonly CommandEntry[]) =>
     async run(ctx, options) {
       if ('shell' in options) return ctx.write(scripts[options.shell](ctx.program))
       const { printCandidates } = await import('./completion/candidates.js')
-      return printCandidates(ctx, table, options.request)
+      return printCandidates(ctx, registry, options.request)
     },
   })

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parse as parseYaml } from 'yaml'
-import { table } from '../../../src/cli/commands/table.js'
+import { registry } from '../../../src/cli/commands/registry.js'
 import { type FormatName, formatNames } from '../../../src/cli/output/result.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
@@ -114,7 +114,7 @@ afterAll(async () => {
 
 test('every command is tested below or listed as an exception', async () => {
   const names: string[] = []
-  for (const { name, load } of table) {
+  for (const { name, load } of registry) {
     const node = await load()
     if (node.kind === 'command') names.push(name)
     else names.push(...Object.keys(node.commands).map((subcommand) => `${name} ${subcommand}`))

@@ -1,7 +1,7 @@
-// The command lines that the test of secrets runs. Every command in the table has at least one: a
+// The command lines that the test of secrets runs. Every command in the registry has one or more: a
 // line from the conformance cases, one from this file, or else one made from its declaration.
 import { Command } from 'commander'
-import { table } from '../../../src/cli/commands/table.js'
+import { registry } from '../../../src/cli/commands/registry.js'
 import type { DefinedCommand, DefinedGroup } from '../../../src/cli/framework/command.js'
 import { cases } from '../../conformance/command-cases.js'
 
@@ -82,7 +82,7 @@ function casesOf(name: string, command: DefinedCommand, group?: DefinedGroup): C
 /** The order is that of the shared lines, in which a command may need an earlier one's result. */
 export async function listCommandCases(): Promise<CommandCase[]> {
   const all: CommandCase[] = []
-  for (const { name, load } of table) {
+  for (const { name, load } of registry) {
     const node = await load()
     if (node.kind === 'command') all.push(...casesOf(name, node))
     else {

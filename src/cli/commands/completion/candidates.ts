@@ -14,7 +14,7 @@ import {
   splitTypedLine,
 } from '../../framework/completion/typed-line.js'
 
-type Table = readonly CommandEntry[]
+type Registry = readonly CommandEntry[]
 
 interface ScriptRequest {
   readonly shell: ShellName
@@ -23,13 +23,13 @@ interface ScriptRequest {
 
 export async function printCandidates(
   ctx: CommandContext,
-  table: Table,
+  registry: Registry,
   request: ScriptRequest | { readonly typedArgs: readonly string[] },
 ): Promise<void> {
   try {
     const lines = await ('shell' in request
-      ? formatForScript(ctx, table, request)
-      : formatForOldScript(ctx, table, request.typedArgs))
+      ? formatForScript(ctx, registry, request)
+      : formatForOldScript(ctx, registry, request.typedArgs))
     await ctx.write(lines.map((line) => `${line}\n`).join(''))
   } catch {
     // Completion must never print errors.
@@ -38,13 +38,13 @@ export async function printCandidates(
 
 async function formatForScript(
   ctx: CommandContext,
-  table: Table,
+  registry: Registry,
   { shell, replacedText }: ScriptRequest,
 ): Promise<string[]> {
   const line = ctx.env.COMP_LINE ?? ''
   const { args, isRedirected } = splitTypedLine(line, shell, ctx.env)
   if (isRedirected) return ['files']
-  const { matches, allowsFiles, mayContinue } = await findMatches(ctx, table, args.slice(1))
+  const { matches, allowsFiles, mayContinue } = await findMatches(ctx, registry, args.slice(1))
   const replace = createReplacer(shell, { line, replacedText })
   // A line cannot hold a control character or invalid UTF-8.
   const printable = matches.filter(({ value }) => !/[\p{Cc}\p{Cs}]/u.test(value))
@@ -57,11 +57,15 @@ async function formatForScript(
  * quotes, append `*` to the last one, and insert a candidate without quoting it. A line with only
  * `*` makes them add files.
  */
-async function formatForOldScript(ctx: CommandContext, table: Table, typed: readonly string[]) {
+async function formatForOldScript(
+  ctx: CommandContext,
+  registry: Registry,
+  typed: readonly string[],
+) {
   const joined = rejoinArgs(typed)
   const args = joined.map((arg) => arg.replace(/['"]/g, ''))
   const last = (args.pop() ?? '').replace(/\*$/, '')
-  const { matches, allowsFiles, candidates } = await findMatches(ctx, table, [...args, last])
+  const { matches, allowsFiles, candidates } = await findMatches(ctx, registry, [...args, last])
   // If bash has split the argument at a colon, it replaces only the part after that.
   const keptLength = joined.at(-1) === typed.at(-1) ? 0 : last.lastIndexOf(':') + 1
   const lines = matches
@@ -83,10 +87,10 @@ function rejoinArgs(args: readonly string[]): string[] {
 /** Returns the candidates that begin with the last of `args`, each as a whole argument. */
 async function findMatches(
   ctx: CommandContext,
-  table: Table,
+  registry: Registry,
   args: readonly string[],
 ): Promise<Completions & { matches: readonly Candidate[] }> {
-  const completions = await findCompletions(args, table, ctx.program)
+  const completions = await findCompletions(args, registry, ctx.program)
   const { flagPrefix, candidates, resolved } = completions
   const partial = (args.at(-1) ?? '').slice(flagPrefix.length)
   const all =

@@ -39,10 +39,10 @@ export interface ResolvedCommand {
   readonly remainingArgs: readonly string[]
 }
 
-/** The CLI under one of its names, with the command table for that name. */
+/** The CLI under one of its names, with the command registry for that name. */
 export interface Program {
   readonly name: ProgramName
-  readonly table: readonly CommandEntry[]
+  readonly registry: readonly CommandEntry[]
 }
 
 /** An argument is not the name of a command, or of a subcommand of the group. */
@@ -82,7 +82,7 @@ const versionFlag: Flag = { ...helpFlag, name: 'version', short: 'v', key: 'vers
  */
 export async function resolveCommand(
   args: readonly string[],
-  table: readonly CommandEntry[],
+  registry: readonly CommandEntry[],
   program: ProgramName = 'tsctl',
 ): Promise<ResolvedCommand> {
   const programFlags = collectFlags(declareProgramFlags(program))
@@ -99,7 +99,7 @@ export async function resolveCommand(
     const flags = [...rootFlags, versionFlag]
     return { ...root, program, declaredFlags: programFlags, flags, remainingArgs: args }
   }
-  const entry = findByName(commandName, table)
+  const entry = findByName(commandName, registry)
   if (entry === undefined) throw new UnknownCommandError(commandName)
   const node = await entry.load()
   const { options, registeredArguments: declaredArgs } = node.declareArgs(new Command())
@@ -217,7 +217,7 @@ export const helpSections = [
   'Server commands',
 ] as const
 
-/** An entry of the command table. The command's module is loaded lazily. */
+/** An entry of the command registry. The command's module is loaded lazily. */
 export interface CommandEntry {
   readonly name: string
   readonly summary: string

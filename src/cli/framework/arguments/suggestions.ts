@@ -91,12 +91,12 @@ export async function formatCommandLineError(
   argv: readonly string[],
   program: Program,
 ): Promise<string> {
-  const { table, name } = program
+  const { registry, name } = program
   const isTsctl = name === 'tsctl'
   if (error instanceof UnknownCommandError) {
     const { commandName: input, group } = error
     if (group !== undefined) return formatUnknownSubcommand(input, group, name)
-    const names = table.map((entry) => entry.name).filter((it) => it !== 'help')
+    const names = registry.map((entry) => entry.name).filter((it) => it !== 'help')
     const suggestions =
       (isTsctl && ownValue(foreignCommands, input.toLowerCase())) || similarCommands(input, names)
     const errorLine = `Error: unknown command ${goQuote(input)} for "${name}"\n`
@@ -106,14 +106,15 @@ export async function formatCommandLineError(
         : formatSuggestions(suggestions)
     return `${errorLine}${hint}Run '${name} --help' for usage.\n`
   }
-  const resolved = await resolveCommand(argv, table, name)
+  const resolved = await resolveCommand(argv, registry, name)
   const errorLine = error.message === '' ? '' : `Error: ${error.message}\n`
-  if (!isTsctl) return `${errorLine}${formatUsage(resolved, table)}\n`
+  if (!isTsctl) return `${errorLine}${formatUsage(resolved, registry)}\n`
   const { unknownFlag } = error
   const isBackupGroup = resolved.path.join() === 'backup'
   const forFlag = unknownFlag === undefined ? [] : flagSuggestions(unknownFlag, resolved)
   const suggestions = isBackupGroup ? backupSuggestions('') : forFlag
-  const usage = suggestions.length > 0 ? '' : `${formatUsage(resolved, table).split('\n\n')[0]}\n\n`
+  const usage =
+    suggestions.length > 0 ? '' : `${formatUsage(resolved, registry).split('\n\n')[0]}\n\n`
   const command = [name, ...resolved.path].join(' ')
   const helpHint = `Run '${command} --help' for its flags.\n`
   const reason = unknownFlag?.name === 'where' ? `${whereRefusal}\n` : ''

@@ -44,11 +44,11 @@ export interface Completions {
  */
 export async function findCompletions(
   args: readonly string[],
-  table: readonly CommandEntry[],
+  registry: readonly CommandEntry[],
   program: ProgramName,
 ): Promise<Completions> {
   const partial = args.at(-1) ?? ''
-  const resolved = await resolveCommand(args.slice(0, -1), table, program)
+  const resolved = await resolveCommand(args.slice(0, -1), registry, program)
   const { pendingFlag, ...scanned } = scanArgs(resolved)
   const isAfterSeparator = scanned.positionalsBeforeSeparator !== undefined
   const isFlag = partial.startsWith('-') && !isAfterSeparator && pendingFlag === undefined
@@ -64,7 +64,7 @@ export async function findCompletions(
       return { ...base, candidates, mayContinue: true }
     }
     case 'commandName':
-      return { ...base, candidates: commandCandidates(resolved, table) }
+      return { ...base, candidates: commandCandidates(resolved, registry) }
     case 'path':
     case 'childCommand':
       return { ...base, candidates: [], allowsFiles: true }
@@ -141,11 +141,11 @@ const flagCandidates = ({ flags }: ResolvedCommand): readonly Candidate[] => [
 ]
 
 /** Returns the subcommands of a group, and otherwise the commands of the program. */
-function commandCandidates({ node, program }: ResolvedCommand, table: readonly CommandEntry[]) {
+function commandCandidates({ node, program }: ResolvedCommand, registry: readonly CommandEntry[]) {
   const entries =
     node?.kind === 'group'
       ? Object.entries(node.commands)
-      : table.map((it) => [it.name, it] as const)
+      : registry.map((it) => [it.name, it] as const)
   return entries.map(([value, { summary }]): Candidate => {
     return { value, description: summary.replaceAll('tsctl', program) }
   })

@@ -27,7 +27,7 @@ const programDescription = (program: ProgramName): string =>
 /** Returns the full help of a command. */
 export async function formatHelp(
   resolved: ResolvedCommand,
-  table: readonly CommandEntry[],
+  registry: readonly CommandEntry[],
 ): Promise<string> {
   // The manual is loaded lazily because the usage text after an error does not need it.
   const { pages } = await import('./pages.js')
@@ -35,7 +35,7 @@ export async function formatHelp(
   const description =
     page?.description ?? (resolved.summary || programDescription(resolved.program))
   const notes = (page?.scriptNotes ?? []).map((note) => `  ${wrapText(note, '  ')}\n`).join('')
-  const hasOptionsCommand = table.some(({ name }) => name === 'options')
+  const hasOptionsCommand = registry.some(({ name }) => name === 'options')
   const { program } = resolved
   const list = `a list of global command-line options (applies to all commands)`
   const etcdctlHint = `Use "${program} options" for ${list}.`
@@ -45,7 +45,7 @@ export async function formatHelp(
       .split('\n')
       .map((line) => wrapText(line))
       .join('\n')}\n\n`,
-    formatUsage(resolved, table, page?.examples),
+    formatUsage(resolved, registry, page?.examples),
     notes === '' ? '' : `\nFor scripts:\n${notes}\n`,
     hasOptionsCommand ? `${hint}\n` : '',
   ].join('')
@@ -73,7 +73,7 @@ const formatExample = ({ title, commands }: Example): string =>
 /** Returns the usage line, subcommands and flags of a command. */
 export function formatUsage(
   resolved: ResolvedCommand,
-  table: readonly CommandEntry[],
+  registry: readonly CommandEntry[],
   examples: readonly Example[] = [],
 ): string {
   const { program, path, node, group } = resolved
@@ -87,7 +87,7 @@ export function formatUsage(
     : `${name}${formatPositionals(declaration)} [flags]`
   const sections = [`Usage:\n  ${synopsis}\n`]
   if (examples.length > 0) sections.push(`Examples:\n${examples.map(formatExample).join('\n')}`)
-  if (node === undefined) sections.push(...formatRootCommands(table))
+  if (node === undefined) sections.push(...formatRootCommands(registry))
   else if (node.kind === 'group') {
     const rows = Object.entries(node.commands).map(([subcommandName, { summary }]) => ({
       name: subcommandName,
@@ -121,10 +121,10 @@ function formatPositionals(declaration: Command): string {
   return usage === '' ? '' : ` ${usage}`
 }
 
-function formatRootCommands(table: readonly CommandEntry[]): string[] {
+function formatRootCommands(registry: readonly CommandEntry[]): string[] {
   const sections: string[] = []
   for (const helpSection of helpSections) {
-    const entries = table.filter((entry) => entry.helpSection === helpSection)
+    const entries = registry.filter((entry) => entry.helpSection === helpSection)
     if (entries.length > 0) sections.push(`${helpSection}\n${formatCommandRows(entries)}`)
   }
   return sections
@@ -218,8 +218,8 @@ export function formatGlobalFlags(): string {
   )
 }
 
-/** Creates the `help` command for the commands in `table`. */
-export const createHelpCommand = (table: readonly CommandEntry[]) =>
+/** Creates the `help` command for the commands in `registry`. */
+export const createHelpCommand = (registry: readonly CommandEntry[]) =>
   defineCommand({
     isPaged: true,
     declareArgs: (command) => command.argument('[command...]', 'commandName'),
@@ -228,11 +228,11 @@ export const createHelpCommand = (table: readonly CommandEntry[]) =>
       const { program } = ctx
       if (topic.join() === 'sources') return ctx.write((await import('./sources.js')).sourcesHelp)
       try {
-        await ctx.write(await formatHelp(await resolveCommand(topic, table, program), table))
+        await ctx.write(await formatHelp(await resolveCommand(topic, registry, program), registry))
       } catch (error) {
         if (!(error instanceof UnknownCommandError)) throw error
         const quotedTopic = topic.map((arg) => `\`${arg}\``).join(' ')
-        const usage = formatUsage(await resolveCommand([], table, program), table)
+        const usage = formatUsage(await resolveCommand([], registry, program), registry)
         ctx.writeStderr(`Unknown help topic [${quotedTopic}]\n${usage}`)
       }
     },

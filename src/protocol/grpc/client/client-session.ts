@@ -22,7 +22,7 @@ import { RpcError, Status } from '../status.js'
 import type { SecureDialer } from '../tls/secure-dial.js'
 import type { ClientSocket } from './client-socket.js'
 import { dial, type Route } from './dial.js'
-import type { Rivals } from './race.js'
+import type { Rivals } from './probe-race.js'
 import { type ProbeRequest, type ProbeResult, type Probes, sendProbe } from './server-probe.js'
 import { SilenceMonitor } from './silence-monitor.js'
 

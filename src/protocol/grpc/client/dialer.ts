@@ -15,7 +15,7 @@ import { dialBackoffMs } from './backoff.js'
 import { ClientSession, type ClientSessionOptions, type SessionObserver } from './client-session.js'
 import { DialError, type DialFault, toDialError } from './dial-error.js'
 import { type AvoidOptions, Pool } from './pool.js'
-import type { Rivals } from './race.js'
+import type { Rivals } from './probe-race.js'
 
 /**
  * The delay between the attempts of a round. It is long enough for a healthy server on the other

@@ -1,5 +1,5 @@
 // `SilenceMonitor` observes the calls of one connection that wait for a response. Silence only
-// starts a race (see `race.ts`), because a slow server looks like a dead one. Calls are repeated on
+// starts a race (see `probe-race.ts`), because a slow server looks like a dead one. Calls are repeated on
 // evidence alone:
 //
 //   evidence                          repeated                  on
@@ -8,7 +8,7 @@
 //
 // One timer serves all calls, and it runs only while a call is waiting.
 import type { Clock, Timer } from '../../../platform/time/clock.js'
-import { type Contestant, Race, type Rivals } from './race.js'
+import { type Contestant, Race, type Rivals } from './probe-race.js'
 import type { Probes } from './server-probe.js'
 
 // Captured at load time, so that fake timers installed later by a test affect only the test's own

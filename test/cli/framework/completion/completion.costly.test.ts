@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { table } from '../../../../src/cli/commands/table.js'
+import { registry } from '../../../../src/cli/commands/registry.js'
 import { shellNames } from '../../../../src/cli/framework/completion/typed-line.js'
 import { formatNames } from '../../../../src/cli/output/result.js'
 import { programFile } from '../../../support/programs/program.js'
@@ -61,7 +61,7 @@ beforeAll(async () => {
   }
 })
 
-const commandNames = table.map(({ name }) => name).sort()
+const commandNames = registry.map(({ name }) => name).sort()
 
 /**
  * Each case is a command line up to the cursor and the candidates expected for its last argument.

@@ -2,7 +2,7 @@
 // and validation follow the declaration. A new flag joins them by itself.
 import { Command } from 'commander'
 import { describe, expect, test } from 'vitest'
-import { table } from '../../../../src/cli/commands/table.js'
+import { registry } from '../../../../src/cli/commands/registry.js'
 import { parseChoice } from '../../../../src/cli/framework/arguments/flag-values.js'
 import { collectFlags } from '../../../../src/cli/framework/arguments/resolve-command.js'
 import { findCompletions } from '../../../../src/cli/framework/completion/completion-candidates.js'
@@ -11,7 +11,7 @@ import { describeOption } from '../../../../src/cli/framework/manual/help.js'
 import { lastLine, run } from '../run.js'
 
 const commands = []
-for (const { name, load } of table) {
+for (const { name, load } of registry) {
   const node = await load()
   const shared = collectFlags(node.declareArgs)
   if (node.kind === 'command') commands.push({ path: name, flags: shared })
@@ -99,6 +99,6 @@ test.each([
   ['copy --to', 'contexts', false],
   ['server --data-dir', [], true],
 ])('completes after `%s` by the declared kind', async (line, candidates, allowsFiles) => {
-  const completions = await findCompletions([...line.split(' '), ''], table, 'tsctl')
+  const completions = await findCompletions([...line.split(' '), ''], registry, 'tsctl')
   expect(completions).toMatchObject({ candidates, allowsFiles })
 })

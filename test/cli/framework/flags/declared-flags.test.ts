@@ -2,8 +2,8 @@
 // command declares.
 import { Command } from 'commander'
 import { expect, test } from 'vitest'
-import { etcdutlTable } from '../../../../src/cli/commands/etcdutl-table.js'
-import { table } from '../../../../src/cli/commands/table.js'
+import { etcdutlRegistry } from '../../../../src/cli/commands/etcdutl-registry.js'
+import { registry } from '../../../../src/cli/commands/registry.js'
 import {
   type ArgsDeclarer,
   defaultFlagValues,
@@ -33,7 +33,7 @@ test('reads flags that are declared on a real commander Command', () => {
   ])
 })
 
-test.each([...table, ...etcdutlTable])(
+test.each([...registry, ...etcdutlRegistry])(
   'the flags of $name have distinct keys',
   async ({ load }) => {
     const definition = await load()

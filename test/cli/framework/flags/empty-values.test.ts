@@ -2,7 +2,7 @@
 // Each must refuse it without a change, or declare what it means. A new one joins them by itself.
 import { readdirSync } from 'node:fs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { table } from '../../../../src/cli/commands/table.js'
+import { registry } from '../../../../src/cli/commands/registry.js'
 import { resolveCommand } from '../../../../src/cli/framework/arguments/resolve-command.js'
 import { globalFlags } from '../../../../src/cli/framework/flags/global-flags.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
@@ -66,7 +66,7 @@ const split = (text = ''): string[] =>
 const cases: { subject: string; argv: string[]; flag?: string }[] = []
 
 async function addCases(command: string): Promise<void> {
-  const { declaredFlags, declaredArgs } = await resolveCommand(command.split(' '), table)
+  const { declaredFlags, declaredArgs } = await resolveCommand(command.split(' '), registry)
   const samples = declaredArgs.filter(({ required }) => required).map(() => 'x')
   const args = command in sampleArgs ? split(sampleArgs[command]) : samples
   function add(name: string, rest: string[], flag?: string): void {
@@ -80,7 +80,7 @@ async function addCases(command: string): Promise<void> {
     if (!isDeclared(argument.parseArg)) add(`<${argument.name()}>`, args.toSpliced(index, 1, ''))
 }
 
-for (const { name, load } of table) {
+for (const { name, load } of registry) {
   const node = await load()
   for (const subcommand of node.kind === 'group' ? Object.keys(node.commands) : [''])
     await addCases(`${name} ${subcommand}`.trim())

@@ -6,7 +6,7 @@ import { execFileSync } from 'node:child_process'
 import { readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, expect, test } from 'vitest'
-import { table } from '../../../../src/cli/commands/table.js'
+import { registry } from '../../../../src/cli/commands/registry.js'
 import { parseCommandLine } from '../../../../src/cli/framework/arguments/parse.js'
 import { resolveCommand } from '../../../../src/cli/framework/arguments/resolve-command.js'
 import { secondClusterSettings } from '../../../../src/cli/framework/cluster/other-cluster.js'
@@ -34,7 +34,7 @@ afterAll(() => contexts[Symbol.dispose]())
 
 async function settingsFor(args: string[], variables: Record<string, string>) {
   const env = { ...contexts.env, ...variables }
-  const { remainingArgs, flags } = await resolveCommand(['get', 'k', ...args], table)
+  const { remainingArgs, flags } = await resolveCommand(['get', 'k', ...args], registry)
   const parsed = parseCommandLine(remainingArgs, flags)
   const context = (await loadCurrentContext({ parsed, env, program: 'tsctl' }))()
   return { settings: resolveSettings({ parsed, env }, context), parsed, env }

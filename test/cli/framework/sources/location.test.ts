@@ -9,7 +9,7 @@
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { table } from '../../../../src/cli/commands/table.js'
+import { registry } from '../../../../src/cli/commands/registry.js'
 import { collectFlags } from '../../../../src/cli/framework/arguments/resolve-command.js'
 import { openMoment } from '../../../../src/data/keyspace/backups/backup-moment.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
@@ -342,7 +342,7 @@ test.each(unwritableSamples)('make-mirror $text is refused', async ({ text }) =>
 
 test('every command with --from or --to is tested', async () => {
   const found: string[] = []
-  for (const { name, load } of table) {
+  for (const { name, load } of registry) {
     const node = await load()
     const commands =
       node.kind === 'command'

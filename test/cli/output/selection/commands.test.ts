@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parse as parseYaml } from 'yaml'
-import { table } from '../../../../src/cli/commands/table.js'
+import { registry } from '../../../../src/cli/commands/registry.js'
 import { defaultFlagValues } from '../../../../src/cli/framework/arguments/declaration.js'
 import { parseCommandLine } from '../../../../src/cli/framework/arguments/parse.js'
 import { resolveCommand } from '../../../../src/cli/framework/arguments/resolve-command.js'
@@ -122,7 +122,7 @@ afterAll(async () => {
 })
 
 async function declarationOf(args: readonly string[]) {
-  const { node, remainingArgs, flags, declaredFlags } = await resolveCommand(args, table)
+  const { node, remainingArgs, flags, declaredFlags } = await resolveCommand(args, registry)
   const values = {
     ...defaultFlagValues(declaredFlags),
     ...parseCommandLine(remainingArgs, flags).values,
@@ -141,7 +141,7 @@ const allLines = [...reads, ...previews, ...writes, ...Object.keys(sampledKinds)
 
 test('every command that declares rows is listed', async () => {
   const missing: string[] = []
-  for (const { name, load } of table) {
+  for (const { name, load } of registry) {
     const node = await load()
     const subcommands = node.kind === 'group' ? Object.keys(node.commands) : ['']
     for (const command of subcommands.map((it) => `${name} ${it}`.trim())) {

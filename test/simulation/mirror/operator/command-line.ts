@@ -1,7 +1,7 @@
 // This module runs a command line of tsctl as a simulated process. Unlike `main`, it does not
 // explain a failure, because that would probe the endpoints on the real network.
 import { Readable, Writable } from 'node:stream'
-import { table } from '../../../../src/cli/commands/table.js'
+import { registry } from '../../../../src/cli/commands/registry.js'
 import { parseCommandLine } from '../../../../src/cli/framework/arguments/parse.js'
 import { resolveCommand } from '../../../../src/cli/framework/arguments/resolve-command.js'
 import type { Io } from '../../../../src/cli/framework/command-run/io.js'
@@ -24,7 +24,11 @@ export async function runCommandLine(
   })
   const streams = { stdin: Readable.from([]), stdout: sink, stderr: sink }
   const io: Io = { ...parts, ...streams, env: {}, files: systemFiles, stayAwake: () => () => {} }
-  const { node, remainingArgs, flags, declaredFlags } = await resolveCommand(argv, table, 'tsctl')
+  const { node, remainingArgs, flags, declaredFlags } = await resolveCommand(
+    argv,
+    registry,
+    'tsctl',
+  )
   if (node?.kind !== 'command') throw new TypeError(`not a command: ${argv.join(' ')}`)
   const parsed = parseCommandLine(remainingArgs, flags)
   const ownFlags = Object.fromEntries(

@@ -5,7 +5,7 @@ import type { CommandEntry } from '../framework/arguments/resolve-command.js'
 const maintenance = 'Cluster maintenance commands'
 const utility = 'Utility commands'
 
-export const etcdutlTable: readonly CommandEntry[] = [
+export const etcdutlRegistry: readonly CommandEntry[] = [
   {
     name: 'defrag',
     summary: 'Shrinks the database of a stopped member to the size of its contents',
@@ -34,7 +34,7 @@ export const etcdutlTable: readonly CommandEntry[] = [
     name: 'completion',
     summary: 'Prints a completion script for a shell',
     helpSection: utility,
-    load: async () => (await import('./completion.js')).createCompletionCommand(etcdutlTable),
+    load: async () => (await import('./completion.js')).createCompletionCommand(etcdutlRegistry),
   },
   {
     name: 'migrate',
@@ -46,6 +46,7 @@ export const etcdutlTable: readonly CommandEntry[] = [
     name: 'help',
     summary: 'Prints help about a command',
     helpSection: utility,
-    load: async () => (await import('../framework/manual/help.js')).createHelpCommand(etcdutlTable),
+    load: async () =>
+      (await import('../framework/manual/help.js')).createHelpCommand(etcdutlRegistry),
   },
 ]

@@ -6,7 +6,7 @@ import { type CommandEntry, helpSections } from '../framework/arguments/resolve-
 const [kv, browsing, dataTransfer, maintenance, concurrency, authentication, utility, server] =
   helpSections
 
-export const table: readonly CommandEntry[] = [
+export const registry: readonly CommandEntry[] = [
   {
     name: 'get',
     summary: 'Prints a key or a range of keys',
@@ -186,7 +186,7 @@ export const table: readonly CommandEntry[] = [
     name: 'completion',
     summary: 'Prints a completion script for a shell',
     helpSection: utility,
-    load: async () => (await import('./completion.js')).createCompletionCommand(table),
+    load: async () => (await import('./completion.js')).createCompletionCommand(registry),
   },
   {
     name: 'downgrade',
@@ -204,7 +204,7 @@ export const table: readonly CommandEntry[] = [
     name: 'help',
     summary: 'Prints help about a command',
     helpSection: utility,
-    load: async () => (await import('../framework/manual/help.js')).createHelpCommand(table),
+    load: async () => (await import('../framework/manual/help.js')).createHelpCommand(registry),
   },
   {
     name: 'ls',
