@@ -1,7 +1,7 @@
 // This script exhausts the heap, the disk and the file descriptors of a server with keys, leases
 // and users, with and without authentication. It needs a build and Linux, and root for the disk. It
-// exits with 1 if a case fails. test/support/workloads/resource-limits.ts has the steps of a case. The
-// scenarios of test/support/workloads/limit-scenarios.ts follow, each with its own heap.
+// exits with 1 if a case fails. test/support/workloads/resource-limits.ts has the steps of a case.
+// The scenarios of test/support/workloads/limit-scenarios.ts follow, each with its own heap.
 //
 //     npx tsx scripts/check/limits.ts [--only heap|disk|descriptors|scenarios] [--heap-mb 48]
 import '../../test/support/s3/aws-isolation.mjs'

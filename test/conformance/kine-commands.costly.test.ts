@@ -22,8 +22,8 @@ const otherCommands = [
   'context use',
   // These read a backup, which kine cannot have.
   ...['backup status', 'backup verify', 'backup prune'],
-  // This needs a terminal. It shares its model with `ui`, which test/connection/kine/kine.costly.test.ts
-  // runs.
+  // This needs a terminal. It shares its model with `ui`, which
+  // test/connection/kine/kine.costly.test.ts runs.
   'browse',
 ]
 

@@ -1,6 +1,6 @@
 // `SilenceMonitor` observes the calls of one connection that wait for a response. Silence only
-// starts a race (see `probe-race.ts`), because a slow server looks like a dead one. Calls are repeated on
-// evidence alone:
+// starts a race (see `probe-race.ts`), because a slow server looks like a dead one. Calls are
+// repeated on evidence alone:
 //
 //   evidence                          repeated                  on
 //   the server has lost the race      every repeatable call     another server
