@@ -43,8 +43,8 @@ export async function resolveTarget(
 ): Promise<Target> {
   const { files } = options
   if (name === '') throw new ClaimError('emptyName', `the name of the ${kind} to write is empty`)
-  // With a slash at its end, a link would be read as the folder behind it.
-  const start = kind === 'folder' ? name.replace(/(?<=[^/])\/+$/, '') : name
+  // With a slash at its end, a link would be read as the folder behind it. `NEW/.` is NEW.
+  const start = kind === 'folder' ? name.replace(/(?<=[^/])(\/\.?)+$/, '') : name
   const chain = await followLinks(start, files)
   const isLink = chain.length > 1
   const stats = await files.stat(name).catch((error: unknown) => {
