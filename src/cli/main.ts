@@ -2,6 +2,7 @@
 // It is also where an error becomes a message and an exit code.
 
 import { errorMessage } from '../platform/error-message.js'
+import { isRegularFile } from '../platform/files/small-file.js'
 import { causeChain, hasErrorCode, OperatingError } from '../platform/operating-error.js'
 import { ExitCode } from '../platform/process/exit-codes.js'
 import { formatFileError, originalError } from '../platform/system-error.js'
@@ -25,10 +26,11 @@ import { hideSecretArguments, shortenArguments } from './framework/arguments/sec
 import { type CommandContext, type CommandLine, UsageError } from './framework/command.js'
 import { colorizeError, isTsctl } from './framework/command-run/appearance.js'
 import type { OutputState } from './framework/command-run/io.js'
-import { findLineMistake, findStrictOrigin } from './framework/command-run/mistakes.js'
 import { createCommandRun } from './framework/command-run.js'
 import { loadCurrentContext } from './framework/contexts/current.js'
 import { exitCodeOf } from './framework/errors.js'
+import { findLineMistakes } from './framework/mistakes/line-checks.js'
+import { findStrictMode } from './framework/mistakes/strict-mode.js'
 import type { ProgramName } from './framework/process/program.js'
 import {
   createOutputWriter,
@@ -155,7 +157,7 @@ async function runCommandLine(
     output,
     getCurrentContext,
     isTsctlOnly,
-    strictOrigin: isServer ? undefined : findStrictOrigin(resolved, parsed, env),
+    strictMode: isServer ? undefined : findStrictMode(resolved, parsed, env),
     countFlags: command.countFlags,
     loadRows: () => command.loadRows(flags),
   })
@@ -163,8 +165,10 @@ async function runCommandLine(
   let hasFailed = false
   try {
     await checkRowFlags(argv)
-    const mistake = ctx.isStrict && findLineMistake(resolved, parsed)
-    if (mistake) ctx.mistake(mistake)
+    const environment = { env, settings: () => ctx.settings, isFile: isRegularFile }
+    const checked = { ...resolved, ...command, ...parsed, ...environment }
+    for (const mistake of isServer ? [] : findLineMistakes(checked))
+      ctx.mistake(mistake.text, mistake)
     await (values.exitCode ? runAsGate(ctx, run) : run(ctx))
     await finish()
     checkRowCount()

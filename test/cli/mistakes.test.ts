@@ -260,19 +260,19 @@ test.each([
   const command = /\n {2}tsctl (.*)\n$/.exec(shown.stderr)?.[1] ?? ''
   expect([shown.code, command]).toEqual([0, expect.stringContaining('--name')])
   expect(await outputOf(command)).toBe('/app/a\n/app/b\n')
-  expect(await expectStrictFailure(line, 1)).toContain(`: tsctl ${command}\n`)
+  if (line.endsWith('?')) await outputOf(`--strict ${line}`)
+  else expect(await expectStrictFailure(line, 1)).toContain(`: tsctl ${command}\n`)
 })
 
 test.each([
   ['get /app/b /app/a', 'two arguments select the range from "/app/b" to just before "/app/a"'],
-  ['get /x /y', 'which is empty; get two keys one at a time'],
   ['get -- /app/ --prefix', 'flags must come before the `--`'],
   ['del /app/ --dry-run', '2 keys are below /app/'],
-  ['put /file -', 'the text "-" was stored; to store standard input, such as `< FILE`, leave the'],
-  ['put /file @PATH', 'replace the value with `< PATH`'],
+  ['put /file -', 'the value is the text "-"'],
+  ['put /file @PATH', '`put KEY < FILE` stores a file'],
 ])('`%s` succeeds, with a hint only in a terminal, and fails with --strict', async (line, hint) => {
   const refusal = await expectStrictFailure(line, 1)
-  expect(refusal).toContain(expand(hint).replace('was stored', 'would be stored'))
+  expect(refusal).toContain(expand(hint))
   const { code, stdout, stderr } = await tsctl(line, { terminal })
   expect([code, stderr]).toEqual([0, expect.stringContaining(expand(hint))])
   expect(await outputOf(line)).toBe(`${stdout}`)
@@ -294,6 +294,10 @@ test.each([
 test('`put KEY < FILE`, which such a hint suggests, stores the file', async () => {
   await outputOf('put /file', { stdin: 'content' })
   expect(await outputOf('get /file --raw')).toBe('content')
+})
+
+test('an empty range gets a hint in a terminal', async () => {
+  expect((await tsctl('get /x /y', { terminal })).stderr).toContain('name one key at a time')
 })
 
 const direct = () => ({ ETCDCTL_ENDPOINTS: server.endpoint })

@@ -78,8 +78,8 @@ test.each([
   ['put /k hello world', 'extra arguments ignored'],
   ['get /a /b /c', 'extra arguments ignored'],
   ['member list m1', 'extra arguments ignored'],
-  ['put /k @DIR/value --if-absent', 'would be stored'],
-  ['put /k @DIR/value --while -- JOB', 'would be stored'],
+  ['put /k @DIR/value --if-absent', 'is the text'],
+  ['put /k @DIR/value --while -- JOB', 'is the text'],
   ['del /app/', '1 key is below /app/'],
   ['del /app/db/host /old', 'delete all keys between'],
   ["txn --then 'del /app/db/host /old'", 'delete all keys between'],
@@ -90,12 +90,9 @@ test.each([
   ['wait /app/ --timeout 0', 'add --prefix'],
   ['watch /app/ --count 1 --timeout 1ms', 'add --prefix'],
   ['watch /app/ -- JOB', 'add --prefix'],
-  ['wait /app --deleted', 'add --prefix'],
   ['find /app/* --exit-code', 'no wildcards'],
   ['user add ann:', 'the password is empty'],
   ['user add ann --interactive=false', 'the password is empty'],
-  ['history /app', 'use /app/ instead'],
-  ['ls /app/db/host', 'is a key'],
   ['--context typo put /k 1', 'readOnyl'],
   ['--context typo endpoint health', 'readOnyl'],
   ['copy /app /new --to typo', 'readOnyl'],
@@ -124,7 +121,6 @@ test.each([
   ['import DIR/twice.properties --to-prefix /new', 'line 2'],
   ['endpoint status --endpoints BOTH', 'clusters'],
   ['auth who-can read /app', 'authentication is disabled'],
-  ['get /app/ --prefix --columns value.port', 'is not JSON'],
 ])('`%s` fails, and changes nothing', async (line, notice) => {
   const before = await readState()
   const { code, stderr } = await tsctl(line, strict)
@@ -156,6 +152,7 @@ test.each([
   // These print a caution or a next step, or have an empty result that a script may expect.
   'copy /registry/secrets/a /registry/secrets/c',
   'compaction --keep 1000',
+  'get /app/ --prefix --columns value.port',
   'find /old --deleted',
   ...['find /none', 'ls /none', 'get /none', 'del /none', 'diff /app /none'],
 ])('`%s` succeeds', async (line) => {

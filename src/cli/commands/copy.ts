@@ -10,11 +10,7 @@ import {
   type KeyDirectory,
 } from '../../data/keyspace/key-directory.js'
 import { planSync, withReplacedPrefix } from '../../data/keyspace/plans/plan.js'
-import {
-  describeEmptySource,
-  pinRevision,
-  requireNonEmptySource,
-} from '../../data/keyspace/plans/plan-checks.js'
+import { pinRevision, requireNonEmptySource } from '../../data/keyspace/plans/plan-checks.js'
 import { isOverlapping, planMove } from '../../data/keyspace/plans/plan-move.js'
 import { checkPrunedPrefix } from '../../data/keyspace/plans/pruned-prefix.js'
 import { reachSameCluster } from '../../data/keyspace/sources/cluster-identity.js'
@@ -38,6 +34,7 @@ import {
   planFormats,
   planRows,
 } from '../framework/plans/execute-plan.js'
+import { pruneDoubts } from '../framework/plans/plan-notices.js'
 import { type Destination, openDestination } from '../framework/sources/destination.js'
 import { type Location, resolveLocation } from '../framework/sources/location.js'
 import { fromFlag, parseSeparator, withSource } from '../framework/sources/sources.js'
@@ -127,7 +124,15 @@ export const copyCommand = defineCommand({
         if (prune) {
           const argument = { name: 'the new prefix', prefix: options.typedPrefix }
           await checkPrunedPrefix(
-            { current: target, desired, changes, directory: destination, origin: source, argument },
+            {
+              current: target,
+              desired,
+              changes,
+              directory: destination,
+              origin: source,
+              argument,
+              ...pruneDoubts(ctx),
+            },
             createMistakeReporter({ isWholeState: true, force }, (text) => ctx.warning(text)),
           )
         }
@@ -138,7 +143,7 @@ export const copyCommand = defineCommand({
           {
             ...plan,
             prunesLeasedKeys: prune,
-            describeEmptySource: () => describeEmptySource(origin, source),
+            sourceDirectory: source,
           },
           options,
         )

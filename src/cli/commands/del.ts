@@ -47,6 +47,7 @@ const declareArgs = (command: ArgsDeclaration) =>
 export const delCommand = defineCommand({
   declareArgs,
   options: parseDelOptions,
+  effect: 'delete',
   formats: ({ isDryRun }) => (isDryRun ? 'rows' : 'etcdctl'),
   outcome: async ({ dryRun }) =>
     dryRun ? { columns: (await import('./del/many-keys.js')).dryRunColumns } : { kind: 'del' },
@@ -108,12 +109,10 @@ const formatRangeWarning = (keys: string): string =>
 
 /** Prints the range warning, if there is one, and waits so that the user can cancel. */
 export async function warnAndDelay(
-  ctx: Pick<CommandContext, 'writeStderr' | 'clock' | 'isStrict' | 'mistake'>,
+  ctx: Pick<CommandContext, 'writeStderr' | 'clock'>,
   { implicitRange: keys }: DelOptions,
 ): Promise<void> {
   if (keys === undefined) return
-  if (ctx.isStrict)
-    ctx.mistake(`two arguments delete all keys between ${keys}`, { acceptedBy: 'range' })
   ctx.writeStderr(formatRangeWarning(keys))
   await new Promise<void>((resolve) => ctx.clock.after(delayMs, resolve))
 }

@@ -24,8 +24,9 @@ import {
 } from '../framework/flags/decode-flags.js'
 import { forceFlag, inputFormatFlag, listsFlag } from '../framework/flags/input-flags.js'
 import { separatorFlag } from '../framework/flags/source-flag.js'
+import { checkHasKeys } from '../framework/mistakes/empty-sources.js'
 import { type NamedKeys, type Side, withSide } from '../framework/sources/diff-sides.js'
-import { checkHasKeys, parseSeparator, parseSourceFlag } from '../framework/sources/sources.js'
+import { parseSeparator, parseSourceFlag } from '../framework/sources/sources.js'
 import { changeColumns, createChangeWriter, noChanges } from '../output/changes/change-rows.js'
 import { loadValueComparer } from '../output/changes/load-comparer.js'
 import type { ValueChange } from '../output/changes/value-change.js'
@@ -156,12 +157,14 @@ export const diffCommand = defineCommand({
               ignored.format(displayText),
             { acceptedBy: 'force' },
           )
-        if (count > 0 || !failsOnDifference) return
-        await checkHasKeys(
-          ctx,
+        if (count > 0) return
+        const sides = [
           { source: before, directory: coveredDirectory(before, oldSide.directory) },
           { source: after, directory: coveredDirectory(after, directory) },
-        )
+        ]
+        // A cluster counts its keys faster than a file, and one side with keys ends the check.
+        if (after.liveCluster && !before.liveCluster) sides.reverse()
+        await checkHasKeys(ctx, sides, { mayBeEmpty: !failsOnDifference })
       }),
     )
     if (count > 0 && failsOnDifference) throw new CommandExit(ExitCode.conditionNotMet)

@@ -15,7 +15,6 @@ import {
 import type { Connection } from '../../connection/connect.js'
 import { UnsupportedError } from '../../connection/errors.js'
 import { LinkedAbortController } from '../../platform/abort/linked-abort.js'
-import { describeEmpty } from '../framework/arguments/declaration.js'
 import { anyText } from '../framework/arguments/flag-values.js'
 import {
   argToBytes,
@@ -45,10 +44,10 @@ export const electCommand = defineCommand({
       .argument('[proposal]', anyText)
       .option('-l, --listen', 'print each leader instead of campaigning', false),
   options: parseElectOptions,
+  effect: 'acquire',
   outcome: { kind: 'get' },
   isLongRunning: true,
   async run(ctx, { name, proposal }) {
-    if (name === '' && ctx.isStrict) ctx.mistake(describeEmpty('the name of the election'))
     const connection = await ctx.connect()
     using _outages = reportOutages(ctx, connection)
     if (proposal === undefined) return await runListen(ctx, connection, argToBytes(name))

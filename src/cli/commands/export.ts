@@ -20,8 +20,9 @@ import { argToBytes, defineCommand, explicitFormat, UsageError } from '../framew
 import { checkDeletedFlags, type Since, sinceFlag } from '../framework/flags/deleted-flags.js'
 import { separatorFlag } from '../framework/flags/source-flag.js'
 import type { SupportedFormats } from '../framework/flags/supported-formats.js'
+import { checkHasKeys } from '../framework/mistakes/empty-sources.js'
 import { resolveLocation } from '../framework/sources/location.js'
-import { checkHasKeys, fromFlag, parseSeparator, withSource } from '../framework/sources/sources.js'
+import { fromFlag, parseSeparator, withSource } from '../framework/sources/sources.js'
 import { besideOutput, startProgressBar } from '../framework/terminal/progress-line.js'
 import { formatJson, type Value } from '../output/columns/value.js'
 import { displayText, escapeForTerminal } from '../output/text/display-text.js'
@@ -42,6 +43,8 @@ export const exportCommand = defineCommand({
       .option('--nested', 'write nested YAML for editing and `import --to-prefix`', false)
       .conflicts('nested', ['to-dir', 'manifest'])
       .option('--to-dir <dir>', 'write one file per key to this directory', parseLocalPath)
+      .option('--prune', 'with --to-dir: also remove the files that no export wrote', false)
+      .conflicts('prune', ['manifest'])
       .option(
         '--manifest',
         'write Kubernetes objects for `kubectl apply` or `kubectl replace`',
@@ -101,6 +104,7 @@ export const exportCommand = defineCommand({
     const directory = { prefix: argToBytes(prefix), separator: parseSeparator(separator) }
     const { manifest: isManifest, encryptionProviderConfig: encryptionConfig } = flags
     checkDeletedFlags(flags)
+    if (flags.prune && folder === undefined) throw new UsageError('--prune needs --to-dir')
     if (flags.nested && format && format !== 'yaml')
       throw new UsageError('--nested always writes YAML')
     if (flags.nested && prefix === '') throw new UsageError('--nested needs a prefix argument')
@@ -134,7 +138,7 @@ export const exportCommand = defineCommand({
       throw new UsageError(
         '--format cannot be used with --to-dir, which writes a file for each key',
       )
-    return { directory, from, to: { folder } }
+    return { directory, from, to: { folder, prune: flags.prune } }
   },
   formats: ({ to }): SupportedFormats => {
     if ('folder' in to) return 'any'
@@ -175,7 +179,7 @@ export const exportCommand = defineCommand({
         const variables = await readEnvVariables(source, directory, {
           warn: (line) => ctx.warning(line.trimEnd()),
         })
-        if (variables.length === 0) await checkHasKeys(ctx, { source, directory })
+        if (variables.length === 0) await checkHasKeys(ctx, [{ source, directory }])
         const text = variables.map(formatAssignment).join('')
         // Unlike the other formats, this one has no escapes for control characters.
         return ctx.write(ctx.isTerminal ? escapeForTerminal(text) : text)
@@ -191,7 +195,7 @@ export const exportCommand = defineCommand({
         (sum, rangeCount) => sum + rangeCount,
         0,
       )
-      if (count === 0) await checkHasKeys(ctx, { source, directory })
+      if (count === 0) await checkHasKeys(ctx, [{ source, directory }])
       const revision = await source.revision()
       const header: StoredExportHeader = {
         tsctlExport: exportVersion,
@@ -204,7 +208,14 @@ export const exportCommand = defineCommand({
       const rows = toExportRows(source, batches)
       if ('folder' in to) {
         const { exportToFolder } = await import('./export/folder.js')
-        return exportToFolder(ctx, { folder: to.folder, from, directory, header, rows })
+        return exportToFolder(ctx, {
+          folder: to.folder,
+          prune: to.prune === true,
+          from,
+          directory,
+          header,
+          rows,
+        })
       }
       const encoder = await encoders[format ?? 'jsonl']()
       await ctx.write(encoder.header(header))

@@ -109,6 +109,7 @@ interface GetOptions extends HintOptions, RowOptions {
 export const getCommand = defineCommand({
   declareArgs,
   options: parseCommandOptions,
+  effect: 'read',
   formats: ({ mode }) => (mode === 'raw' ? ['simple'] : 'etcdctl'),
   rows: async (flags) => (await import('./get/rows.js')).declareRows(flags),
   countFlags: [],

@@ -130,18 +130,16 @@ export const historyCommand = defineCommand({
       )
       const directory = { prefix: name, separator }
       if (isPrefix && isEmpty) await reportNoKeys(ctx, source, directory)
-      const isUnknownKey = isEmpty && !isPrefix
-      if (!ctx.stderr.isTTY && !(ctx.isStrict && isUnknownKey)) return
+      if (!ctx.stderr.isTTY) return
       const key = displayText(name)
       if (isPeriodEmpty && !isEmpty)
         ctx.hint(`${key} has no changes since revision ${afterRevision + 1}`)
       if (isPrefix) return
-      if (isEmpty && ctx.stderr.isTTY) ctx.hint(`the key ${key} has no history in ${source.name}`)
+      if (isEmpty) ctx.hint(`the key ${key} has no history in ${source.name}`)
       const keysBelow = await describeKeysBelow(source, directory)
       if (keysBelow === undefined) return
       const advice = `${keysBelow}; to see changes there, use ${key}${separator} instead of ${key}`
-      if (isEmpty) ctx.mistake(advice, { kind: 'hint' })
-      else ctx.hint(advice)
+      ctx.hint(advice)
     })
   },
 })

@@ -30,6 +30,7 @@ import {
   planFormats,
   planRows,
 } from '../framework/plans/execute-plan.js'
+import { pruneDoubts } from '../framework/plans/plan-notices.js'
 import { openDestination } from '../framework/sources/destination.js'
 import { parseSeparator, reportInputMistakes, withSource } from '../framework/sources/sources.js'
 import { displayText } from '../output/text/display-text.js'
@@ -85,10 +86,11 @@ export const importCommand = defineCommand({
   outcome: planRows,
   async run(ctx, options) {
     const separator = parseSeparator(options.separator)
-    const policy = { isWholeState: options.prune, isStrict: ctx.isStrict }
-    const input = await openInput(ctx, { ...options, separator, ...policy })
+    const input = await openInput(ctx, { ...options, separator, isWholeState: options.prune })
     try {
       reportInputMistakes(ctx, input.source)
+      if (input.source.keyCount === 0 && !options.prune)
+        ctx.mistake(`${input.source.name} has no keys`, { level: 'all', shown: 'onTerminal' })
       await importFrom(ctx, input, options)
     } finally {
       await input.source.close()
@@ -113,7 +115,11 @@ async function importFrom(ctx: CommandContext, input: ImportInput, options: Impo
         notableKeys = keys
       },
     )
-    if (prune) await checkPrunePlan({ current, input, target, toPrefix, changes }, report)
+    if (prune)
+      await checkPrunePlan(
+        { current, input, target, toPrefix, changes, ...pruneDoubts(ctx) },
+        report,
+      )
     const ttlOf = (lease: bigint) => input.source.ttlOf(lease)
     const plan = {
       destination,

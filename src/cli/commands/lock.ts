@@ -19,7 +19,6 @@ import type { Connection } from '../../connection/connect.js'
 import { ContextError } from '../../platform/abort/context-error.js'
 import type { ChildExit } from '../../platform/process/child-process.js'
 import { ExitCode } from '../../platform/process/exit-codes.js'
-import { describeEmpty } from '../framework/arguments/declaration.js'
 import { anyText, parseSafeInt, parseShortDurationMs } from '../framework/arguments/flag-values.js'
 import { durationToSeconds } from '../framework/arguments/ttl-argument.js'
 import {
@@ -79,11 +78,11 @@ export const lockCommand = defineCommand({
       )
       .option('--stdin', 'pass standard input to the command, which otherwise gets none'),
   options: parseLockOptions,
+  effect: 'acquire',
   outcome: { kind: 'get' },
   isLongRunning: true,
   async run(ctx, options) {
     const { name, command, ttlSeconds, waitMs } = options
-    if (name === '' && ctx.isStrict) ctx.mistake(describeEmpty('the name of the lock'))
     // Without --wait, the login has only the dial timeout, as in etcdctl.
     const connection = await ctx.connect(waitMs ? { logsInLazily: true } : undefined)
     using _outages = reportOutages(ctx, connection)

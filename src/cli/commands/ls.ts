@@ -59,10 +59,10 @@ export const lsCommand = defineCommand({
         },
       )
       if (!isEmpty) return
-      if ((ctx.stderr.isTTY || ctx.isStrict) && (await isKey(source, directory.prefix))) {
+      if (ctx.stderr.isTTY && (await isKey(source, directory.prefix))) {
         const key = displayText(directory.prefix)
         const text = `${key} is a key and has no keys under it; \`get\` prints its value`
-        ctx.mistake(text, { kind: 'hint' })
+        ctx.hint(text)
       } else await reportNoKeys(ctx, source, directory)
     })
   },

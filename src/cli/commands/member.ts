@@ -47,7 +47,7 @@ export const memberCommand = defineGroup({
     async run(ctx, options) {
       await requireSingleCluster(ctx)
       const { name, peerUrls, peerUrlList, isLearner } = options
-      await confirmIfInteractive(ctx, { add: name, isLearner }, options)
+      await confirmChange(ctx, { add: name, isLearner }, options)
       const budget = ctx.startCommandTimeout()
       const { cluster } = await ctx.connect()
       const response = await cluster.memberAdd({ peerURLs: [...peerUrlList], isLearner }, budget())
@@ -133,7 +133,7 @@ export const memberCommand = defineGroup({
       if (name !== undefined && (await repeatNextSteps(ctx, { ...options, name, directory })))
         return
       const memberId = await resolveTargetMember(ctx, options)
-      await confirmIfInteractive(ctx, { removeId: memberId, isReplacement: true }, options)
+      await confirmChange(ctx, { removeId: memberId, isReplacement: true }, options)
       await replaceMember(ctx, { ...options, memberId, directory })
     },
   }),
@@ -143,7 +143,7 @@ export const memberCommand = defineGroup({
     outcome: { kind: 'memberRemove' },
     async run(ctx, options) {
       const memberId = await resolveTargetMember(ctx, options)
-      await confirmIfInteractive(ctx, { removeId: memberId }, options)
+      await confirmChange(ctx, { removeId: memberId }, options)
       const budget = ctx.startCommandTimeout()
       const { cluster } = await ctx.connect()
       const response = await cluster
@@ -182,14 +182,15 @@ function parsePeerUrls(peerUrls: string): readonly string[] {
 
 /**
  * Shows an interactive user the risks of `change`, and throws if the user is prompted and declines.
- * It does nothing in a script, with --yes, or when the CLI is invoked as `etcdctl`.
+ * --strict=all refuses instead of prompting, also in a script. With --yes, it does nothing.
  */
-async function confirmIfInteractive(
+async function confirmChange(
   ctx: CommandContext,
   change: MembershipChange,
   { skipConfirmation }: { skipConfirmation: boolean },
 ) {
-  if (!ctx.isInteractive || ctx.program !== 'tsctl' || skipConfirmation) return
+  const prompts = ctx.isInteractive && ctx.program === 'tsctl'
+  if (skipConfirmation || !(prompts || ctx.wouldRefuse({ level: 'all' }))) return
   const { confirmMembershipChange } = await import('./member/quorum-impact.js')
   if (!(await confirmMembershipChange(ctx, change)))
     throw new CommandError('nothing changed', { code: 'conditionNotMet' })

@@ -21,7 +21,6 @@ import {
   UsageError,
 } from '../framework/command.js'
 import type { ConditionalPutOptions } from './put/conditional.js'
-import { explainFileValue, withHints } from './put/hints.js'
 import type { PutWhileOptions } from './put/while.js'
 
 const declareFlags = (command: ArgsDeclaration) =>
@@ -57,7 +56,6 @@ interface PutArgs extends Pick<PutFlags, 'prevKv' | 'ignoreValue' | 'ignoreLease
   key: string
   value: string | undefined // If undefined, the value is read from standard input.
   leaseId: bigint
-  ignoredArgs: readonly string[] // etcdctl ignores the arguments after the value.
 }
 
 type PutOptions =
@@ -68,20 +66,20 @@ type PutOptions =
 export const putCommand = defineCommand({
   declareArgs: declareFlags,
   options: parsePutOptions,
+  effect: 'store',
   outcome: { kind: 'put' },
   isLongRunning: ({ mode }) => mode === 'while',
   async run(ctx, options) {
     switch (options.mode) {
       case 'plain':
-        return withHints(ctx, options, () => putPlain(ctx, options))
+        return putPlain(ctx, options)
       case 'conditional': {
         const { putConditionally } = await import('./put/conditional.js')
         const request = buildPutRequest(options, await readValueToStore(ctx, options))
-        return withHints(ctx, options, () => putConditionally(ctx, request, options))
+        return putConditionally(ctx, request, options)
       }
       case 'while': {
         const { putWhile } = await import('./put/while.js')
-        if (ctx.isStrict) await explainFileValue(ctx, options.value)
         return putWhile(ctx, options)
       }
     }
@@ -128,7 +126,7 @@ export function parsePutOptions(
   if (ttlSeconds !== undefined && (leaseId !== 0n || flags.ignoreLease)) {
     throw new UsageError('--ttl creates its own lease, so it cannot be used with --lease')
   }
-  const put = { ...flags, key, value, leaseId, ignoredArgs }
+  const put = { ...flags, key, value, leaseId }
   if (flags.while) {
     if (value !== undefined && line?.positionalsBeforeSeparator === 2 && args.length > 2)
       return { mode: 'while', ...put, value, ttlSeconds: ttlSeconds ?? 10, command: args.slice(2) }

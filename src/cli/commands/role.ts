@@ -112,6 +112,7 @@ export const roleCommand = defineGroup({
         '[endkey]',
       ),
     options: parseGrantPermissionOptions,
+    effect: 'grant',
     outcome: { kind: 'roleGrantPermission' },
     async run(ctx, { role, permType, range }) {
       await requireSingleCluster(ctx)

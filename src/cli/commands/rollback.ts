@@ -14,11 +14,7 @@ import {
 import { verifyFingerprint } from '../../data/keyspace/plans/fingerprint.js'
 import { requireSameCluster } from '../../data/keyspace/plans/kept-leases.js'
 import { planSync } from '../../data/keyspace/plans/plan.js'
-import {
-  describeEmptySource,
-  pinRevision,
-  requireNonEmptySource,
-} from '../../data/keyspace/plans/plan-checks.js'
+import { pinRevision, requireNonEmptySource } from '../../data/keyspace/plans/plan-checks.js'
 import { isOverlapping, type Move, planMoveBack } from '../../data/keyspace/plans/plan-move.js'
 import {
   type RecordedChanges,
@@ -136,6 +132,7 @@ export const rollbackCommand = defineCommand({
           destination,
           fetchLeaseTtl: (lease: bigint) => current.ttlOf(lease),
           source: current,
+          isRollback: true,
           changes: () => (move === undefined ? revertIn(directory) : planMoveBack(move, revertIn)),
           move: move && { from: move.to, to: move.from },
         }
@@ -158,9 +155,8 @@ export const rollbackCommand = defineCommand({
           source,
           changes,
           prunesLeasedKeys: to.prune,
-          describeEmptySource: to.prune
-            ? undefined
-            : () => describeEmptySource(source, restorableDirectory),
+          sourceDirectory: to.prune ? undefined : restorableDirectory,
+          isRollback: true,
         }
         await executePlan(ctx, { ...plan, overwrites: 'confirm' }, options)
       })

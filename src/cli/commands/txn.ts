@@ -11,16 +11,21 @@
 
 import { ExitCode } from '../../platform/process/exit-codes.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
-import { readLines } from '../framework/arguments/input-lines.js'
 import {
   type CommandContext,
-  CommandError,
   CommandExit,
   defineCommand,
   UsageError,
 } from '../framework/command.js'
-import { goWhitespaceClass, parseCompare, parseCompareFlag } from './txn/compare.js'
-import { findCompareWarning, hasSecondComparison, parseOperation } from './txn/operation.js'
+import { checkRequest } from '../framework/mistakes/request-checks.js'
+import { parseCompare, parseCompareFlag } from './txn/compare.js'
+import { TxnInput } from './txn/input.js'
+import {
+  findCompareWarning,
+  hasSecondComparison,
+  type OperationContext,
+  parseOperation,
+} from './txn/operation.js'
 
 type TxnFlags = FlagsOf<typeof declareFlags>
 
@@ -62,17 +67,17 @@ export const txnCommand = defineCommand({
       ctx.mistake('--interactive has no effect with --then')
     if (fromFlags !== undefined) return runFromFlags(ctx, fromFlags)
     const { kv } = await ctx.connect()
-    const input = withLineCount(readLines(ctx.readStdinChunks(interactive ? undefined : notice)))
-    const onWarning = (text: string): void => ctx.mistake(`txn, line ${input.count}: ${text}`)
+    const input = new TxnInput(ctx, interactive ? undefined : notice)
+    const onWarning = (text: string): void => ctx.mistake(`txn, line ${input.lineNumber}: ${text}`)
     const promptAndReadSection = async <T>(
       title: string,
       parseLine: (line: string) => T | Promise<T>,
     ) => {
       if (interactive) await ctx.write(`${title}:\n`)
-      return readSection(input, parseLine)
+      return input.readSection(parseLine)
     }
     const parseOperationLine = (line: string) =>
-      parseOperation({ ...toOperationContext(ctx), onWarning }, line)
+      parseOperation({ ...operationDeps(ctx), onWarning }, line)
     const request = {
       compare: await promptAndReadSection('compares', (line) =>
         parseCompareWithWarning(line, onWarning),
@@ -80,6 +85,7 @@ export const txnCommand = defineCommand({
       success: await promptAndReadSection('success requests (get, put, del)', parseOperationLine),
       failure: await promptAndReadSection('failure requests (get, put, del)', parseOperationLine),
     }
+    await input.checkRest()
     // As in etcdctl, the default timeout does not apply.
     const call = ctx.globals.isCommandTimeoutSet ? ctx.commandTimeout() : {}
     await ctx.print({ kind: 'txn', response: await kv.txn(request, call) })
@@ -116,7 +122,7 @@ async function runFromFlags(
   const parseOperations = async (lines: readonly string[], flag: string) => {
     const parsed = []
     for (const line of lines)
-      parsed.push(await parseOperation({ ...toOperationContext(ctx), onWarning, flag }, line))
+      parsed.push(await parseOperation({ ...operationDeps(ctx), onWarning, flag }, line))
     return parsed
   }
   const request = {
@@ -135,11 +141,10 @@ async function runFromFlags(
   if (!response.succeeded && failure.length === 0) throw new CommandExit(ExitCode.conditionNotMet)
 }
 
-const toOperationContext = ({ writeStderr, clock, isStrict, mistake }: CommandContext) => ({
-  writeStderr,
-  clock,
-  isStrict,
-  mistake,
+const operationDeps = (ctx: CommandContext): OperationContext => ({
+  writeStderr: ctx.writeStderr,
+  clock: ctx.clock,
+  check: (command, parsed) => checkRequest(ctx, command, parsed),
 })
 
 function parseCompareWithWarning(
@@ -151,39 +156,3 @@ function parseCompareWithWarning(
   if (text !== undefined) onWarning(text)
   return parse(line)
 }
-
-interface LineReader {
-  /** The number of lines read so far, which is the number of the current line. */
-  count: number
-  next(): Promise<IteratorResult<string>>
-}
-
-function withLineCount(input: AsyncIterator<string>): LineReader {
-  const lines = {
-    count: 0,
-    next() {
-      lines.count++
-      return input.next()
-    },
-  }
-  return lines
-}
-
-/** Parses each line up to the next empty line. */
-async function readSection<T>(input: LineReader, parseLine: (line: string) => T | Promise<T>) {
-  const items: T[] = []
-  for (;;) {
-    const next = await input.next()
-    if (next.done) {
-      const hint =
-        'nothing was sent: the input needs three sections (comparisons, success requests, ' +
-        'failure requests), each ended by an empty line'
-      throw Object.assign(new CommandError('EOF', { code: 'invalidInput' }), { hint })
-    }
-    const line = next.value.replace(surroundingWhitespace, '')
-    if (line === '') return items
-    items.push(await parseLine(line))
-  }
-}
-
-const surroundingWhitespace = new RegExp(`^${goWhitespaceClass}+|${goWhitespaceClass}+$`, 'gu')

@@ -76,8 +76,10 @@ async function readPassword(
   const [text = '', ...ignored] =
     password === 'input' ? (await ctx.promptPassword()).split(/\s/) : [password.known.reveal()]
   // etcdctl accepts both in silence.
-  if (ctx.isStrict && text === '') ctx.mistake(describeEmpty('the password'))
-  if (ctx.isStrict && ignored.length > 0) ctx.mistake('the password would end at its first space')
+  const shown = password === 'input' && ctx.program === 'tsctl' ? 'always' : 'ifRefused'
+  if (text === '') ctx.mistake(describeEmpty('the password'), { shown })
+  if (ignored.length > 0)
+    ctx.mistake('with --interactive=false, the password ends at its first space', { shown })
   return toPassword(text)
 }
 

@@ -85,18 +85,19 @@ export const waitCommand = defineCommand({
       command: 'wait',
       key,
       hasRangeFlag: options.isPrefix,
-      expectsAbsence: options.until !== 'deleted',
     } as const
-    const isSilent = (): boolean => progress.hasResponse && !tally.hadKeys
+    let isDone = false
+    const isSilent = (): boolean => !isDone && progress.hasResponse && !tally.hadKeys
     await using _hint = scheduleNoKeysHint(ctx, hintOptions, isSilent)
     try {
       const waitMs = timeoutMs > 0 ? timeoutMs : Number.POSITIVE_INFINITY
       await waitForLogin(connection, { waitMs, dialTimeoutMs: ctx.globals.dialTimeoutMs })
       if (await waitForGoal(connection, options, { tally, signal, progress, ctx })) {
-        // With --deleted, a mistaken key succeeds at once, so a script gets the hint too. Under
-        // --strict, `_hint` gives it.
-        if (tally.hadKeys || ctx.program !== 'tsctl' || ctx.isStrict) return
-        return (await import('../framework/hints/no-keys.js')).explainNoKeys(ctx, hintOptions)
+        isDone = true
+        if (tally.hadKeys) return
+        // With --deleted, a mistaken key succeeds at once, so a script gets the hint too.
+        const { explainNoKeys } = await import('../framework/hints/no-keys.js')
+        return await explainNoKeys(ctx, { ...hintOptions, isShown: ctx.program === 'tsctl' })
       }
     } catch (error) {
       if (!timeoutController.signal.aborted || error instanceof ConnectionError) throw error

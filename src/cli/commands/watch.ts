@@ -17,7 +17,6 @@ import {
   parseWholeNumber,
   textOf,
 } from '../framework/arguments/flag-values.js'
-import { collectFlags } from '../framework/arguments/resolve-command.js'
 import {
   type CommandContext,
   type CommandLine,
@@ -140,8 +139,8 @@ function parseOptions(
   const environment = parseWatchEnvironment(env)
   const hasConditions = explicitFlags.has('where')
   if (flags.interactive) {
-    const allFlags = collectFlags(toArgsDeclarer(declareFlags))
-    return { mode: 'interactive', hasConditions, environment, allFlags, explicitFlags }
+    const declareArgs = toArgsDeclarer(declareFlags)
+    return { mode: 'interactive', hasConditions, environment, declareArgs, explicitFlags }
   }
   parseDecodeOptions(flags) // Only validates; `ctx.loadDecoder()` reads these flags.
   const parsed = parseWatchOptions(flags, { positionals, positionalsBeforeSeparator }, environment)

@@ -54,8 +54,13 @@ export async function parseFastCommand(
   const allowedFlags = [...connectionFlags, 'strict', ...flags]
   for (const flag of parsed.flags.keys()) if (!allowedFlags.includes(flag)) return undefined
   const variable = environment.env.TSCTL_STRICT ?? ''
-  const isStrict = parsed.flags.has('strict') || /^(1|true)$/.test(variable)
-  if (!/^(1|true|0|false|)$/.test(variable)) return undefined
+  const isStrict = parsed.flags.has('strict') || /^(1|true|all)$/.test(variable)
+  if (!/^(1|true|0|false|all|)$/.test(variable)) return undefined
+  const isEmptySetting = (name: string): boolean =>
+    name.includes('CTL_') && environment.env[name] === ''
+  if (variable === 'all' && Object.keys(environment.env).some(isEmptySetting)) return undefined
+  // A key that begins with a typographic dash may be a pasted flag.
+  if (/^[\u2010-\u2212\uff0d]/.test(parsed.positionals[1] ?? '')) return undefined
   // `put KEY @FILE` must fail before it writes.
   if (isStrict && parsed.positionals[2]?.startsWith('@')) return undefined
   const target = await findTarget({ ...parsed, isRead: call.isRead, isStrict }, environment)

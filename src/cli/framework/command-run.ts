@@ -10,7 +10,6 @@ import { createClusterOptions } from './command-run/cluster-options.js'
 import { createRunConnections } from './command-run/connections.js'
 import { createRunFiles } from './command-run/files.js'
 import type { Io, OutputState } from './command-run/io.js'
-import { createMistakeHandler, type StrictOrigin } from './command-run/mistakes.js'
 import { once } from './command-run/once.js'
 import { createResultPrinter } from './command-run/printer.js'
 import { StandardInput } from './command-run/standard-input.js'
@@ -18,6 +17,7 @@ import type { ContextGetter } from './contexts/current.js'
 import { timeLeftMs } from './fast-path-result.js'
 import type { GlobalOptions } from './flags/global-flags.js'
 import { formatDebugSettings, resolveSettings } from './flags/settings.js'
+import { createMistakeHandler, type StrictMode } from './mistakes/strict-mode.js'
 
 /** The context of one command run, with the steps that end the run. */
 export interface CommandRun {
@@ -39,7 +39,7 @@ export interface CommandRun {
 interface CommandRunOptions extends Pick<ResolvedCommand, 'isTsctlOnly'> {
   output: OutputState
   getCurrentContext: ContextGetter
-  strictOrigin: StrictOrigin | undefined
+  strictMode: StrictMode | undefined
   countFlags: readonly CountFlag[]
   loadRows(): Promise<DeclaredRows | undefined>
 }
@@ -51,7 +51,7 @@ interface CommandRunOptions extends Pick<ResolvedCommand, 'isTsctlOnly'> {
 export function createCommandRun(
   parsed: ParsedArgs,
   io: Io,
-  { output, getCurrentContext, isTsctlOnly, strictOrigin, ...rowDeclaration }: CommandRunOptions,
+  { output, getCurrentContext, isTsctlOnly, strictMode, ...rowDeclaration }: CommandRunOptions,
 ): CommandRun {
   const { env, clock, random, lookup, onInterrupt } = io
   const abortController = new AbortController()
@@ -74,8 +74,8 @@ export function createCommandRun(
   const globals = (): GlobalOptions => settings().options
   const warning = (text: string): void => (context.logWarning ?? context.warning)(text)
   const abort = (): void => abortController.abort()
-  const mistake = createMistakeHandler({ parsed, output, strictOrigin, abort })
-  const isStrict = strictOrigin !== undefined
+  const mistakeDeps = { parsed, output, strictMode, notify, abort }
+  const { mistake, wouldRefuse } = createMistakeHandler(io, mistakeDeps)
 
   const input = new StandardInput(io, (text) => context.hint(text))
   const writeToStderr = async (text: string): Promise<void> => writeStderr(text)
@@ -94,8 +94,7 @@ export function createCommandRun(
     settings,
     promptPassword,
     warning,
-    mistake: isStrict ? mistake : warning,
-    isStrict,
+    ...createMistakeHandler(io, { ...mistakeDeps, notify: ({ text }) => warning(text) }),
   })
   const { closeAll, ...connections } = createRunConnections(io, {
     signal,
@@ -121,7 +120,7 @@ export function createCommandRun(
     warning: (text, command) => notify({ kind: 'warning', text, command }),
     hint: (text, command) => notify({ kind: 'hint', text, command }),
     mistake,
-    isStrict,
+    wouldRefuse,
     readStdin: (notice = 'reading standard input until Ctrl-D') => input.readAll(notice),
     readStdinChunks: (notice) => input.chunks(notice),
     promptPassword,

@@ -161,8 +161,8 @@ export interface CommandContext extends HostDeps {
    * it then throws, so call it before writing or starting a child wherever that is possible.
    */
   mistake(text: string, options?: MistakeOptions): void
-  /** Whether --strict is on. Mistakes that are costly to find are then looked for in a pipe too. */
-  readonly isStrict: boolean
+  /** Returns whether `mistake()` would throw. Use it only to skip a costly lookup. */
+  wouldRefuse(options?: MistakeOptions): boolean
   /** Reads standard input to the end. If it is a terminal, `notice` is printed first. */
   readStdin(notice?: string): Promise<Buffer>
   /**
@@ -234,7 +234,11 @@ export interface CommandContext extends HostDeps {
 
 export interface MistakeOptions extends Partial<Pick<Notice, 'kind' | 'command'>> {
   /** The flag with which the user says that this is intended, also under --strict. */
-  readonly acceptedBy?: 'force' | 'leases' | 'range' | undefined
+  readonly acceptedBy?: 'force' | 'leases' | 'range' | 'yes' | undefined
+  /** The lowest level of --strict that refuses it. The default is `plain`. */
+  readonly level?: 'plain' | 'all' | undefined
+  /** When it is printed. The default is `always`. */
+  readonly shown?: 'always' | 'onTerminal' | 'ifRefused'
 }
 
 /** The description of --decode, which is shared by the commands that have that flag. */
@@ -294,6 +298,8 @@ export interface CommandSpec<Flags, Options> {
   readonly startsChildren?: boolean | ((options: Options) => boolean)
   /** Whether it takes more arguments than it declares, so that --strict must not count them. */
   readonly hasHiddenArgs?: boolean
+  /** What it does with its key or name, which selects the checks of `mistakes/line-checks.ts`. */
+  readonly effect?: KeyEffect
   /** Declares the positional arguments and flags. Omit it if the command has neither. */
   declareArgs?(command: ArgsDeclaration): ArgsDeclaration<Flags>
   /**
@@ -332,6 +338,8 @@ export type DeclaredRows = (
   readonly isSimpleText?: boolean
 }
 
+type KeyEffect = 'read' | 'store' | 'delete' | 'grant' | 'acquire'
+
 const countFlagHelp = {
   'count-only': 'print only the number of rows',
   'exit-code': 'exit with code 7 if there is no row',
@@ -353,6 +361,7 @@ export interface DefinedCommand {
   readonly isServer: boolean
   readonly isPaged: boolean
   readonly hasHiddenArgs: boolean
+  readonly effect?: KeyEffect | undefined
   readonly declareArgs: ArgsDeclarer
   readonly countFlags: readonly CountFlag[]
   loadRows(flags: Readonly<Record<string, unknown>>): Promise<DeclaredRows | undefined>
@@ -382,7 +391,7 @@ export interface Subcommand {
   readonly command: DefinedCommand
 }
 
-/** Turns a `CommandSpec` into a command that can be put in the command table. */
+/** Turns a `CommandSpec` into a command that can be put in the registry. */
 export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>): DefinedCommand {
   const countFlags = spec.rows ? (spec.countFlags ?? (['count-only', 'exit-code'] as const)) : []
   return {
@@ -391,6 +400,7 @@ export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>)
     isServer: spec.isServer === true,
     isPaged: spec.isPaged === true,
     hasHiddenArgs: spec.hasHiddenArgs === true,
+    effect: spec.effect,
     declareArgs: toArgsDeclarer((command) => {
       spec.declareArgs?.(command)
       if (spec.rows !== undefined) command.option(...whereFlag)

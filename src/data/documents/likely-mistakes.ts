@@ -8,20 +8,17 @@ export type MistakeReporter = (message: string, fallback?: string) => void
 interface MistakePolicy {
   /** Whether the absence of a name matters, as for --prune, which would delete a misread one. */
   readonly isWholeState: boolean
-  /** Whether --strict is on. */
-  readonly isStrict?: boolean | undefined
   /** The value of --force. */
   readonly force?: boolean | undefined
 }
 
 /** Returns a function that throws an `InputError` or calls `warn`, as `policy` demands. */
 export function createMistakeReporter(
-  { isWholeState, isStrict, force }: MistakePolicy,
+  { isWholeState, force }: MistakePolicy,
   warn: (message: string) => void,
 ): MistakeReporter {
-  return (message, fallback = 'continuing anyway') => {
-    if ((isWholeState || isStrict) && !force)
-      throw new InputError(`${message} (--force continues anyway)`)
-    warn(`Warning: ${message} (${fallback})`)
+  return (message, fallback) => {
+    if (isWholeState && !force) throw new InputError(`${message} (--force continues anyway)`)
+    warn(`Warning: ${message}${fallback === undefined ? '' : ` (${fallback})`}`)
   }
 }

@@ -36,8 +36,10 @@ export interface AuthImportOptions {
 }
 
 export async function importAccess(ctx: CommandContext, options: AuthImportOptions): Promise<void> {
-  const policy = { isWholeState: options.prune, isStrict: ctx.isStrict, force: options.force }
-  const onMistake = createMistakeReporter(policy, (text) => ctx.warning(text))
+  const policy = { isWholeState: options.prune, force: options.force }
+  const onMistake = createMistakeReporter(policy, (text) =>
+    ctx.mistake(text, { acceptedBy: 'force' }),
+  )
   const file =
     options.file === '-'
       ? await parseAccessFile(await ctx.readStdin(), 'standard input', onMistake)

@@ -110,7 +110,7 @@ async function resolveWithoutPrompt(
     resolveSrv: async () => [],
     warning: () => undefined,
     mistake: () => undefined,
-    isStrict: false,
+    wouldRefuse: () => false,
   }
   return context === undefined
     ? resolveConnectOptions(settings.options, deps)

@@ -33,6 +33,8 @@ import { formatFileList, replaceOldExport } from './old-export.js'
 export interface FolderExportOptions {
   /** The file system directory to write to. */
   folder: string
+  /** Whether to remove the files that no export has listed (--prune). */
+  prune: boolean
   from: SourceSpec
   /** The key prefix that is exported, with its separator. */
   directory: KeyDirectory
@@ -80,7 +82,7 @@ export async function exportToFolder(
   metadataLines.push(toJsonLine({ end: paths.length } satisfies StoredExportEnd))
   await claim.writeFile(metadataFileName, Buffer.from(metadataLines.join('')))
   await claim.writeFile(fileListName, formatFileList(paths))
-  await (claim.isNew ? claim.commit() : replaceOldExport(ctx, claim, paths))
+  await (claim.isNew ? claim.commit() : replaceOldExport(ctx, claim, { ...options, paths }))
   await claim.release()
   await ctx.write(`${paths.length} keys in ${folder}\n`)
 }

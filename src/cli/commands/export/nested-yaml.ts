@@ -18,7 +18,7 @@ import {
 import type { KeyDirectory } from '../../../data/keyspace/key-directory.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
 import type { CommandContext } from '../../framework/command.js'
-import { checkHasKeys } from '../../framework/sources/sources.js'
+import { checkHasKeys } from '../../framework/mistakes/empty-sources.js'
 import { formatJson } from '../../output/columns/value.js'
 import { formatScalar, formatString } from '../../output/formats/yaml.js'
 import { displayText } from '../../output/text/display-text.js'
@@ -40,7 +40,7 @@ export async function exportNested(
     const reason = 'keys with a lease are not exported with --nested'
     ctx.mistake(`left out ${displayText(leased.firstKey)}${others}: ${reason}`)
   }
-  if (entries.length === 0) await checkHasKeys(ctx, { source, directory })
+  if (entries.length === 0) await checkHasKeys(ctx, [{ source, directory }])
   requirePrunable(entries, directory)
   let fileText = ''
   for (const { key, text } of formatNested(entries, `${directory.separator}`)) {

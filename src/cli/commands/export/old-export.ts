@@ -1,20 +1,24 @@
-// This module moves a new export into a folder that may hold an earlier one. It removes only the
-// files that the earlier export has listed, and only those that it finds by walking the folder, so
-// a list from a git checkout cannot lead it elsewhere.
+// This module moves a new export into a folder that may hold an earlier one. Without --prune, it
+// removes only the files that the earlier export has listed. It finds them by walking the folder,
+// so a list from a git checkout cannot lead it elsewhere.
 //
 // While the files are exchanged, the folder has no metadata file, so readers refuse it. Its list
 // then has the files of both exports, so that the next run can remove them after a crash.
+
 import path from 'node:path'
 import type { FolderClaim } from '../../../data/claim/folder-claim.js'
+import { readMetadata } from '../../../data/keyspace/export/export-folder.js'
 import {
   fileListName,
   isIgnoredName,
   metadataFileName,
   stagingName,
 } from '../../../data/keyspace/export/file-names.js'
+import { childPrefix, type KeyDirectory } from '../../../data/keyspace/key-directory.js'
 import { KeySample } from '../../../data/keyspace/key-sample.js'
 import type { Files } from '../../../platform/files/files.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
+import { displayText } from '../../output/text/display-text.js'
 
 interface FolderContent {
   /** The files, the links, and the folders that were not entered. */
@@ -30,14 +34,21 @@ const unfinishedListName = `${fileListName}.unfinished`
 export const formatFileList = (paths: readonly string[]): Buffer =>
   Buffer.from(paths.map((file) => `${file}\n`).join(''))
 
-/** `paths` are the new key files. Like all paths here, they are written as in the list. */
+interface NewExport {
+  /** The key files. Like all paths here, they are written as in the list. */
+  readonly paths: readonly string[]
+  readonly directory: KeyDirectory
+  readonly prune: boolean
+}
+
 export async function replaceOldExport(
   ctx: CommandContext,
   claim: FolderClaim,
-  paths: readonly string[],
+  newExport: NewExport,
 ): Promise<void> {
+  const { paths } = newExport
   const { path: folder, tempPath } = claim
-  const { removed, emptiedDirs } = await planReplacement(ctx, folder, paths)
+  const { removed, pruned, emptiedDirs } = await planReplacement(ctx, folder, newExport)
   await claim.writeFile(unfinishedListName, formatFileList([...removed, ...paths]))
   await claim.commit(async (files) => {
     const moveIn = async (name: string, newName = name): Promise<void> => {
@@ -48,6 +59,8 @@ export async function replaceOldExport(
     await files.remove(path.join(folder, metadataFileName))
     await files.syncDir(folder)
     await inBatches(removed, (file) => files.remove(path.join(folder, file)))
+    for (const file of pruned)
+      ctx.writeStderr(`removed ${displayText(Buffer.from(path.join(folder, file)))}\n`)
     for (const dir of emptiedDirs) await files.removeIfEmpty?.(path.join(folder, dir))
     await mergeFolder({ from: tempPath, to: folder }, files)
     await moveIn(fileListName)
@@ -59,9 +72,10 @@ export async function replaceOldExport(
 async function planReplacement(
   ctx: CommandContext,
   folder: string,
-  newPaths: readonly string[],
-): Promise<{ removed: string[]; emptiedDirs: string[] }> {
+  newExport: NewExport,
+): Promise<{ removed: string[]; pruned: string[]; emptiedDirs: string[] }> {
   const { files } = ctx
+  const { paths: newPaths, prune } = newExport
   const ignoresCase = await files.exists(path.join(folder, stagingName.toUpperCase()))
   // A file system may also return accented letters in decomposed form.
   const normalize = (file: string): string =>
@@ -78,36 +92,52 @@ async function planReplacement(
     isListed(file) && !isHidden(file) && !(recorded && content.links.has(file))
   const isNew = createMatcher(newPaths)
   const isNewDir = createMatcher(newPaths.flatMap(listParents))
-  const removed = content.paths.filter(isOld)
-  const others = content.paths.filter((file) => !isOld(file))
+  const unlisted = content.paths.filter(
+    (file) => !(recorded && isOld(file)) && !isNew(file) && !isHidden(file),
+  )
+  const pruned = new Set(prune ? unlisted : [])
+  if (pruned.size > 0) await requirePrunable(folder, newExport, files)
+  const isRemoved = (file: string): boolean => isOld(file) || pruned.has(file)
+  const removed = content.paths.filter(isRemoved)
+  const others = content.paths.filter((file) => !isRemoved(file))
 
   const obstacle = others.find((file) => isNewDir(file) || listParents(file).some(isNew))
   if (obstacle !== undefined) {
     const problem = `${path.join(folder, obstacle)} is in the way of a key, and no export wrote it`
     throw new CommandError(`nothing exported: ${problem}; move it, or choose another folder`)
   }
-  const warn = (
-    problem: string,
-    list: readonly string[],
-    kind: 'warning' | 'mistake' = 'warning',
-  ): void => {
-    const sample = new KeySample()
-    for (const file of list) sample.add(Buffer.from(file))
-    if (sample.count > 0) ctx[kind](`${problem}: ${sample.format(String)}`)
+  if (unlisted.length > 0 && !prune) {
+    const problem = recorded
+      ? `no export wrote these files in ${folder}, so they stay, and \`import\` reads them as keys`
+      : `${folder} has no list of its exported files, so all that are not keys now are removed`
+    const advice = recorded ? '; --prune removes them' : ''
+    ctx.mistake(`${problem}: ${formatSample(unlisted)}${advice}`, { level: recorded && 'all' })
   }
-  warn(
-    `${folder} has no list of its exported files, so all that are not keys now are removed`,
-    recorded ? [] : removed.filter((file) => !isNew(file)),
-    'mistake',
-  )
-  warn(`no export wrote these files in ${folder}, but keys replace them`, others.filter(isNew))
-  warn(
-    `no export wrote these files in ${folder}, so they stay, and \`import\` reads them as keys`,
-    others.filter((file) => !isNew(file) && !isHidden(file)),
-  )
+  const replaced = formatSample(others.filter(isNew))
+  if (replaced !== '')
+    ctx.warning(`no export wrote these files in ${folder}, but keys replace them: ${replaced}`)
   const isOldDir = createMatcher((recorded ?? removed).flatMap(listParents))
   const isInTheWay = (dir: string): boolean => [dir, ...listParents(dir)].some(isNew)
-  return { removed, emptiedDirs: content.dirs.filter((dir) => isOldDir(dir) || isInTheWay(dir)) }
+  const emptiedDirs = content.dirs.filter((dir) => prune || isOldDir(dir) || isInTheWay(dir))
+  return { removed, pruned: [...pruned], emptiedDirs }
+}
+
+/** Throws if a mistyped prefix or folder may be the reason why some files are no keys. */
+async function requirePrunable(folder: string, { paths, directory }: NewExport, files: Files) {
+  const hasMetadata = await files.exists(path.join(folder, metadataFileName))
+  const old = hasMetadata ? await readMetadata(files, folder) : undefined
+  const isSamePrefix = old && childPrefix(old.directory).equals(childPrefix(directory))
+  if (isSamePrefix && paths.length > 0) return
+  const reason = isSamePrefix ? 'there are no keys' : 'it is no complete export of this prefix'
+  throw new CommandError(
+    `nothing exported: --prune would remove files from ${folder}, but ${reason}`,
+  )
+}
+
+function formatSample(paths: readonly string[]): string {
+  const sample = new KeySample()
+  for (const file of paths) sample.add(Buffer.from(file))
+  return sample.format(String)
 }
 
 const listParents = (file: string): string[] =>

@@ -1,9 +1,11 @@
 // This module explains a `get` that found no keys or unreadable values, or that has failed.
+import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { hasErrorCode } from '../../../platform/operating-error.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import type { KeyArgs } from '../../framework/flags/range-flags.js'
 import { showsHints } from '../../framework/hints/shows-hints.js'
+import { looksLikePrefix } from '../../framework/mistakes/line-checks.js'
 import { hasKeys, type Inspect, type ReadOptions } from './read.js'
 
 export interface HintOptions extends ReadOptions {
@@ -23,35 +25,40 @@ export async function withHints(
   options: HintOptions,
   get: (inspect: Inspect) => Promise<boolean>,
 ): Promise<boolean> {
-  const { request } = options
   const isForPeople = !options.raw && /^(simple|table)$/.test(ctx.outputFormat) && showsHints(ctx)
   const values =
     isForPeople && printsEncodedValues(ctx, options)
       ? await import('../../framework/hints/kubernetes-value.js')
       : undefined
-  let isEmpty = !options.hasRevisionFilter && options.snapshot === undefined
+  let isEmpty = true
   let needsDecoding = false
   const hasMatch = await get((response, sent) => {
     isEmpty &&= !hasKeys(response, sent)
     needsDecoding ||= values?.hasKubernetesValue(response) === true
   }).catch((error: unknown) => Promise.reject(withBackupHint(ctx, options, error)))
   if (needsDecoding) ctx.hint('add --decode to print Kubernetes objects in a readable form')
-  // With --exit-code, an empty range is an expected result, but a prefix without --prefix is not.
-  const isExplained = options.exitCode
-    ? ctx.isStrict && options.keyArgs.end === undefined
-    : ctx.isStrict || isForPeople
-  if (isEmpty && !hasMatch && isExplained) {
-    const { explainNoKeys } = await import('../../framework/hints/no-keys.js')
-    const revision = Number(request.revision)
-    const from = options.from ?? (revision > 0 ? { kind: 'cluster', revision } : undefined)
-    await explainNoKeys(ctx, {
-      ...options.keyArgs,
-      command: 'get',
-      from,
-      expectsAbsence: options.exitCode,
-    })
-  }
+  // With --exit-code or a revision filter, an empty result is expected.
+  const isShown = isForPeople && !options.exitCode && !options.hasRevisionFilter
+  if (isEmpty && !hasMatch && (isShown || looksLikePrefix(options.keyArgs.key)))
+    await explainEmptyResult(ctx, options, { isShown })
   return hasMatch
+}
+
+async function explainEmptyResult(
+  ctx: CommandContext,
+  { request, keyArgs, from, snapshot, hasRevisionFilter }: HintOptions,
+  { isShown }: { isShown: boolean },
+): Promise<void> {
+  const level = hasRevisionFilter || snapshot !== undefined ? 'all' : 'plain'
+  if (!isShown && !ctx.wouldRefuse({ level })) return
+  const { explainNoKeys } = await import('../../framework/hints/no-keys.js')
+  const moment = request.revision === '0' ? undefined : { revision: Number(request.revision) }
+  const source: SourceSpec | undefined =
+    snapshot === undefined
+      ? (from ?? (moment && { kind: 'cluster', ...moment }))
+      : { kind: 'path', path: snapshot, ...moment }
+  const lookup = { from: source, isUnchecked: hasRevisionFilter }
+  await explainNoKeys(ctx, { ...keyArgs, ...lookup, command: 'get', level, isShown })
 }
 
 const printsEncodedValues = (ctx: CommandContext, { request, decode }: HintOptions): boolean =>

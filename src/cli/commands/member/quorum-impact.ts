@@ -34,13 +34,15 @@ export async function confirmMembershipChange(
   const health = await surveyHealth(ctx, { timeoutMs: statusTimeoutMs }).catch(() => undefined)
   if (health === undefined) return true
   const risk = assessQuorumRisk(change, health.members)
-  if (risk !== undefined) ctx.warning(risk.text)
+  const report = (text: string): void => ctx.mistake(text, { level: 'all', acceptedBy: 'yes' })
+  if (risk?.losesQuorum) report(risk.text)
+  else if (risk !== undefined) ctx.warning(risk.text)
   const doubt =
     'removeId' in change && change.isReplacement
       ? describeWorkingMember(change.removeId, health)
       : undefined
   if (doubt !== undefined)
-    ctx.warning(`${doubt}, but replacing it removes it from the cluster permanently`)
+    report(`${doubt}, but replacing it removes it from the cluster permanently`)
   if (!risk?.losesQuorum && doubt === undefined) return true
   const endpointList = (await ctx.endpoints()).join(', ')
   return ctx.confirm(`Change the cluster at ${endpointList} anyway?`)

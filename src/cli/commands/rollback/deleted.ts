@@ -45,6 +45,7 @@ export async function restoreDeletedKeys(
   const plan = {
     destination,
     source,
+    isRollback: true,
     changes: () => planUndelete(deleted, { leases }),
     fetchLeaseTtl: deleted.ttlOf,
     shortfall: keyCount === 0 ? 'no key was restored' : describeShortfall(deleted, options),

@@ -4,7 +4,7 @@
 import type { DeepPartial, RequestOp } from '../../../protocol/etcd/gen/rpc.js'
 import { defaultFlagValues } from '../../framework/arguments/declaration.js'
 import { SyntaxProblem, stripTokens, tokenize } from '../../framework/arguments/input-lines.js'
-import { ParseError, parseCommandLine } from '../../framework/arguments/parse.js'
+import { type ParsedArgs, ParseError, parseCommandLine } from '../../framework/arguments/parse.js'
 import { collectFlags } from '../../framework/arguments/resolve-command.js'
 import {
   argToBytes,
@@ -25,8 +25,9 @@ import {
 
 type Operation = DeepPartial<RequestOp>
 
-interface OperationContext
-  extends Pick<CommandContext, 'writeStderr' | 'clock' | 'isStrict' | 'mistake'> {
+export interface OperationContext extends Pick<CommandContext, 'writeStderr' | 'clock'> {
+  /** Reports the mistakes that the operation would have as a command. */
+  check?(command: DefinedCommand, parsed: ParsedArgs): Promise<void>
   /** Called with a warning when part of the line is ignored or probably mistyped. */
   onWarning?(text: string): void
   /** The flag whose value is parsed. Without it, the line is from standard input. */
@@ -46,7 +47,8 @@ export async function parseOperation(ctx: OperationContext, line: string): Promi
   try {
     const { honored, ignored = [] } = operationKind.flags
     const flags = allFlags.filter(({ name }) => honored.includes(name) || ignored.includes(name))
-    const { values, positionals, explicitFlags } = parseCommandLine(rest, flags)
+    const parsed = parseCommandLine(rest, flags)
+    const { values, positionals, explicitFlags } = parsed
     if (ctx.flag !== undefined && exceedsOneRequest(line, positionals)) {
       const advice = `use one ${ctx.flag} for each request, and quote a value that has spaces`
       throw new UsageError(`txn: ${advice}; nothing was sent`)
@@ -56,6 +58,9 @@ export async function parseOperation(ctx: OperationContext, line: string): Promi
     }
     const warning = findOperationWarning(line, positionals)
     if (warning !== undefined) ctx.onWarning?.(warning)
+    // The warning also explains any extra arguments.
+    const unexplained = warning === undefined ? positionals : positionals.slice(0, 2)
+    await ctx.check?.(operationKind.command, { ...parsed, positionals: unexplained })
     return await operationKind.operation(
       { ...defaultFlagValues(allFlags), ...values },
       positionals,

@@ -18,7 +18,6 @@ export async function followWithHints(
     ...options.keyArgs,
     command: 'watch',
     isUnchecked: true,
-    expectsAbsence: true,
   } as const
   await using _hint = scheduleNoKeysHint(ctx, hintOptions, () => !hasEvents)
   const onResponse = ({ events }: WatchResponse): void => {

@@ -5,11 +5,19 @@
 
 import type { Watch } from '../../../connection/connect.js'
 import { LinkedAbortController } from '../../../platform/abort/linked-abort.js'
+import type { ArgsDeclarer } from '../../framework/arguments/declaration.js'
 import { readLines, SyntaxProblem, tokenize } from '../../framework/arguments/input-lines.js'
-import { type Flag, ParseError, parseCommandLine } from '../../framework/arguments/parse.js'
+import {
+  type Flag,
+  type ParsedArgs,
+  ParseError,
+  parseCommandLine,
+} from '../../framework/arguments/parse.js'
+import { collectFlags } from '../../framework/arguments/resolve-command.js'
 import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
 import { showsHints } from '../../framework/hints/shows-hints.js'
 import { reportOutages } from '../../framework/hints/waiting-notice.js'
+import { checkRequest } from '../../framework/mistakes/request-checks.js'
 import type { EventFilter } from './rows.js'
 import {
   followWatch,
@@ -32,14 +40,15 @@ export interface InteractiveOptions {
   environment: WatchEnvironment
   /** The names of the flags on the command line. */
   explicitFlags: ReadonlySet<string>
-  allFlags: readonly Flag[]
+  declareArgs: ArgsDeclarer
   matches?: EventFilter | undefined
 }
 
 export async function runInteractiveWatch(
   ctx: CommandContext,
-  { environment, explicitFlags, allFlags, matches }: InteractiveOptions,
+  { environment, explicitFlags, declareArgs, matches }: InteractiveOptions,
 ) {
+  const allFlags = collectFlags(declareArgs)
   for (const { name } of allFlags) {
     if (!explicitFlags.has(name) || name === 'interactive' || sessionFlags.includes(name)) continue
     const isLineFlag = lineFlags.includes(name)
@@ -90,7 +99,10 @@ export async function runInteractiveWatch(
       if (request.kind === 'problem') ctx.writeStderr(`${request.text}\n`)
       else if (request.kind === 'progress') {
         for (const watch of watches) await watch.requestProgress()
-      } else await Promise.race([startWatch(request.watch), failed])
+      } else {
+        await checkRequest(ctx, { declareArgs }, request.parsed)
+        await Promise.race([startWatch(request.watch), failed])
+      }
     }
     if (ctx.signal.aborted) return
     throw new CommandError('error reading watch request line: EOF', { code: 'invalidInput' })
@@ -101,7 +113,7 @@ export async function runInteractiveWatch(
 }
 
 type InteractiveRequest =
-  | { kind: 'watch'; watch: WatchOptions }
+  | { kind: 'watch'; watch: WatchOptions; parsed: ParsedArgs }
   | { kind: 'progress' }
   /** An invalid line, which is reported without ending the session. */
   | { kind: 'problem'; text: string }
@@ -130,9 +142,10 @@ function parseRequestLine(
     return invalid('command type or key is not provided')
   }
   try {
-    const { values, ...args } = parseCommandLine(rest, flags)
+    const parsed = parseCommandLine(rest, flags)
+    const { values } = parsed
     if (values.interactive) warning('--interactive is ignored: watch is already interactive')
-    return { kind: 'watch', watch: parseWatchOptions(values, args, environment) }
+    return { kind: 'watch', watch: parseWatchOptions(values, parsed, environment), parsed }
   } catch (error) {
     if (error instanceof WatchRangeError) return invalid(error.message)
     // Rethrow without the usage text that accompanies an invalid flag on the command line.

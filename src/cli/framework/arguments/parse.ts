@@ -38,6 +38,7 @@ export interface ParsedArgs {
   readonly positionals: readonly string[]
   /** The number of positional arguments before the first `--`, or undefined if there is no `--`. */
   readonly positionalsBeforeSeparator: number | undefined
+  readonly lastFlag?: { readonly name: string; readonly positionalsBefore: number } | undefined
 }
 
 export interface UnknownFlag {
@@ -93,6 +94,7 @@ export function parseCommandLine(
   const values: Record<string, unknown> = {}
   const explicitFlags = new Set<string>()
   const positionals: string[] = []
+  let lastFlag: ParsedArgs['lastFlag']
   const rest = [...args].reverse() // reversed, so that pop() returns the next argument
 
   const set = (flag: Flag, text: string): void => {
@@ -107,6 +109,7 @@ export function parseCommandLine(
       throw new ParseError(`${message}: ${error.message}`, { cause: error })
     }
     explicitFlags.add(flag.name)
+    lastFlag = { name: flag.name, positionalsBefore: positionals.length }
   }
 
   for (let arg = rest.pop(); arg !== undefined; arg = rest.pop()) {
@@ -117,6 +120,7 @@ export function parseCommandLine(
         explicitFlags,
         positionals: [...positionals, ...rest.reverse()],
         positionalsBeforeSeparator,
+        lastFlag,
       }
     }
     if (isServer && /^-[^-]./s.test(arg))
@@ -126,7 +130,7 @@ export function parseCommandLine(
       parseShortFlags(arg, { remainingArgs: rest, flags, setFlag: set })
     else positionals.push(arg)
   }
-  return { values, explicitFlags, positionals, positionalsBeforeSeparator: undefined }
+  return { values, explicitFlags, positionals, positionalsBeforeSeparator: undefined, lastFlag }
 }
 
 interface ParserState {

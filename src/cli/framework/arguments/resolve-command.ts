@@ -181,7 +181,7 @@ export const collectFlags = (declareArgs: ArgsDeclarer): readonly DeclaredFlag[]
 
 /** Returns whether the last positional argument belongs to a command for a child process. */
 export function endsWithChildCommand(
-  { declaredArgs, flags }: ResolvedCommand,
+  { declaredArgs, flags }: Pick<ResolvedCommand, 'declaredArgs' | 'flags'>,
   { values, positionals, positionalsBeforeSeparator }: Omit<ParsedArgs, 'explicitFlags'>,
 ): boolean {
   const index = declaredArgs.findIndex((argument) => kindOf(argument) === 'childCommand')

@@ -26,7 +26,7 @@ import {
 } from './connect-options.js'
 import { flagsOfFirstCluster } from './first-cluster-flags.js'
 
-type ContextDeps = ConnectOptionsDeps & Pick<CommandContext, 'mistake' | 'isStrict'>
+type ContextDeps = ConnectOptionsDeps & Pick<CommandContext, 'mistake' | 'wouldRefuse'>
 
 /**
  * Returns the connection options for a context, including its guard (its read-only and
@@ -83,7 +83,7 @@ async function findIssuedToken({ all, options }: Settings, env: Environment): Pr
  */
 function guardWithWarning(
   { name, guard, unknownFields }: ClusterContext,
-  { mistake, isStrict }: ContextDeps,
+  { mistake, wouldRefuse }: ContextDeps,
 ): GuardRules | undefined {
   if (unknownFields.length === 0) return guard
   let hasWarned = false
@@ -94,7 +94,7 @@ function guardWithWarning(
     const hint = 'the fields that restrict writes are "readOnly" and "protect"'
     mistake(`${problem}: ${unknownFields.join(', ')}; ${hint}`)
   }
-  if (isStrict) onWrite()
+  if (wouldRefuse()) onWrite()
   const noRules = { change: '', isReadOnly: false, protected: [], describeUnprotecting: () => '' }
   return { context: name, ...noRules, ...guard, onWrite }
 }

@@ -7,11 +7,12 @@ import { resolveConnectOptions, transportFromFlags } from '../cluster/connect-op
 import type { SrvRecord } from '../cluster/discovery.js'
 import type { CommandContext, SecondCluster } from '../command.js'
 import { findUnknownVariables } from '../flags/settings.js'
+import { findEmptySelector } from '../mistakes/line-checks.js'
 import type { Io } from './io.js'
 import { once, onceForEach } from './once.js'
 
 interface ClusterOptionsDeps
-  extends Pick<CommandContext, 'promptPassword' | 'warning' | 'mistake' | 'isStrict'> {
+  extends Pick<CommandContext, 'promptPassword' | 'warning' | 'mistake' | 'wouldRefuse'> {
   readonly parsed: ParsedArgs
   settings(): CommandContext['settings']
 }
@@ -24,13 +25,15 @@ export interface ClusterOptions
 
 export function createClusterOptions(
   { env, files, resolveSrv = (name) => resolveSrvInDns(name, files) }: Io,
-  { parsed, settings, promptPassword, warning, mistake, isStrict }: ClusterOptionsDeps,
+  { parsed, settings, promptPassword, warning, mistake, wouldRefuse }: ClusterOptionsDeps,
 ): ClusterOptions {
-  const connectDeps = { password: promptPassword, resolveSrv, warning, mistake, isStrict }
+  const connectDeps = { password: promptPassword, resolveSrv, warning, mistake, wouldRefuse }
   const loadContextSupport = () => import('../cluster/other-cluster.js')
   let isPasswordMissing = false
 
   const warnOfVariables = once(async (): Promise<void> => {
+    const empty = findEmptySelector({ ...parsed, env }, settings())
+    if (empty !== undefined) mistake(empty.text, empty)
     const unknown = findUnknownVariables(env).filter((name) => env[name])
     if (unknown.length === 0) return
     const { describeMisspelledVariables } = await import('../hints/misspelled-variables.js')

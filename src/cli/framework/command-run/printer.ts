@@ -16,6 +16,7 @@ import {
   UnsupportedFormatError,
 } from '../../output/result.js'
 import { defaultColumns, selectRows } from '../../output/selection/select-rows.js'
+import type { FieldReaderOptions } from '../../output/selection/value-fields.js'
 import { loadPaint, noPaint, renderSpans } from '../../output/text/colors.js'
 import type { ValueDecoder } from '../../output/text/decode.js'
 import { escapeForTerminal } from '../../output/text/display-text.js'
@@ -59,7 +60,7 @@ interface ResultPrinter
   formatName(): string
   /** Throws if the command cannot honor the --columns or --where of its command line. */
   checkRowFlags(argv: readonly string[]): Promise<void>
-  /** See `CommandContext.reportOnRows`. By default, each warning is reported as a mistake. */
+  /** See `CommandContext.reportOnRows`. `report` receives the mistakes. */
   reportOnRows(report?: (text: string) => void): void
   /** Throws if --exit-code has found no row. */
   checkRowCount(): void
@@ -109,7 +110,11 @@ export function createResultPrinter(
     const columns = isCountOnly ? [] : textColumns
     const settings = columns === undefined ? requested : { ...requested, columns }
     const decoder = await loadDecoder()
-    query = await loadRowQuery(parsed, settings, { decoder, onWarning: (it) => mistakes.push(it) })
+    query = await loadRowQuery(parsed, settings, {
+      decoder,
+      onWarning: (text, { isMistake }) =>
+        isMistake ? mistakes.push(text) : onNotice({ kind: 'warning', text }),
+    })
     return { ...settings, ...toDecodeSettings(decoder), query, onNotice }
   })
   async function loadRequestedFormat(): Promise<Format> {
@@ -263,7 +268,10 @@ function resolveFormatSettings(
 async function loadRowQuery(
   { values: { where } }: ParsedArgs,
   { columns = [] }: FormatSettings,
-  { decoder, onWarning }: { decoder: ValueDecoder | undefined; onWarning(text: string): void },
+  {
+    decoder,
+    onWarning,
+  }: { decoder: ValueDecoder | undefined } & Pick<FieldReaderOptions, 'onWarning'>,
 ): Promise<RowQuery | undefined> {
   const conditions = Array.isArray(where) ? where.map(argToBytes) : []
   if (conditions.length === 0 && !columns.some((name) => name.includes('.'))) return undefined

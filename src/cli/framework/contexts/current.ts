@@ -46,8 +46,8 @@ export function selectContext({
   const name = explicitFlags.has('context')
     ? String(values.context)
     : env.TSCTL_CONTEXT || undefined
-  if (program === 'etcdutl' || (isGuardOnly && !name)) return undefined
-  if (name === undefined && (program === 'etcdctl' || envSelectsCluster(env))) return undefined
+  if (program === 'etcdutl' || (!name && (isGuardOnly || envSelectsCluster(env)))) return undefined
+  if (name === undefined && program === 'etcdctl') return undefined
   if (name === undefined && !hasContextsFile(env)) return undefined
   return { name, isGuardOnly }
 }

@@ -14,10 +14,9 @@ import { formatChangeTime, formatLocalTime } from '../../../data/keyspace/source
 import { isInvalidData } from '../../../platform/operating-error.js'
 import { formatCount } from '../../../platform/plural.js'
 import { displayText } from '../../output/text/display-text.js'
-import { bytesToArg } from '../arguments/argument.js'
 import { ValueError } from '../arguments/flag-values.js'
 import { type CommandContext, UsageError } from '../command.js'
-import { quoteForLocalShell } from '../hints/suggested-command.js'
+import { suggestSeparator } from '../hints/suggested-command.js'
 import { printNotices } from '../sources/sources.js'
 
 export type Since = NonNullable<DeletedKeysQuery['since']>
@@ -64,9 +63,10 @@ export async function openDeletedKeys(
     ...describeAdjacentKeys(await findAdjacentDeletedKeys(source, fullQuery), query.directory),
   ])
   // Nearly every cluster has been compacted, so this counts only for a period that the user named.
-  if (ctx.isStrict && query.since !== undefined && deleted.isIncomplete)
+  if (query.since !== undefined && deleted.isIncomplete)
     ctx.mistake(
       'some deletions may be missing, because the period of --since is not fully recorded',
+      { shown: 'ifRefused' },
     )
   return deleted
 }
@@ -110,9 +110,7 @@ function describeAdjacentKeys(keys: KeySample | undefined, directory: KeyDirecto
     keys.count === 1
       ? `1 deleted key begins with ${prefix} but not with ${below}, and is`
       : `${keys.count} deleted keys begin with ${prefix} but not with ${below}, and are`
-  // A prefix that ends with the separator selects every key that begins with it.
-  const flag = quoteForLocalShell(`--separator=${[...bytesToArg(directory.prefix)].at(-1)}`)
-  const advice = `to include such keys, add ${flag} (the last character of the prefix)`
+  const advice = suggestSeparator(directory.prefix)
   return [`${subject} left out: ${keys.format(displayText)}; ${advice}`]
 }
 

@@ -93,8 +93,8 @@ export interface GlobalOptions {
   readonly s3KmsKey: string
   /** The value of --context. The context that is actually in effect is `Settings.context`. */
   readonly context: string
-  /** The value of --strict. What is in effect is `CommandContext.isStrict`. */
-  readonly strict: boolean
+  /** The value of --strict. What is in effect is `StrictMode`. */
+  readonly strict: boolean | 'all'
 }
 
 /** The fields of `GlobalOptions` that hold the value of a flag. */
@@ -220,12 +220,15 @@ const optionalEnumKind = (choices: readonly string[]) => ({
   ),
 })
 
-export const strictFlag = booleanFlag(
-  'strict',
-  'strict',
-  false,
-  'exit with code 1 at a likely mistake, instead of warning or continuing',
-)
+export const strictFlag: GlobalFlag = {
+  ...booleanFlag(
+    'strict',
+    'strict',
+    false,
+    'exit with code 1 at a likely mistake; --strict=all also refuses dangerous lines',
+  ),
+  parse: (text) => (text.toLowerCase() === 'all' ? 'all' : parseBool(text)),
+}
 
 export const globalFlags: readonly GlobalFlag[] = [
   valueFlag('endpoints', 'endpoints', endpointsKind, 'comma-separated list of cluster endpoints'),

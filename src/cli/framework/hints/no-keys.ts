@@ -4,21 +4,22 @@
 import { childPrefix } from '../../../data/keyspace/key-directory.js'
 import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { prefixRange } from '../../../protocol/etcd/key-range.js'
-import { argToBytes, bytesToArg, type CommandContext, goQuote } from '../command.js'
+import { argToBytes, bytesToArg, type CommandContext, type MistakeOptions } from '../command.js'
 import type { KeyArgs } from '../flags/range-flags.js'
+import { describeEmptyRange, isReversedRange, looksLikePrefix } from '../mistakes/line-checks.js'
 import { withSource } from '../sources/sources.js'
 import { describeKeysBelow } from './keys-below.js'
 import { showsHints } from './shows-hints.js'
 import { formatSuggestedCommand } from './suggested-command.js'
 
-export interface NoKeysOptions extends KeyArgs {
-  readonly command: 'get' | 'del' | 'del --dry-run' | 'watch' | 'wait'
+export interface NoKeysOptions extends KeyArgs, Pick<MistakeOptions, 'level'> {
+  readonly command: 'get' | 'del' | 'del --dry-run' | 'watch' | 'wait' | 'request'
   /** The source that was read, if it is not the current state of the cluster. */
   readonly from?: SourceSpec | undefined
   /** Whether the command has not read the key, so that it may exist. */
   readonly isUnchecked?: boolean
-  /** Whether the command is meant for a key that may be missing, which may have keys below it. */
-  readonly expectsAbsence?: boolean
+  /** Whether to print a hint that --strict does not refuse. By default, only people get one. */
+  readonly isShown?: boolean
 }
 
 const separator = Buffer.from('/')
@@ -29,19 +30,18 @@ const wildcardPattern = /\*|\?(?![^/]*=)/
 /** Prints a hint if a mistake is likely. Its own requests never fail the command. */
 export async function explainNoKeys(ctx: CommandContext, options: NoKeysOptions): Promise<void> {
   const { command, key, end, hasRangeFlag, from, isUnchecked } = options
-  const report = (text: string, command?: string) => ctx.mistake(text, { kind: 'hint', command })
+  const { level, isShown = showsHints(ctx) } = options
   if (end !== undefined) {
-    // `del` has warned of its range beforehand.
-    if (command !== 'get') return
-    const range = `the range from ${goQuote(key)} to just before ${goQuote(end)}`
-    const advice = end.startsWith('--')
-      ? 'flags must come before the `--`'
-      : 'get two keys one at a time'
-    return report(`two arguments select ${range}, which is empty; ${advice}`)
+    // `del` has warned of its range beforehand, and every command of a reversed one.
+    if (command === 'get' && isShown && !isReversedRange({ key, end }))
+      ctx.hint(describeEmptyRange({ key, end }))
+    return
   }
+  const isMistake = looksLikePrefix(key) && (key.endsWith('*') || !hasRangeFlag)
+  if (!isShown && !(isMistake && ctx.wouldRefuse({ level }))) return
+  const report = (text: string, command?: string) =>
+    isMistake ? ctx.mistake(text, { kind: 'hint', command, level }) : ctx.hint(text, command)
   const hasWildcard = wildcardPattern.test(key)
-  const isMistake = hasWildcard || !options.expectsAbsence || key.endsWith('/')
-  if (!isMistake && !showsHints(ctx)) return
   if ((hasRangeFlag && !hasWildcard) || (isUnchecked && (await mayExist(ctx, options)))) return
   if (hasWildcard) return report(...suggestFind(ctx, options))
   const directory = { prefix: argToBytes(key), separator }
@@ -55,7 +55,7 @@ export async function explainNoKeys(ctx: CommandContext, options: NoKeysOptions)
       command === 'get'
         ? 'use --prefix for values, or `ls` for names'
         : 'add --prefix to include them'
-    return (isMistake ? report : ctx.hint)(`${problem}; ${advice}`)
+    return report(`${problem}; ${advice}`)
   }
   // The prefix ends with the separator, because `del /dir --prefix` would also delete /dir2.
   const prefix = bytesToArg(childPrefix(directory))
@@ -63,15 +63,11 @@ export async function explainNoKeys(ctx: CommandContext, options: NoKeysOptions)
   report(`${problem}; to delete everything there`, formatSuggestedCommand(['del', ...args], ctx))
 }
 
-async function mayExist(ctx: CommandContext, { key, hasRangeFlag }: KeyArgs): Promise<boolean> {
-  try {
-    const { kv } = await ctx.connect()
-    const range = hasRangeFlag ? prefixRange(argToBytes(key)) : { key: argToBytes(key) }
-    const request = { ...range, count_only: true }
-    return (await kv.range(request, ctx.commandTimeout())).count !== '0'
-  } catch {
-    return true
-  }
+async function mayExist(ctx: CommandContext, { key, hasRangeFlag, from }: NoKeysOptions) {
+  const bytes = argToBytes(key)
+  const range = hasRangeFlag ? prefixRange(bytes) : { key: bytes, range_end: Buffer.alloc(0) }
+  const [count] = await withSource(ctx, from, (it) => it.countKeys([range])).catch(() => [])
+  return count !== 0
 }
 
 function suggestFind(

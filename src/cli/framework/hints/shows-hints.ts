@@ -9,4 +9,5 @@ export const showsHints = (ctx: CommandContext): boolean =>
   ctx.program === 'tsctl' && ctx.isTerminal && ctx.stderr.isTTY === true
 
 /** Returns whether to look for the mistakes that only a hint would otherwise name. */
-export const looksForMistakes = (ctx: CommandContext): boolean => ctx.isStrict || showsHints(ctx)
+export const looksForMistakes = (ctx: CommandContext): boolean =>
+  ctx.wouldRefuse() || showsHints(ctx)

@@ -13,6 +13,7 @@ import { absolutePath } from '../../../platform/files/absolute-path.js'
 import { isBucketPath } from '../../../platform/files/url-scheme.js'
 import { isPemText } from '../../../platform/pem-text.js'
 import { noSecret } from '../../../platform/secret.js'
+import { bytesToArg } from '../arguments/argument.js'
 import { absoluteEndpoint } from '../cluster/absolute-endpoint.js'
 import { flagsOfFirstCluster } from '../cluster/first-cluster-flags.js'
 import type { CommandContext } from '../command.js'
@@ -228,3 +229,9 @@ export const localShell = (): Shell => (process.platform === 'win32' ? 'windows'
 
 /** Quotes an argument for the shell of this machine. */
 export const quoteForLocalShell = (text: string): string => shellQuote(text, localShell())
+
+/** A prefix that ends with the separator selects every key that begins with it. */
+export function suggestSeparator(prefix: Buffer): string {
+  const flag = quoteForLocalShell(`--separator=${[...bytesToArg(prefix)].at(-1)}`)
+  return `to include such keys, add ${flag} (the last character of the prefix)`
+}

@@ -44,12 +44,12 @@ export function scheduleNoKeysHint(
       .catch(() => undefined)
     return explanation
   }
-  const mayExplain = ctx.isTerminal || ctx.isStrict
+  const mayExplain = ctx.isTerminal || ctx.wouldRefuse()
   const timer = mayExplain ? ctx.clock.after(silenceMs, () => void explain()) : undefined
   return {
     async [Symbol.asyncDispose]() {
       timer?.cancel()
-      if (ctx.isStrict) await explain()
+      if (ctx.wouldRefuse()) await explain()
     },
   }
 }

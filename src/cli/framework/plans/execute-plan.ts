@@ -6,6 +6,7 @@
 // The command exits with code 7 if the plan was not confirmed, keys were modified concurrently, or
 // a move has left keys behind. exit-code.ts has the further cases of --exit-code.
 
+import type { KeyDirectory } from '../../../data/keyspace/key-directory.js'
 import { KeySample } from '../../../data/keyspace/key-sample.js'
 import { applyChanges } from '../../../data/keyspace/plans/apply.js'
 import {
@@ -33,6 +34,7 @@ import { parseChoice } from '../arguments/flag-values.js'
 import { type CommandContext, CommandError, UsageError } from '../command.js'
 import type { SupportedFormats } from '../flags/supported-formats.js'
 import { markOutcomeReported } from '../hints/unknown-outcome.js'
+import { checkHasKeys } from '../mistakes/empty-sources.js'
 import type { Destination } from '../sources/destination.js'
 import { startProgressBar, startProgressLine, withoutProgress } from '../terminal/progress-line.js'
 import { checkExitCode, exitCodeFlag, type PlanOutcome } from './exit-code.js'
@@ -106,8 +108,10 @@ export interface Plan extends PlannedChanges {
   prunesLeasedKeys?: boolean
   /** What the plan fails to do besides its skipped keys, as the error of --exit-code. */
   shortfall?: string | undefined
-  /** Returns a sentence if the source has no keys. It is called only if nothing would change. */
-  describeEmptySource?: (() => Promise<string | undefined>) | undefined
+  /** The keys that are read from `source`, if it is a mistake that there are none. */
+  sourceDirectory?: KeyDirectory | undefined
+  /** Set if the plan restores an earlier state, to which running programs do not return. */
+  isRollback?: boolean
   /** Set if keys of Kubernetes go to a cluster that no API server uses yet, which is safe. */
   movesKubernetes?: boolean
   /** Set if the plan renames keys, so that its undo treats both names of a key as one. */
@@ -144,16 +148,18 @@ export async function executePlan(
     },
   ).finally(() => progress.stop())
   plan.printNotices?.()
-  reportEndedLeases(endedLeaseKeys, ctx.mistake)
+  reportEndedLeases(ctx, endedLeaseKeys)
   await reportSkipped(ctx, plan, summary.skipped)
   reportLostLeases(ctx, summary.losingLease)
   if (summary.kubernetesKeys && !plan.movesKubernetes) {
     ctx.warning(formatKubernetesWarning(summary.kubernetesKeys))
   }
   const total = summary.written + summary.deleted.count
-  const checksSource = total === 0 && (flags.exitCode || ctx.isStrict)
-  const emptiness = checksSource ? await plan.describeEmptySource?.() : undefined
-  if (emptiness !== undefined && ctx.isStrict) ctx.mistake(emptiness)
+  const { source, sourceDirectory: directory } = plan
+  const emptiness =
+    total === 0 && source && directory
+      ? await checkHasKeys(ctx, [{ source, directory }])
+      : undefined
   const shortfall = plan.shortfall ?? emptiness
   const outcome = {
     changeCount: total,
@@ -173,7 +179,6 @@ export async function executePlan(
   if (total === 0) await ctx.write('nothing to change\n')
   else if ((await confirmAndApply(ctx, plan, { summary, flags })).hasEndedLeases)
     outcome.hasEndedLeases = true
-  if (outcome.hasEndedLeases && ctx.isStrict) ctx.mistake('some keys were skipped')
   if (plan.move !== undefined && (summary.skipped.size > 0 || outcome.hasEndedLeases))
     throw new CommandError('some keys were not moved', { code: 'conditionNotMet' })
   checkExitCode(outcome, flags)
@@ -342,8 +347,7 @@ async function applyPlan(
   }).finally(() => {
     stopCatching?.()
     progress.stop()
-    // A mistake would end the command before it has printed its summary and its undo.
-    reportEndedLeases(endedLeaseKeys, ctx.warning)
+    reportEndedLeases(ctx, endedLeaseKeys)
   })
   const result = await pendingResult.catch(async (error) => {
     // The error of an interruption already says that the plan is incomplete.

@@ -2,8 +2,9 @@
 // they are, with one notice for each reason, and the leased keys that it takes from their owners.
 
 import type { KeySample } from '../../../data/keyspace/key-sample.js'
-import type { SkipReason } from '../../../data/keyspace/plans/plan.js'
-import type { KubernetesKeys } from '../../../data/keyspace/plans/plan-checks.js'
+import { isSkipped, type SkipReason } from '../../../data/keyspace/plans/plan.js'
+import type { KubernetesKeys, PlannedChanges } from '../../../data/keyspace/plans/plan-checks.js'
+import type { PrunedPrefix } from '../../../data/keyspace/plans/pruned-prefix.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
 import { formatCount } from '../../../platform/plural.js'
 import { displayText } from '../../output/text/display-text.js'
@@ -78,7 +79,8 @@ const skipNotices: Readonly<Record<SkipReason, SkipNotice | undefined>> = {
 }
 
 /** The part of a `Plan` that decides which lease rules it can follow. */
-interface PlanSides {
+interface PlanSides extends Pick<PlannedChanges, 'changes'> {
+  readonly isRollback?: boolean
   readonly source?: Source
   readonly destination: Destination
   readonly lacksTtls?: boolean
@@ -101,10 +103,46 @@ export async function reportSkipped(
     const advice = reason === 'leasedWrite' ? `; ${await suggestLeaseRules(plan)}${risk}` : ''
     const list = notice.listsKeys ? `:\n  ${keys.format(displayText, '\n  ')}` : ''
     const text = formatKeyCount(keys.count, notice.forms) + advice + list
-    if (notice.kind === 'mistake') ctx.mistake(text, { acceptedBy: notice.acceptedBy })
-    else ctx[notice.kind](text)
+    const { kind, acceptedBy } = notice
+    if (kind !== 'mistake') ctx[kind](text)
+    else if (ctx.wouldRefuse({ acceptedBy }) && (await isExpectedSkip(plan, reason)))
+      ctx.warning(text)
+    else ctx.mistake(text, { acceptedBy })
   }
 }
+
+/**
+ * Returns whether nobody can want the skipped changes: the lease of each key has ended, or a
+ * rollback leaves the key to the program that holds it now.
+ */
+async function isExpectedSkip(plan: PlanSides, reason: SkipReason): Promise<boolean> {
+  const { isRollback = false, destination } = plan
+  if (reason !== 'leasedWrite') return reason === 'leasedDeletion' && isRollback
+  const connection = isRollback ? destination.connection : plan.source?.liveCluster?.connection
+  if (connection === undefined) return false
+  const { LiveLeases } = await import('../../../data/keyspace/plans/kept-leases.js')
+  const liveLeases = new LiveLeases({ connection, call: destination.call })
+  for await (const batch of plan.changes()) {
+    const leases = batch
+      .flatMap((item) => (isSkipped(item) && item.leases) || [])
+      .filter(({ source, target }) => !isRollback || source === 0n || target === 0n)
+      .map(({ source }) => source)
+    // kine cannot look up a lease.
+    const ended = await liveLeases.findEnded(leases).catch(() => undefined)
+    if (!leases.every((lease) => ended?.has(lease))) return false
+  }
+  return true
+}
+
+/** Reports a pruned prefix that may lack a variable, but may also be meant. */
+export const pruneDoubts = (ctx: CommandContext): Pick<PrunedPrefix, 'onDoubt'> => ({
+  onDoubt: (text, { isWarning }) =>
+    ctx.mistake(text, {
+      level: 'all',
+      acceptedBy: 'force',
+      shown: isWarning ? 'always' : 'ifRefused',
+    }),
+})
 
 /** Suggests only the rules that would be accepted. */
 async function suggestLeaseRules({ source, destination, lacksTtls }: PlanSides): Promise<string> {
@@ -127,14 +165,14 @@ export function reportLostLeases(ctx: CommandContext, keys: KeySample): void {
   ctx.warning(`Warning: ${message}: ${keys.format(displayText)}`)
 }
 
-export function reportEndedLeases(keys: KeySample, report: (text: string) => void): void {
+export function reportEndedLeases(ctx: CommandContext, keys: KeySample): void {
   if (keys.count === 0) return
   const message = formatKeyCount(keys.count, [
     'is skipped because its lease has ended',
     'are skipped because their leases have ended',
   ])
   const advice = 'to write such keys without a lease, use --leases drop'
-  report(`${message}: ${keys.format(displayText)}; ${advice}`)
+  ctx.warning(`${message}: ${keys.format(displayText)}; ${advice}`)
 }
 
 export function formatKubernetesWarning({ firstKey, count }: KubernetesKeys): string {

@@ -73,19 +73,6 @@ export function reportInputMistakes(ctx: CommandContext, { notices = [] }: Sourc
   for (const notice of notices) ctx.mistake(notice, { acceptedBy: 'force' })
 }
 
-/** Under --strict, fails if none of `sides` has a key, since a prefix is then probably mistyped. */
-export async function checkHasKeys(
-  ctx: CommandContext,
-  ...sides: readonly { source: Source; directory: KeyDirectory }[]
-): Promise<void> {
-  if (!ctx.isStrict) return
-  const { describeEmptySource } = await import('../../../data/keyspace/plans/plan-checks.js')
-  const problems = new Set<string | undefined>()
-  for (const { source, directory } of sides)
-    problems.add(await describeEmptySource(source, directory))
-  if (!problems.has(undefined)) ctx.mistake([...problems].join(', and '))
-}
-
 /** Opens a source, calls `action` with it, and closes it. */
 export async function withSource<T>(
   ctx: CommandContext,
@@ -107,7 +94,7 @@ export const currentClusterOf = (source: Source, spec: SourceSpec | undefined) =
 
 /**
  * Reports on a terminal that a prefix has no keys, which is no error unless --strict finds a
- * wildcard in it.
+ * wildcard at its end.
  * @throws SourceError if the source is an export that does not cover the prefix
  */
 export async function reportNoKeys(
@@ -117,8 +104,10 @@ export async function reportNoKeys(
 ): Promise<void> {
   const { prefix } = directory
   coveredDirectory(source, directory)
-  if (ctx.isStrict && prefix.includes('*'))
-    ctx.mistake(`no keys below ${displayText(prefix)}, because a prefix has no wildcards`)
+  if (`${prefix}`.endsWith('*'))
+    ctx.mistake(`no keys below ${displayText(prefix)}, because a prefix has no wildcards`, {
+      shown: 'ifRefused',
+    })
   if (!ctx.stderr.isTTY) return
   const location = prefix.length === 0 ? '' : ` below ${displayText(prefix)}`
   ctx.hint(`no keys${location} in ${source.name} at revision ${await source.revision()}`)

@@ -24,6 +24,12 @@ const rules = [
 export const findBrokenRule = (text: string): string | undefined =>
   rules.find(({ pattern }) => pattern.test(text))?.rule
 
+/** Returns whether `actual` would match if `text` were a pattern, such as `run*` or `~run`. */
+export function matchesAsPattern({ text, actual }: { text: string; actual: string }): boolean {
+  if (text.startsWith('~')) return actual.includes(text.slice(1))
+  return text.endsWith('*') && actual.includes(text.replace(/^\*|\*$/g, ''))
+}
+
 /** Another way to read a condition. */
 export interface Reading<Row> {
   /** The rule by which --where does not read it that way. */

@@ -6,7 +6,7 @@ import { displayText } from '../text/display-text.js'
 import { previewValue } from '../text/value-text.js'
 import { type Condition, itemsOf, parseCondition } from './condition.js'
 import { fieldText } from './field-text.js'
-import { findBrokenRule, otherReadings, type Reading } from './foreign-syntax.js'
+import { findBrokenRule, matchesAsPattern, otherReadings, type Reading } from './foreign-syntax.js'
 import { FieldReader, type FieldReaderOptions } from './value-fields.js'
 
 interface RowQueryOptions extends FieldReaderOptions {
@@ -22,6 +22,7 @@ interface Evidence {
   brokenRule?: string | undefined
   /** It is undefined until a row has been compared. */
   hasEqualRow?: boolean
+  hasPatternMatch?: boolean
   /** Another reading of the condition that has disagreed with it on a row. */
   otherReading?: Omit<Reading<never>, 'holds'> | undefined
 }
@@ -40,8 +41,8 @@ interface RowTest<Row> {
 
 export function createRowQuery({ conditions, decode, onWarning }: RowQueryOptions): RowQuery {
   const warnings = new Set<string>()
-  function warn(text: string): void {
-    if (!warnings.has(text)) onWarning(text)
+  function warn(text: string, options = { isMistake: true }): void {
+    if (!warnings.has(text)) onWarning(text, options)
     warnings.add(text)
   }
   const fields = new FieldReader({ decode, onWarning })
@@ -74,7 +75,11 @@ export function createRowQuery({ conditions, decode, onWarning }: RowQueryOption
       toFilter(comparable === 'none' ? [] : createTests(comparable), fields),
     reportDoubts() {
       fields.reportUnseenFields()
-      for (const doubt of allEvidence.map(describeDoubt)) if (doubt !== undefined) warn(doubt)
+      for (const evidence of allEvidence) {
+        const doubt = describeDoubt(evidence)
+        const isMistake = Boolean(evidence.otherReading ?? evidence.hasPatternMatch)
+        if (doubt !== undefined) warn(doubt, { isMistake })
+      }
       for (const { warning, hasList } of contradictions.values())
         if (hasList === false) warn(warning)
     },
@@ -116,7 +121,7 @@ interface Observation<Row> {
 
 /** Returns the test of a condition, which also records what each row shows. */
 function observe<Row>(
-  { column, isEqual, wantsEqual }: Condition<Row>,
+  { column, bytes, isEqual, wantsEqual }: Condition<Row>,
   { evidence, contradictions, readings }: Observation<Row>,
 ): RowTest<Row> {
   return {
@@ -126,6 +131,11 @@ function observe<Row>(
       const hasText = isEqual(value)
       const holds = hasText === wantsEqual
       evidence.hasEqualRow ||= hasText
+      if (evidence.brokenRule !== undefined && value !== undefined)
+        evidence.hasPatternMatch ||= matchesAsPattern({
+          text: `${bytes}`,
+          actual: `${fieldText(value)}`,
+        })
       if (readings.length > 0)
         evidence.otherReading ??= readings.find((it) => it.holds(row) !== holds)
       const contradiction = value === undefined ? undefined : contradictions.get(column.name)

@@ -1,5 +1,6 @@
 // This module implements the columns `value.PATH`, each of which is a field of a JSON value or of a
 // Kubernetes object.
+
 import { JsonText, parseIndex } from '../../../data/values/json-text.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import type { Column, StoredValue } from '../columns/column.js'
@@ -7,6 +8,7 @@ import { type Decode, formatJson, isList, type Value } from '../columns/value.js
 import { UnsupportedFormatError } from '../result.js'
 import { decodeValue } from '../text/decode.js'
 import { displayText } from '../text/display-text.js'
+import { isMistyped } from './other-spelling.js'
 import { isSameName } from './select-rows.js'
 
 type FieldPath = readonly string[]
@@ -14,17 +16,23 @@ type FieldPath = readonly string[]
 export interface FieldReaderOptions {
   /** The default decodes JSON, and Kubernetes objects that are not encrypted. */
   readonly decode: Decode | undefined
-  onWarning(text: string): void
+  /** `isMistake` is set if the data shows what was meant. A missing field alone does not. */
+  onWarning(text: string, options: { isMistake: boolean }): void
 }
+
+/** Only the first values are searched for other spellings, because that reads all their names. */
+const searchedDocumentsMax = 1000
 
 /** Reads the fields of values for one run of a command. It decodes each row's value once. */
 export class FieldReader {
   readonly #decode: Decode | undefined
-  readonly #onWarning: (text: string) => void
+  readonly #onWarning: FieldReaderOptions['onWarning']
   /** The requested fields that no value has had yet, by column name. */
   readonly #unseenPaths = new Map<string, FieldPath>()
   readonly #requestedNames = new Set<string>()
-  #hasReadDocument = false
+  /** The name that a value has had in place of an unseen field, by column name. */
+  readonly #spellings = new Map<string, string>()
+  #documentCount = 0
   #hasReportedOtherValue = false
   #lastRow: unknown
   #lastDocument: Value
@@ -73,14 +81,22 @@ export class FieldReader {
     this.#lastRow = undefined
   }
 
-  /** Warns of the fields that no value has had, which are probably misspelled. */
+  /** Returns the other spelling that a value has of a field that no value has had. */
+  spellingOf(name: string): string | undefined {
+    return this.#unseenPaths.has(name) ? this.#spellings.get(name) : undefined
+  }
+
+  /** Warns of the fields that no value has had. */
   reportUnseenFields(): void {
-    const names = this.#hasReadDocument ? [...this.#unseenPaths.keys()] : []
+    const names = this.#documentCount > 0 ? [...this.#unseenPaths.keys()] : []
     if (names.length === 0) return
     const rule = names.some((name) => /[[*]/.test(name))
       ? 'a path has no wildcards, and an index is written as in value.ports.0'
       : 'names must match exactly, and \\. is a dot in a name'
-    this.#onWarning(`no value has the field ${names.join(' or ')}; ${rule}`)
+    const spelling = names.map((name) => this.spellingOf(name)).find(Boolean)
+    const found = spelling === undefined ? '' : `, but one has ${quoteGoString(spelling)}`
+    const problem = `no value has the field ${names.join(' or ')}`
+    this.#onWarning(`${problem}${found}; ${rule}`, { isMistake: spelling !== undefined })
     this.#unseenPaths.clear()
   }
 
@@ -92,10 +108,14 @@ export class FieldReader {
       this.#reportOtherValue(stored.key, document === undefined ? 'not JSON' : String(document))
       return undefined
     }
-    this.#hasReadDocument = true
+    this.#documentCount++
     if (this.#unseenPaths.size === 0) return document
     for (const [name, path] of this.#unseenPaths) {
       if (fieldAt(document, path) !== undefined) this.#unseenPaths.delete(name)
+      else if (this.#documentCount <= searchedDocumentsMax) {
+        const spelling = this.#spellings.get(name) ?? findOtherSpelling(document, path)
+        if (spelling !== undefined) this.#spellings.set(name, spelling)
+      }
     }
     return document
   }
@@ -104,7 +124,7 @@ export class FieldReader {
     if (this.#hasReportedOtherValue) return
     this.#hasReportedOtherValue = true
     const problem = `the value of ${displayText(key)} is ${description}`
-    this.#onWarning(`${problem}; the fields of such values are empty`)
+    this.#onWarning(`${problem}; the fields of such values are empty`, { isMistake: false })
   }
 }
 
@@ -115,6 +135,18 @@ function parseFieldPath(text: string): FieldPath {
     names.push(token === '.' ? '' : `${names.pop()}${escaped ?? token}`)
   }
   return names
+}
+
+/** Returns the name that `document` has in place of the first missing name of `path`. */
+function findOtherSpelling(document: Value, path: FieldPath): string | undefined {
+  const [name = '', ...rest] = path
+  const field = fieldAt(document, [name])
+  if (field !== undefined) return findOtherSpelling(field, rest)
+  if (typeof document !== 'object' || document === null) return undefined
+  const names = document instanceof JsonText ? document.children().keys() : Object.keys(document)
+  // The path may also have a wildcard, an index in brackets, or a dot without its backslash.
+  const stem = name.replace(/\[.*/, '')
+  return [...names].find((it) => name === '*' || it === path.join('.') || isMistyped(stem, it))
 }
 
 function fieldAt(document: Value, path: FieldPath): Value {

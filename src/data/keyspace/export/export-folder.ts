@@ -82,7 +82,7 @@ interface FolderMetadata extends Omit<ExportContents, 'name' | 'keyValues' | 'cl
   keys: ReadonlyMap<string, { lease: bigint; endsLine: boolean }>
 }
 
-async function readMetadata(files: Files, folder: string): Promise<FolderMetadata> {
+export async function readMetadata(files: Files, folder: string): Promise<FolderMetadata> {
   const name = path.join(folder, metadataFileName)
   if (!(await files.exists(name))) {
     const problem = `${folder} was not written by \`tsctl export --to-dir\``

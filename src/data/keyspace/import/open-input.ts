@@ -38,8 +38,6 @@ export interface InputOptions {
    * keys in order, an export folder must have all of its files, and a likely mistake is an error.
    */
   isWholeState: boolean
-  /** Whether a likely mistake is an error without `isWholeState` too (--strict). */
-  isStrict?: boolean | undefined
   /** Whether a likely mistake is only a warning even so (--force). */
   force?: boolean | undefined
 }

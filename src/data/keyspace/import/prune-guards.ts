@@ -4,12 +4,8 @@ import { prefixRange } from '../../../protocol/etcd/key-range.js'
 import { displayText } from '../../../protocol/etcd/quote.js'
 import { InputError } from '../../documents/file-text.js'
 import type { MistakeReporter } from '../../documents/likely-mistakes.js'
-import {
-  effectiveChanges,
-  type PlannedChanges,
-  requireNonEmptySource,
-} from '../plans/plan-checks.js'
-import { checkPrunedPrefix } from '../plans/pruned-prefix.js'
+import { effectiveChanges, requireNonEmptySource } from '../plans/plan-checks.js'
+import { checkPrunedPrefix, type PrunedPrefix } from '../plans/pruned-prefix.js'
 import type { Source } from '../sources/source.js'
 import { type AmbiguousKey, keyBelow } from './destination.js'
 import { errorFieldsMax, isErrorMessage } from './error-message.js'
@@ -50,7 +46,7 @@ export async function requirePrunableInput(
     report(`${name} holds only an error message; the command that wrote it may have failed`)
 }
 
-interface PrunePlan extends Pick<PlannedChanges, 'changes'> {
+interface PrunePlan extends Pick<PrunedPrefix, 'changes' | 'onDoubt'> {
   readonly current: Source
   readonly input: ImportInput
   readonly target: ImportTarget
@@ -60,11 +56,14 @@ interface PrunePlan extends Pick<PlannedChanges, 'changes'> {
 
 /** Reports the likely mistakes that only the plan shows. */
 export async function checkPrunePlan(plan: PrunePlan, report: MistakeReporter): Promise<void> {
-  const { current, changes, input, target, toPrefix } = plan
+  const { current, changes, input, target, toPrefix, onDoubt } = plan
   const origin = input.kind === 'export' ? input.source.directory : undefined
   const argument = { name: '--to-prefix', prefix: toPrefix }
   const { untouchedKeys } = input
-  await checkPrunedPrefix({ ...target, current, changes, origin, argument, untouchedKeys }, report)
+  await checkPrunedPrefix(
+    { ...target, current, changes, origin, argument, untouchedKeys, onDoubt },
+    report,
+  )
   const replaced = await findReplacedKey(plan)
   if (replaced === undefined) return
   const { key, otherKey, line, cause } = replaced

@@ -65,7 +65,7 @@ export async function* planMoveBack(
       if (!isSkipped(item)) return { ...item, movedFrom }
       // Both names stay as they are, which is reported once, under the name that has the value.
       const skipReason = item.skipReason === 'newer' ? 'oldNameUsed' : item.skipReason
-      return { key: movedFrom.key, skipReason }
+      return { ...item, key: movedFrom.key, skipReason }
     })
   }
   yield Array.from(removals.values(), ({ key }): PlanItem => ({ key, skipReason: 'renamed' }))

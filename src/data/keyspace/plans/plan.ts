@@ -88,6 +88,8 @@ export type SkipReason =
 export interface SkippedKey {
   readonly key: Buffer
   readonly skipReason: SkipReason
+  /** For 'leasedWrite', the key's lease on each side, or 0n if it has none there. */
+  readonly leases?: { readonly source: bigint; readonly target: bigint }
 }
 
 export type PlanItem = PlannedChange | SkippedKey
@@ -120,7 +122,12 @@ export function planChange(difference: KeyStates, rules: PlanRules): PlanItem {
     return { key, before, expectedModRevision, value: undefined, lease: 0n }
   }
   if (before !== undefined && rules.onlyNew) return { key, skipReason: 'there' }
-  if (isLeftAlone) return { key, skipReason: 'leasedWrite' }
+  if (isLeftAlone)
+    return {
+      key,
+      skipReason: 'leasedWrite',
+      leases: { source: after.lease, target: before?.lease ?? 0n },
+    }
   const lease = rules.leases === 'drop' ? 0n : after.lease
   return { key, before, expectedModRevision, value: after.value, lease }
 }

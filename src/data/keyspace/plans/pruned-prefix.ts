@@ -10,7 +10,7 @@ import type { Source } from '../sources/source.js'
 import type { DesiredSource } from './plan.js'
 import { effectiveChanges, type PlannedChanges } from './plan-checks.js'
 
-interface PrunedPrefix extends Pick<PlannedChanges, 'changes'> {
+export interface PrunedPrefix extends Pick<PlannedChanges, 'changes'> {
   readonly current: Source
   /** The keys of the source, under their new names. */
   readonly desired: DesiredSource
@@ -22,6 +22,8 @@ interface PrunedPrefix extends Pick<PlannedChanges, 'changes'> {
   readonly argument: { readonly name: string; readonly prefix: Buffer | undefined }
   /** The keys that the source names, but leaves unchanged. */
   readonly untouchedKeys?: readonly Buffer[] | undefined
+  /** Receives what only --strict=all refuses. */
+  onDoubt(text: string, options: { isWarning: boolean }): void
 }
 
 export async function checkPrunedPrefix(
@@ -34,13 +36,24 @@ export async function checkPrunedPrefix(
   const question = 'is a shell variable unset?'
   if (prefix.length === 0)
     return report(`--prune could delete every key, because ${argument.name} is empty; ${question}`)
+  const [names = [], originNames = []] = [directory, origin].map((it) => it && segmentsOf(it))
+  const subject = `${argument.name} ends with ${displayText(directory.separator)}`
+  if (names.length < originNames.length) {
+    const text = `${subject} and has fewer segments than the source; ${question}`
+    plan.onDoubt(text, { isWarning: false })
+  }
   const foreignKey = await findForeignKey(plan, prefix)
   if (foreignKey === undefined) return
-  report(
-    `--prune would delete ${displayText(foreignKey)}, but ${argument.name} ends with ` +
-      `${displayText(directory.separator)} and has none of the source's keys; ${question}`,
-  )
+  const text =
+    `--prune would delete ${displayText(foreignKey)}, but ${subject} ` +
+    `and has none of the source's keys; ${question}`
+  const hasSameName = names.length > 0 && names.at(-1) === originNames.at(-1)
+  if (hasSameName) plan.onDoubt(text, { isWarning: true })
+  else report(text)
 }
+
+const segmentsOf = ({ prefix, separator }: KeyDirectory): string[] =>
+  prefix.toString('latin1').split(separator.toString('latin1')).filter(Boolean)
 
 /**
  * `/$APP` and `/prod/$APP` end with the separator if the variable is not set. The other

@@ -140,7 +140,7 @@ describe('an exported folder', () => {
     await etcd.delete('app/b/c')
     await put({ 'app/b/d': '4' })
     expect(await exportAgain()).toMatch(
-      /^0 .*so they stay.*: README.md, b\/notes, scripts\/deploy.sh$/,
+      /^0 .*so they stay.*: README.md, b\/notes, scripts\/deploy.sh; --prune/,
     )
     expect(listFiles()).toBe('README.md a b b/.keep b/d b/notes pem scripts scripts/deploy.sh')
   })
@@ -197,9 +197,36 @@ describe('an exported folder', () => {
     await symlink(outside, inFolder('link'))
     const listed = ['a', 'b/c', 'pem', '.git', 'link/c', `../${path.basename(outside)}/c`]
     await writeFile(inFolder('.tsctl-files'), listed.join('\r\n'))
-    expect(await exportAgain()).toMatch(/^0 .*so they stay.*: link$/)
+    expect(await exportAgain()).toMatch(/^0 .*so they stay.*: link; --prune/)
     expect(listFiles()).toBe('.git a b b/c link pem')
     expect(await readdir(outside)).toEqual(['c'])
+  })
+
+  test('has only the keys and the ignored files after --prune, which names the others', async () => {
+    const outside = `${folder}-outside`
+    for (const name of [outside, inFolder('.git'), inFolder('empty'), inFolder('old')])
+      await mkdir(name)
+    for (const file of [path.join(outside, 'c'), inFolder('old/x'), inFolder('b/.keep')])
+      await writeFile(file, 'mine')
+    await symlink(outside, inFolder('link'))
+    const args = ['export', 'app', '--to-dir', folder, '--strict=all']
+    expect(await tsctl(...args)).toMatch(/^1 .*--strict=true accepts it/)
+    const env = { ETCDCTL_ENDPOINTS: server.endpoint }
+    const { code, stderr } = await run([...args, '--prune'], { env, connection: 'real' })
+    expect([code, stderr]).toEqual([
+      0,
+      `removed ${inFolder('link')}\nremoved ${inFolder('old/x')}\n`,
+    ])
+    expect([listFiles(), await readdir(outside)]).toEqual(['.git a b b/.keep b/c pem', ['c']])
+  })
+
+  test('is not pruned by an export of another prefix, or of no keys', async () => {
+    await writeFile(inFolder('README.md'), 'x')
+    const prune = (prefix: string) => tsctl('export', prefix, '--to-dir', folder, '--prune')
+    expect(await prune('app/b')).toMatch(/^1 .*no complete export of this prefix/)
+    await etcd.deletePrefix('')
+    expect(await prune('app')).toMatch(/^1 .*there are no keys/)
+    expect(listFiles()).toBe('README.md a b b/c pem')
   })
 
   test('is completed by the next export, whichever rename has failed', async () => {
@@ -215,7 +242,7 @@ describe('an exported folder', () => {
       if (code !== 0 && failing > 1)
         expect(await tsctl('ls', '--from', folder)).toMatch(/interrupted/)
       await etcd.delete('app/gone')
-      expect(await exportAgain()).toMatch(/^0 .*: README.md$/)
+      expect(await exportAgain()).toMatch(/^0 .*: README.md; --prune/)
       expect(listFiles()).toBe('README.md a b b/c pem')
     }
   })

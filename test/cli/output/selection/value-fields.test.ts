@@ -168,7 +168,7 @@ test('other values, and the paths that no value has, each cause one warning', as
     text: '\t\t\n1\t\t\n\t\t\n\t\t\n',
     warnings: [
       'the value of k0 is not JSON; the fields of such values are empty',
-      'no value has the field value.B or value.c; names must match exactly, and \\. is a dot in a name',
+      'no value has the field value.B or value.c, but one has "b"; names must match exactly, and \\. is a dot in a name',
     ],
   })
   // Only an excluded row has the field, which shows that its name is right.

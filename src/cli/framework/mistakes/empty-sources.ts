@@ -1,0 +1,46 @@
+// This module reports a command that has nothing to work on, because its prefix selects no key.
+import { childPrefix, type KeyDirectory } from '../../../data/keyspace/key-directory.js'
+import { describeEmptySource } from '../../../data/keyspace/plans/plan-checks.js'
+import type { Source } from '../../../data/keyspace/sources/source.js'
+import { formatCount } from '../../../platform/plural.js'
+import { prefixRange } from '../../../protocol/etcd/key-range.js'
+import { displayText } from '../../output/text/display-text.js'
+import type { CommandContext } from '../command.js'
+import { suggestSeparator } from '../hints/suggested-command.js'
+
+interface SelectedKeys {
+  readonly source: Source
+  readonly directory: KeyDirectory
+}
+
+/** Returns a sentence if none of `sides` has a key. That is a mistake unless it `mayBeEmpty`. */
+export async function checkHasKeys(
+  ctx: CommandContext,
+  sides: readonly SelectedKeys[],
+  { mayBeEmpty = false } = {},
+): Promise<string | undefined> {
+  const problems = new Set<string>()
+  for (const { source, directory } of sides) {
+    const problem = await describeEmptySource(source, directory)
+    if (problem === undefined) return undefined
+    problems.add(problem)
+  }
+  const omissions = ctx.program === 'tsctl' ? await Promise.all(sides.map(describeOmission)) : []
+  const omission = omissions.find(Boolean)
+  const text = [...problems].join(', and ')
+  if (omission) ctx.mistake(omission, { level: mayBeEmpty ? 'all' : 'plain' })
+  else if (!mayBeEmpty) ctx.mistake(text, { shown: 'ifRefused' })
+  return text
+}
+
+/** Describes the keys that `del --prefix` would select, although the directory is empty. */
+async function describeOmission({ source, directory }: SelectedKeys): Promise<string | undefined> {
+  const { prefix } = directory
+  if (childPrefix(directory).equals(prefix)) return undefined
+  // The user may be allowed to read only the directory.
+  const [count = 0] = await source.countKeys([prefixRange(prefix)]).catch(() => [])
+  if (count === 0) return undefined
+  const problem = `there are no keys below ${displayText(childPrefix(directory))}`
+  const others = `${formatCount(count, 'key begins', 'keys begin')} with ${displayText(prefix)}`
+  return `${problem}, but ${others}; ${suggestSeparator(prefix)}`
+}

@@ -1,0 +1,30 @@
+// This module decides whether a name or a text in the data is what the user has meant to type. It
+// must not take two different words for one, such as `host` and `port`, or `node1` and `node2`.
+
+/** In shorter words, one other letter usually makes another word, as in `node` and `mode`. */
+const substitutedLengthMin = 6
+const mistypedLengthMin = 4
+
+const normalize = (text: string): string =>
+  text
+    .normalize('NFC')
+    .toLowerCase()
+    .replace(/\s|(?<=\D)[_-]/g, '')
+
+/** Returns whether two texts differ at most in letter case, spacing or Unicode form. */
+export const isSameWord = (first: string, second: string): boolean =>
+  normalize(first) === normalize(second)
+
+/** Like `isSameWord`, but one letter may also be missing, swapped with the next, or wrong. */
+export function isMistyped(first: string, second: string): boolean {
+  const [short = '', long = ''] = [first, second].map(normalize).sort((a, b) => a.length - b.length)
+  if (short === long) return true
+  if (long.length < mistypedLengthMin || !/^\p{LC}+$/u.test(short + long)) return false
+  let at = 0
+  while (short[at] === long[at]) at++
+  if (short.slice(at) === long.slice(at + 1)) return true
+  if (short.slice(at) === `${long[at + 1]}${long[at]}${long.slice(at + 2)}`) return true
+  // A last letter may number the items of a series, as in `workerA`.
+  const isInside = long.length >= substitutedLengthMin && at < long.length - 1
+  return isInside && short.slice(at + 1) === long.slice(at + 1)
+}
