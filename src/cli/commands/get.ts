@@ -7,8 +7,9 @@ import {
   RangeRequest_SortTarget as SortTarget,
 } from '../../protocol/etcd/gen/rpc.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
-import { parseInt64, textOf } from '../framework/arguments/flag-values.js'
+import { anyText, parseInt64, textOf } from '../framework/arguments/flag-values.js'
 import {
+  argToBytes,
   type CommandContext,
   CommandError,
   type CommandLine,
@@ -63,6 +64,8 @@ const declareArgs = (command: ArgsDeclaration) =>
     .option('--count-only', 'print only the number of keys', false)
     .option('--print-value-only', 'print only values (simple format)', false)
     .option('--raw', 'print the exact bytes of one value; exit with code 7 if it is missing', false)
+    .option('--default <text>', 'like --raw, but print this text if the key is missing', anyText)
+    .conflicts('default', ['exit-code'])
     .option('--exit-code', 'exit with code 7 if no key matches', false)
     .option('--min-create-rev <int>', 'only keys created at this revision or later', parseInt64, 0n)
     .option(
@@ -104,6 +107,7 @@ interface GetOptions extends HintOptions, RowOptions {
     | 'rows' // --where, and every format with columns
     | 'raw' // --raw
   hasRowFlags: boolean // Whether --where or --columns is given.
+  defaultValue: Buffer | undefined
 }
 
 export const getCommand = defineCommand({
@@ -125,7 +129,9 @@ export const getCommand = defineCommand({
     }
     const get = { plain: getPlain, chunked: getChunked, rows: getRows, raw: printRawValue }[mode]
     const hasMatch = await withHints(ctx, options, (inspect) => get(ctx, options, inspect))
-    if (!hasMatch && (options.exitCode || mode === 'raw')) throw noMatchError(options)
+    if (hasMatch) return
+    if (options.defaultValue !== undefined) return ctx.write(options.defaultValue)
+    if (options.exitCode || mode === 'raw') throw noMatchError(options)
   },
 })
 
@@ -177,7 +183,9 @@ function noMatchError({ exitCode, request }: GetOptions): CommandError {
 function parseCommandOptions(flags: GetFlags, args: readonly string[], line: CommandLine) {
   const { explicitFlags } = line
   const options = parseGetOptions(flags, args)
-  const { decode, exitCode, raw } = flags
+  const { decode, exitCode } = flags
+  const defaultValue = flags.default === undefined ? undefined : argToBytes(flags.default)
+  const raw = flags.raw || defaultValue !== undefined
   if (raw) checkRawFlags(line, args)
   const hasRevisionFilter = Object.values(parseRevisionFilters(flags)).some(
     (bound) => bound !== '0',
@@ -191,7 +199,16 @@ function parseCommandOptions(flags: GetFlags, args: readonly string[], line: Com
   const selection = { keyArgs: toKeyArgs(flags, args), hasRevisionFilter, hasConditions }
   const isChunked = options.stream || (options.from ?? options.snapshot) !== undefined
   const mode = raw ? 'raw' : hasConditions ? 'rows' : isChunked ? 'chunked' : 'plain'
-  return { mode, ...options, ...selection, decode, exitCode, raw, hasRowFlags } satisfies GetOptions
+  return {
+    mode,
+    ...options,
+    ...selection,
+    decode,
+    exitCode,
+    raw,
+    defaultValue,
+    hasRowFlags,
+  } satisfies GetOptions
 }
 
 /** Returns the options that a `get` in a transaction has too. */

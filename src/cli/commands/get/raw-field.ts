@@ -9,10 +9,10 @@ import { FieldReader } from '../../output/selection/value-fields.js'
 export async function printRawField(
   ctx: CommandContext,
   kv: KeyValue,
-  { exitCode }: { exitCode: boolean },
+  { exitCode, defaultValue }: { exitCode: boolean; defaultValue: Buffer | undefined },
 ): Promise<void> {
   const [name = ''] = ctx.globals.columns
-  let problem = `${goQuote(String(kv.key))} has no field ${name}`
+  let problem: string | undefined
   const fields = new FieldReader({
     decode: (await ctx.loadDecoder())?.decode,
     onWarning(text) {
@@ -21,6 +21,8 @@ export async function printRawField(
   })
   const field = fields.findColumn([valueColumn({})], name)?.value(toKeyValueRow(kv))
   if (field !== undefined) return ctx.write(fieldText(field))
+  if (defaultValue !== undefined && problem === undefined) return ctx.write(defaultValue)
+  problem ??= `${goQuote(String(kv.key))} has no field ${name}`
   // With --exit-code, the caller expects that the field may be missing.
   throw new CommandError(exitCode ? '' : problem, { code: 'conditionNotMet' })
 }

@@ -10,7 +10,7 @@ import { type ReadOptions, withRangeReader } from './read.js'
 const honoredFlags: readonly string[] = [
   ...['raw', 'exit-code', 'print-value-only', 'consistency', 'stream', 'rev', 'from', 'snapshot'],
   ...['min-create-rev', 'max-create-rev', 'min-mod-rev', 'max-mod-rev'],
-  ...['limit', 'order', 'sort-by'],
+  ...['limit', 'order', 'sort-by', 'default'],
 ]
 
 /** With --columns, these flags decide what the fields of the value are. */
@@ -35,7 +35,7 @@ export function checkRawFlags({ explicitFlags, values }: CommandLine, args: read
   const exception =
     flag === 'columns' ? ', unless that names one field of it, such as value.host' : ''
   throw new UsageError(
-    '--raw prints the exact bytes of one value, ' +
+    `--${values.raw ? 'raw' : 'default'} prints the exact bytes of one value, ` +
       `and cannot be combined with ${conflict}${exception}`,
   )
 }
@@ -43,7 +43,7 @@ export function checkRawFlags({ explicitFlags, values }: CommandLine, args: read
 /** Prints the value, or the field that --columns names. Returns whether the key exists. */
 export async function printRawValue(
   ctx: CommandContext,
-  options: ReadOptions & { exitCode: boolean },
+  options: ReadOptions & { exitCode: boolean; defaultValue: Buffer | undefined },
 ): Promise<boolean> {
   const hasField = originOf('columns', ctx.settings) === 'flag'
   const fields = hasField ? await import('./raw-field.js') : undefined
