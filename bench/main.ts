@@ -19,6 +19,7 @@ import { benchFields } from './commands/fields.js'
 import { benchGrowth } from './commands/growth.js'
 import { benchImportExport } from './commands/imports.js'
 import { benchLatency } from './commands/latency.js'
+import { benchSelectedDeletion } from './commands/selected-deletion.js'
 import { benchShortCommands } from './commands/short-commands.js'
 import {
   type BenchContext,
@@ -80,6 +81,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   files: { run: benchSnapshotFiles, needsEtcd: true },
   salvage: { run: benchSalvage, needsEtcd: true },
   import: { run: benchImportExport, needsEtcd: true },
+  del: { run: benchSelectedDeletion, needsEtcd: true },
   browse: { run: benchBrowse, needsEtcd: false },
   page: { run: benchWebUi, needsEtcd: false },
   screen: { run: benchTerminalUi, needsEtcd: false },

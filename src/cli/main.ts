@@ -159,6 +159,7 @@ async function runCommandLine(
     isTsctlOnly,
     strictMode: isServer ? undefined : findStrictMode(resolved, parsed, env),
     countFlags: command.countFlags,
+    filtersRows: command.filtersRows,
     loadRows: () => command.loadRows(flags),
   })
   const stopKeepingAlive = io.stayAwake()

@@ -3,12 +3,13 @@
 
 import type { KeyRange } from '../../protocol/etcd/key-range.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
+import { ValueError, withKind } from '../framework/arguments/flag-values.js'
 import {
   type CommandContext,
-  CommandError,
   defineCommand,
   goQuote,
   UsageError,
+  whereFlag,
 } from '../framework/command.js'
 import {
   checkRangeFlags,
@@ -18,6 +19,7 @@ import {
   toKeyArgs,
 } from '../framework/flags/range-flags.js'
 import { looksForMistakes } from '../framework/hints/shows-hints.js'
+import type { Selectors } from './del/selection.js'
 
 export type DelFlags = FlagsOf<typeof declareArgs>
 
@@ -31,6 +33,8 @@ export interface DelOptions {
   isConfirmed: boolean
   /** The two keys of a range that is deleted only after a warning and a delay. */
   implicitRange: string | undefined
+  /** It is undefined if the whole range is deleted. */
+  selectors: Selectors | undefined
 }
 
 const declareArgs = (command: ArgsDeclaration) =>
@@ -43,26 +47,42 @@ const declareArgs = (command: ArgsDeclaration) =>
     )
     .option('--dry-run', 'print the keys without deleting them', false)
     .option('--yes', 'skip the confirmation prompt when deleting many keys', false)
+    .option(...whereFlag)
+    .option('--name <glob>', 'only keys whose last path segment matches, as in find', parsePattern)
+    .option('--regex <re>', 'only keys that match this regular expression', parsePattern)
+    .conflicts('prev-kv', ['where', 'name', 'regex'])
+
+/** A pattern that is empty, or that replaces an earlier one, would select too many keys. */
+const parsePattern = withKind('name', (text: string, previous: string | undefined): string => {
+  if (previous !== undefined) throw new ValueError('only one pattern is allowed')
+  return text
+})
 
 export const delCommand = defineCommand({
   declareArgs,
   options: parseDelOptions,
   effect: 'delete',
   formats: ({ isDryRun }) => (isDryRun ? 'rows' : 'etcdctl'),
-  outcome: async ({ dryRun }) =>
-    dryRun ? { columns: (await import('./del/many-keys.js')).dryRunColumns } : { kind: 'del' },
+  async outcome({ dryRun }) {
+    const comparable = (await import('./del/selection.js')).comparableColumns()
+    if (!dryRun) return { kind: 'del', comparable }
+    return { columns: (await import('./del/many-keys.js')).dryRunColumns, comparable }
+  },
   async run(ctx, options) {
-    const { range, prevKv, isDryRun, isConfirmed } = options
+    const { range, prevKv, isDryRun, isConfirmed, selectors } = options
+    const prompts = ctx.isInteractive && ctx.program === 'tsctl' && !isConfirmed
+    if (selectors !== undefined) {
+      const { deleteSelected } = await import('./del/selected.js')
+      if (!isDryRun) await warnAndDelay(ctx, options)
+      const count = await deleteSelected(ctx, { ...options, selectors, prompts })
+      return count === 0 ? explainNoDeletion(ctx, options) : undefined
+    }
     if (isDryRun) {
       const { printKeys } = await import('./del/many-keys.js')
       const count = await printKeys(ctx, range)
       return count === 0 ? explainNoDeletion(ctx, options) : undefined
     }
-    if (ctx.isInteractive && ctx.program === 'tsctl' && !isConfirmed) {
-      const { confirmDeletion } = await import('./del/many-keys.js')
-      if (!(await confirmDeletion(ctx, range)))
-        throw new CommandError('nothing deleted', { code: 'conditionNotMet' })
-    }
+    if (prompts) await (await import('./del/many-keys.js')).confirmDeletion(ctx, range)
     await warnAndDelay(ctx, options)
     const budget = ctx.startCommandTimeout()
     const { kv } = await ctx.connect()
@@ -79,10 +99,15 @@ export const delCommand = defineCommand({
   },
 })
 
-async function explainNoDeletion(ctx: CommandContext, { keyArgs, isDryRun }: DelOptions) {
+async function explainNoDeletion(
+  ctx: CommandContext,
+  { keyArgs, isDryRun, selectors }: DelOptions,
+) {
   if (!looksForMistakes(ctx)) return
   const { explainNoKeys } = await import('../framework/hints/no-keys.js')
-  await explainNoKeys(ctx, { ...keyArgs, command: isDryRun ? 'del --dry-run' : 'del' })
+  // The hint for a plain `del` has a command that deletes the whole prefix.
+  const command = isDryRun || selectors ? 'del with flags' : 'del'
+  await explainNoKeys(ctx, { ...keyArgs, command, isUnchecked: selectors !== undefined })
 }
 
 /** The time that the user has to cancel a range deletion. */
@@ -99,7 +124,16 @@ export function parseDelOptions(flags: DelFlags, args: readonly string[]): DelOp
   const isImplicitRange = end !== undefined && !flags.range
   const { prevKv, dryRun: isDryRun = false, yes: isConfirmed = false } = flags
   const implicitRange = isImplicitRange ? `${goQuote(key)} and ${goQuote(end)}` : undefined
-  return { range, keyArgs: toKeyArgs(flags, args), prevKv, isDryRun, isConfirmed, implicitRange }
+  const selectors = (flags.where ?? flags.name ?? flags.regex) === undefined ? undefined : flags
+  return {
+    range,
+    selectors,
+    keyArgs: toKeyArgs(flags, args),
+    prevKv,
+    isDryRun,
+    isConfirmed,
+    implicitRange,
+  }
 }
 
 const formatRangeWarning = (keys: string): string =>

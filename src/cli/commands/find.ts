@@ -1,7 +1,6 @@
 // `find [prefix]` prints the keys at and under a prefix that match all conditions. Values are read
 // only if they are needed. With --deleted, it searches the keys that no longer exist instead.
 
-import { compileGlob, compileRegex, type Pattern } from '../../data/keyspace/search/pattern.js'
 import {
   createMatcher,
   requiredDetail,
@@ -12,11 +11,9 @@ import { formatCount } from '../../platform/plural.js'
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import {
   anyText,
-  emptyMeans,
   parseChoice,
   parseSafeUint,
   parseWholeNumber,
-  ValueError,
 } from '../framework/arguments/flag-values.js'
 import { argToBytes, defineCommand, parseLeaseId, UsageError } from '../framework/command.js'
 import {
@@ -28,16 +25,12 @@ import { checkDeletedFlags, sinceFlag } from '../framework/flags/deleted-flags.j
 import { parseSizeBytes } from '../framework/flags/size-flag.js'
 import { separatorFlag } from '../framework/flags/source-flag.js'
 import { RemainingTtls } from '../framework/sources/remaining-ttls.js'
-import {
-  currentClusterOf,
-  fromFlag,
-  parseSeparator,
-  withSource,
-} from '../framework/sources/sources.js'
+import { currentClusterOf, fromFlag, withSource } from '../framework/sources/sources.js'
 import { tabSeparated } from '../output/result.js'
 import type { SimpleRowWriter } from '../output/row-list.js'
 import { printKeys } from './find/existing.js'
 import { foundColumns } from './find/listing.js'
+import { parseGlob, parseRegex, toKeySearch } from './find/patterns.js'
 
 export const findCommand = defineCommand({
   isPaged: true,
@@ -85,23 +78,17 @@ export const findCommand = defineCommand({
   options(flags, args) {
     const [prefix = '', ...rest] = args
     if (rest.length > 0) throw new UsageError('find takes one prefix')
-    const { name, value, newerThan, larger: largerThan, lease, from } = flags
-    const separator = parseSeparator(flags.separator)
-    const globMatchesWholeKey = name?.text.includes(flags.separator)
+    const { value, newerThan, larger: largerThan, lease, from } = flags
     const search: Search = {
       newerThan,
       largerThan,
-      separator,
+      ...toKeySearch(flags),
       valueRegex: flags.valueRegex,
-      namePattern: globMatchesWholeKey ? undefined : name?.pattern,
-      keyRegexes: [globMatchesWholeKey ? name?.pattern : undefined, flags.regex].filter(
-        (candidate) => candidate !== undefined,
-      ),
       valueSubstring: value === undefined ? undefined : argToBytes(value),
       keyOrValueSubstring: flags.text === undefined ? undefined : argToBytes(flags.text),
       lease: lease === undefined ? undefined : parseLeaseId(lease),
     }
-    const directory = { prefix: argToBytes(prefix), separator }
+    const directory = { prefix: argToBytes(prefix), separator: search.separator }
     const { null: endsWithNul, long: isLong = false, sortBy: order, limit } = flags
     checkDeletedFlags(flags)
     if (flags.includeLeased && !flags.deleted) {
@@ -174,20 +161,3 @@ export const findCommand = defineCommand({
     }
   },
 })
-
-const parseGlob = emptyMeans('itself', (text: string) => ({
-  text,
-  pattern: compilePattern(compileGlob, text),
-}))
-const parseRegex = emptyMeans('itself', (text: string) => compilePattern(compileRegex, text))
-
-function compilePattern(compile: (text: string) => Pattern, text: string): Pattern {
-  try {
-    return compile(text)
-  } catch (error) {
-    // The engine quotes the compiled expression, which is not what the user typed.
-    if (error instanceof SyntaxError)
-      throw new ValueError(error.message.replace(/: \/.*\/\w*:/s, ':'))
-    throw error
-  }
-}

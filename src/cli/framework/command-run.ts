@@ -41,6 +41,7 @@ interface CommandRunOptions extends Pick<ResolvedCommand, 'isTsctlOnly'> {
   getCurrentContext: ContextGetter
   strictMode: StrictMode | undefined
   countFlags: readonly CountFlag[]
+  filtersRows: boolean
   loadRows(): Promise<DeclaredRows | undefined>
 }
 

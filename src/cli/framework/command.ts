@@ -364,6 +364,8 @@ export interface DefinedCommand {
   readonly effect?: KeyEffect | undefined
   readonly declareArgs: ArgsDeclarer
   readonly countFlags: readonly CountFlag[]
+  /** Whether --where applies to the printed rows. That of `del` selects what is deleted. */
+  readonly filtersRows: boolean
   loadRows(flags: Readonly<Record<string, unknown>>): Promise<DeclaredRows | undefined>
   prepare(
     flags: Readonly<Record<string, unknown>>,
@@ -397,6 +399,7 @@ export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>)
   return {
     kind: 'command',
     countFlags,
+    filtersRows: spec.rows !== undefined,
     isServer: spec.isServer === true,
     isPaged: spec.isPaged === true,
     hasHiddenArgs: spec.hasHiddenArgs === true,
@@ -436,7 +439,7 @@ export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>)
   }
 }
 
-const whereFlag = [
+export const whereFlag = [
   '--where <condition>',
   'select by FIELD=TEXT or FIELD!=TEXT; repeat it for several conditions',
   withKind('condition', (text: string, previous: readonly string[] = []) => [...previous, text]),

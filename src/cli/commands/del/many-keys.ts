@@ -1,13 +1,15 @@
 // This module has the safeguards of `del` for ranges: listing the keys for --dry-run, confirming
 // large deletions on a terminal, and printing the undo command.
 
+import type { KeySample } from '../../../data/keyspace/key-sample.js'
 import type { DeleteRangeResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { openEnd } from '../../../protocol/etcd/key-order.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
-import type { CommandContext } from '../../framework/command.js'
+import { type CommandContext, CommandError } from '../../framework/command.js'
 import { createUndoRecorder } from '../../framework/plans/undo.js'
 import { openCommandSource, withSource } from '../../framework/sources/sources.js'
 import type { Column } from '../../output/columns/column.js'
+import type { Batches } from '../../output/row-list.js'
 import { displayText } from '../../output/text/display-text.js'
 
 /** Deleting more keys than this requires confirmation. */
@@ -21,31 +23,41 @@ export const dryRunColumns: readonly Column<{ key: Buffer }>[] = [
 ]
 
 /** Returns the number of keys. */
-export function printKeys(ctx: CommandContext, range: KeyRange): Promise<number> {
-  return withSource(ctx, undefined, (source) =>
-    ctx.printRows(dryRunColumns, source.keyValues(range), (out, { key }) => out.line(key)),
-  )
-}
+export const printKeyRows = (
+  ctx: CommandContext,
+  keys: Batches<{ key: Buffer }>,
+): Promise<number> => ctx.printRows(dryRunColumns, keys, (out, { key }) => out.line(key))
 
-/**
- * Prompts before deleting many keys or the whole keyspace, and returns whether to proceed. Small
- * deletions need no prompt.
- */
-export async function confirmDeletion(ctx: CommandContext, range: KeyRange): Promise<boolean> {
-  if (range.range_end.length === 0) return true
+export const printKeys = (ctx: CommandContext, range: KeyRange): Promise<number> =>
+  withSource(ctx, undefined, (source) => printKeyRows(ctx, source.keyValues(range)))
+
+/** Prompts before deleting many keys or the whole keyspace, and throws if the user declines. */
+export async function confirmDeletion(ctx: CommandContext, range: KeyRange): Promise<void> {
+  if (range.range_end.length === 0) return
   const isEverything = range.key.equals(openEnd) && range.range_end.equals(openEnd)
   const { kv } = await ctx.connect()
   const request = { ...range, keys_only: true, limit: String(listedKeysMax) }
   // Ignore failures, because a user may be allowed to delete keys but not to read them.
   const response = await kv.range(request, ctx.commandTimeout()).catch(() => undefined)
   const count = Number(response?.count ?? 0)
-  if (!isEverything && count <= unconfirmedKeysMax) return true
+  if (!isEverything && count <= unconfirmedKeysMax) return
   const names = (response?.kvs ?? []).map(({ key }) => `  ${displayText(key)}\n`).join('')
   const more = count > listedKeysMax ? `  and ${count - listedKeysMax} more\n` : ''
   ctx.writeStderr(names + more)
   const keysLabel = isEverything ? 'EVERY key' : `these ${count} keys`
   const countSuffix = isEverything && response !== undefined ? ` (${count})` : ''
-  return ctx.confirm(`Delete ${keysLabel}${countSuffix} of ${(await ctx.endpoints()).join(', ')}?`)
+  await confirm(ctx, keysLabel + countSuffix)
+}
+
+export async function confirmSelection(ctx: CommandContext, keys: KeySample): Promise<void> {
+  if (keys.count <= unconfirmedKeysMax) return
+  ctx.writeStderr(`  ${keys.format(displayText, '\n  ')}\n`)
+  await confirm(ctx, `these ${keys.count} keys`)
+}
+
+async function confirm(ctx: CommandContext, keys: string): Promise<void> {
+  if (await ctx.confirm(`Delete ${keys} of ${(await ctx.endpoints()).join(', ')}?`)) return
+  throw new CommandError('nothing deleted', { code: 'conditionNotMet' })
 }
 
 /**

@@ -79,7 +79,7 @@ const followFlags = (command: string) => ({ f: command, follow: command, watch: 
 
 /** Maps the flags of other tools to the command that does their job, by command and flag. */
 const commandsForFlags: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  find: followFlags('watch --prefix'),
+  find: { ...followFlags('watch --prefix'), delete: 'del --prefix --name GLOB' },
   get: followFlags('watch --initial'),
   history: followFlags('watch --diff'),
   ls: { ...followFlags('watch --prefix'), r: 'find', recursive: 'find' },
@@ -122,8 +122,7 @@ export async function formatCommandLineError(
   return `${dashHint}${errorLine}${reason}${formatSuggestions(suggestions)}${usage}${helpHint}`
 }
 
-const whereRefusal =
-  '--where only selects rows to print, so a command that changes data or has no rows refuses it.'
+const whereRefusal = '--where only selects rows to print, or the keys that `del` deletes.'
 
 function formatUnknownSubcommand(
   input: string,

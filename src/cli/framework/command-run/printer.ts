@@ -35,6 +35,7 @@ interface ResultPrinterDeps extends Pick<CommandContext, 'mistake'> {
   readonly output: OutputState
   readonly isTsctlOnly: boolean | undefined
   readonly countFlags: readonly CountFlag[]
+  readonly filtersRows: boolean
   globals(): GlobalOptions
   loadRows(): Promise<DeclaredRows | undefined>
 }
@@ -76,7 +77,16 @@ const writeOutcomes: Partial<Record<Result['kind'], string>> = {
 
 export function createResultPrinter(
   io: Io,
-  { parsed, output, globals, isTsctlOnly, countFlags, loadRows, mistake }: ResultPrinterDeps,
+  {
+    parsed,
+    output,
+    globals,
+    isTsctlOnly,
+    countFlags,
+    filtersRows,
+    loadRows,
+    mistake,
+  }: ResultPrinterDeps,
 ): ResultPrinter {
   const { writer } = output
   const hasColors = (): boolean =>
@@ -94,7 +104,8 @@ export function createResultPrinter(
   const { explicitFlags, values } = parsed
   const isCountOnly = values.countOnly === true && countFlags.includes('count-only')
   const needsRow = values.exitCode === true && countFlags.includes('exit-code')
-  const hasRowFlags = explicitFlags.has('columns') || explicitFlags.has('where')
+  const where = filtersRows ? values.where : undefined
+  const hasRowFlags = explicitFlags.has('columns') || where !== undefined
   let rowCount: number | undefined
   /** These columns replace a text of the simple format, from which --where cannot remove rows. */
   let textColumns: readonly string[] | undefined
@@ -110,7 +121,7 @@ export function createResultPrinter(
     const columns = isCountOnly ? [] : textColumns
     const settings = columns === undefined ? requested : { ...requested, columns }
     const decoder = await loadDecoder()
-    query = await loadRowQuery(parsed, settings, {
+    query = await loadRowQuery(where, settings, {
       decoder,
       onWarning: (text, { isMistake }) =>
         isMistake ? mistakes.push(text) : onNotice({ kind: 'warning', text }),
@@ -266,7 +277,7 @@ function resolveFormatSettings(
 
 /** Fields are read from decoded values even without --decode, which only adds its keys. */
 async function loadRowQuery(
-  { values: { where } }: ParsedArgs,
+  where: unknown,
   { columns = [] }: FormatSettings,
   {
     decoder,

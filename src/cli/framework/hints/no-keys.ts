@@ -13,7 +13,7 @@ import { showsHints } from './shows-hints.js'
 import { formatSuggestedCommand } from './suggested-command.js'
 
 export interface NoKeysOptions extends KeyArgs, Pick<MistakeOptions, 'level'> {
-  readonly command: 'get' | 'del' | 'del --dry-run' | 'watch' | 'wait' | 'request'
+  readonly command: 'get' | 'del' | 'del with flags' | 'watch' | 'wait' | 'request'
   /** The source that was read, if it is not the current state of the cluster. */
   readonly from?: SourceSpec | undefined
   /** Whether the command has not read the key, so that it may exist. */

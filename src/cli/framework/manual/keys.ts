@@ -25,12 +25,14 @@ $ tsctl get /limits --columns key,value.zones.0 --where value.cpu=2
 $ tsctl get /app/port --rev 4 --print-value-only
 - save the exact bytes of a value in a file
 $ tsctl get /limits --raw > limits.json
+- read a setting that may be missing
+$ tsctl get /app/mode --default live
 - test whether any key begins with /jobs/
 $ tsctl get /jobs/ --prefix --keys-only --limit 1 --exit-code || echo none
 * A missing key prints nothing, and the exit code is 0.
 * --raw prints one value without a final newline, whatever ETCDCTL_WRITE_OUT and ETCDCTL_HEX are.
 The exit code is 7 if the key is missing, and 0 if its value is empty. With --columns value.PATH, it
-prints that field, or exits with 7.
+prints that field, or exits with 7. --default replaces a missing key or field, but no failure.
 * Each key and each value is followed by a newline. If they may contain newlines, use -w jsonl,
 which prints one object per line.
 
@@ -76,7 +78,13 @@ $ tsctl del a
 < tsctl put tmp/x 1
 < tsctl put tmp/y 2
 $ tsctl del tmp/ --prefix --prev-kv
+- delete the keys whose JSON value meets a condition
+< tsctl put /jobs/1 '{"state":"done"}'
+< tsctl put /jobs/2 '{"state":"running"}'
+$ tsctl del /jobs/ --prefix --where value.state=done
 * Deleting a missing key prints 0, and the exit code is 0.
+* With --where, --name or --regex, the keys are deleted in batches, not at one revision. A key that
+has changed since it was read stays, and the exit code is 7. A value that lacks the field stays too.
 
 # txn
 Reads a transaction from standard input in three sections: the comparisons, the requests to run if

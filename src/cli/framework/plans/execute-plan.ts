@@ -8,7 +8,7 @@
 
 import type { KeyDirectory } from '../../../data/keyspace/key-directory.js'
 import { KeySample } from '../../../data/keyspace/key-sample.js'
-import { applyChanges } from '../../../data/keyspace/plans/apply.js'
+import { type ApplyResult, applyChanges } from '../../../data/keyspace/plans/apply.js'
 import {
   changesByKey,
   type LeaseRule,
@@ -92,6 +92,8 @@ export interface Plan extends PlannedChanges {
   overwrites?: 'confirm' | 'confirmAlways'
   /** Prints the command's own notices about the plan. It is called after a complete pass. */
   printNotices?(): void
+  /** Replaces the line that counts the written and the deleted keys. */
+  printResult?(result: ApplyResult): Promise<void>
   /** A further confirmation before the first write, which --yes skips. It throws to refuse. */
   confirm?(): Promise<void>
   /** What the command does besides changing keys, as a verb phrase. It must be confirmed too. */
@@ -292,7 +294,8 @@ export async function confirmAction(
   throw new CommandError('nothing written', { code: 'conditionNotMet' })
 }
 
-async function applyPlan(
+/** Writes a plan that has been checked and confirmed, and prints its result and its undo. */
+export async function applyPlan(
   ctx: CommandContext,
   plan: Plan,
   { total, leases: rule }: { total: number; leases: LeaseRule },
@@ -359,7 +362,8 @@ async function applyPlan(
     throw error
   })
   const { writtenCount, deletedCount, conflictingKeys, deniedKeys } = result
-  await ctx.write(`${writtenCount} written, ${deletedCount} deleted\n`)
+  await (plan.printResult?.(result) ??
+    ctx.write(`${writtenCount} written, ${deletedCount} deleted\n`))
   await undo?.finish()
   const formatKeys = (keys: readonly Buffer[]): string =>
     keys.slice(0, listedKeysMax).map(displayText).join(', ')

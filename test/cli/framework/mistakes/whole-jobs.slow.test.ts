@@ -58,6 +58,7 @@ async function cleanUp(job: Job): Promise<void> {
   await tsctl('get /log/2025 /log/2026')
   await tsctl('del /log/2025 /log/2026 --range')
   await tsctl('find /jobs --columns key,value.error')
+  await tsctl('del /jobs/ --prefix --where value.state!=failed')
   await tsctl('del /jobs/ --prefix')
   expect(await tsctl('find /jobs')).toBe('')
 }

@@ -285,7 +285,7 @@ test.each(allLines)('`%s` refuses an unknown column before any request', async (
   for (const { name } of await columnsOf(line)) expect(lastLine(result)).toContain(name)
 })
 
-test.each([...previews, ...writes.filter((line) => line !== 'auth status')])(
+test.each([...previews, ...writes].filter((line) => !/^(auth status|del )/.test(line)))(
   '`%s` refuses --where',
   async (line) => {
     const { code, stderr, dialled } = await tsctl(line, '--where=key=/app/a')

@@ -180,6 +180,7 @@ export const keyScenarios: readonly Scenario[] = [
       await trial.tsctl('copy /many/ /moved/ --move --yes')
       expect((await trial.state()).keys).toHaveLength(300)
       await trial.tsctl('export /moved/', { varying: sourcePattern })
+      await trial.tsctl('del /moved/ --prefix --regex k1 --where size=4000')
       await trial.tsctl('del /moved/ --prefix')
     },
   },

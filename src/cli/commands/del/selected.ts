@@ -1,0 +1,65 @@
+// This module deletes the keys that --where, --name and --regex select, as a plan. The keys are
+// read at one revision, and a key that has changed since then stays.
+import type { PlannedChange } from '../../../data/keyspace/plans/plan.js'
+import { requireWritePermission, summarizePlan } from '../../../data/keyspace/plans/plan-checks.js'
+import { DeleteRangeResponse } from '../../../protocol/etcd/gen/rpc.js'
+import type { KeyRange } from '../../../protocol/etcd/key-range.js'
+import type { CommandContext } from '../../framework/command.js'
+import { applyPlan } from '../../framework/plans/execute-plan.js'
+import { openDestination } from '../../framework/sources/destination.js'
+import { withSource } from '../../framework/sources/sources.js'
+import { confirmSelection, printKeyRows } from './many-keys.js'
+import { createSelection, type Selectors } from './selection.js'
+
+interface SelectedDeletion {
+  readonly range: KeyRange
+  readonly selectors: Selectors
+  readonly isDryRun: boolean
+  /** Whether to prompt before deleting many keys. */
+  readonly prompts: boolean
+}
+
+/** Returns the number of selected keys. */
+export async function deleteSelected(
+  ctx: CommandContext,
+  { range, selectors, isDryRun, prompts }: SelectedDeletion,
+): Promise<number> {
+  const read = createSelection(ctx, selectors)
+  const destination = await openDestination(ctx)
+  const { connection, call } = destination
+  return withSource(ctx, destination, async (source) => {
+    if (isDryRun) return printKeyRows(ctx, read(source, range))
+    async function* changes(): AsyncGenerator<PlannedChange[]> {
+      for await (const kvs of read(source, range))
+        yield kvs.map((kv) => ({
+          key: kv.key,
+          before: kv,
+          expectedModRevision: kv.modRevision,
+          value: undefined,
+          lease: 0n,
+        }))
+    }
+    async function printResult({ deletedCount }: { deletedCount: number }): Promise<void> {
+      // The keys are deleted in many revisions, so the header is that of a later read.
+      const read = await connection.kv
+        .range({ key: range.key, count_only: true }, call)
+        .catch(() => undefined)
+      const response = DeleteRangeResponse.fromPartial({
+        header: read?.header,
+        deleted: String(deletedCount),
+      })
+      await ctx.print({ kind: 'del', response })
+    }
+    const plan = { destination, changes, fetchLeaseTtl: undefined, printResult }
+    const limits = { guard: connection.guard, limit: 0 }
+    const { deleted, guardError } = await summarizePlan(plan, limits, () => undefined)
+    if (guardError !== undefined) throw guardError
+    if (deleted.count === 0) await printResult({ deletedCount: 0 })
+    else {
+      await requireWritePermission(plan, destination)
+      if (prompts) await confirmSelection(ctx, deleted)
+      await applyPlan(ctx, plan, { total: deleted.count, leases: 'drop' })
+    }
+    return deleted.count
+  })
+}

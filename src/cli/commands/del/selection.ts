@@ -1,0 +1,69 @@
+import { createMatcher } from '../../../data/keyspace/search/search-filter.js'
+import type { Source } from '../../../data/keyspace/sources/source.js'
+import type { KeyRange } from '../../../protocol/etcd/key-range.js'
+import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
+import { describeEmpty } from '../../framework/arguments/declaration.js'
+import { ValueError } from '../../framework/arguments/flag-values.js'
+import { argToBytes, type CommandContext, UsageError } from '../../framework/command.js'
+import { RemainingTtls } from '../../framework/sources/remaining-ttls.js'
+import type { Column } from '../../output/columns/column.js'
+import { type KeyValueRow, keyValueColumns } from '../../output/columns/key-value-columns.js'
+import { conditionPattern } from '../../output/selection/condition.js'
+import { createDeletionFilter } from '../../output/selection/deletion-conditions.js'
+import { createRowQuery } from '../../output/selection/row-query.js'
+import { selectRows } from '../../output/selection/select-rows.js'
+import { parseGlob, parseRegex, toKeySearch } from '../find/patterns.js'
+
+export interface Selectors {
+  readonly where?: readonly string[] | undefined
+  readonly name?: string | undefined
+  readonly regex?: string | undefined
+}
+
+export const comparableColumns = (ttls = new RemainingTtls()): readonly Column<KeyValueRow>[] => [
+  ...keyValueColumns(),
+  ttls.column,
+]
+
+/** Throws for an invalid selector, without any request. */
+export function createSelection(ctx: CommandContext, { where = [], ...patterns }: Selectors) {
+  const empty = where.find((it) => conditionPattern.exec(it)?.[0] === it)
+  if (empty !== undefined) throw new UsageError(describeEmpty(`the text of --where ${empty}`))
+  const isWanted = createKeyMatcher(patterns)
+  const conditions = where.map(argToBytes)
+  const query = createRowQuery({
+    conditions,
+    decode: undefined,
+    onWarning: (text, { isMistake }) => (isMistake ? ctx.mistake(text) : ctx.warning(text)),
+  })
+  const ttls = new RemainingTtls()
+  const columns = comparableColumns(ttls)
+  const printed = selectRows([], { query }, columns)
+  const filter = createDeletionFilter(conditions, columns)
+  const matches = (row: KeyValueRow) => filter.selects(row, { isMatch: printed.matches(row) })
+  const selection = { ...printed, matches }
+
+  /** Yields the selected keys, and throws at the end if the conditions were mistyped. */
+  return async function* read(source: Source, range: KeyRange): AsyncGenerator<KeyValueView[]> {
+    // The undo on a terminal needs the values too.
+    const detail = conditions.length > 0 || ctx.isInteractive ? 'values' : 'keys'
+    const batches = source.keyValues(range, { detail, isWanted })
+    const currentCluster = source.liveCluster?.connection
+    for await (const kvs of ttls.select<KeyValueView>(ctx, { selection, currentCluster }, batches))
+      yield [...kvs]
+    filter.refuseMistyped()
+    query.reportDoubts()
+  }
+}
+
+function createKeyMatcher({ name, regex }: Selectors): (kv: KeyValueView) => boolean {
+  try {
+    const patterns = {
+      name: name ? parseGlob(name) : undefined,
+      regex: regex ? parseRegex(regex) : undefined,
+    }
+    return createMatcher(toKeySearch({ ...patterns, separator: '/' }))
+  } catch (error) {
+    throw error instanceof ValueError ? new UsageError(error.message) : error
+  }
+}

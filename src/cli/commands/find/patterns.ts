@@ -1,0 +1,37 @@
+// This module implements --name and --regex, which `find` and `del` share.
+import { compileGlob, compileRegex, type Pattern } from '../../../data/keyspace/search/pattern.js'
+import type { Search } from '../../../data/keyspace/search/search-filter.js'
+import { emptyMeans, ValueError } from '../../framework/arguments/flag-values.js'
+import { parseSeparator } from '../../framework/sources/sources.js'
+
+export const parseGlob = emptyMeans('itself', (text: string) => ({
+  text,
+  pattern: compilePattern(compileGlob, text),
+}))
+export const parseRegex = emptyMeans('itself', (text: string) => compilePattern(compileRegex, text))
+
+function compilePattern(compile: (text: string) => Pattern, text: string): Pattern {
+  try {
+    return compile(text)
+  } catch (error) {
+    // The engine quotes the compiled expression, which is not what the user typed.
+    if (error instanceof SyntaxError)
+      throw new ValueError(error.message.replace(/: \/.*\/\w*:/s, ':'))
+    throw error
+  }
+}
+
+interface KeyPatterns {
+  readonly name: ReturnType<typeof parseGlob> | undefined
+  readonly regex: Pattern | undefined
+  readonly separator: string
+}
+
+export function toKeySearch({ name, regex, separator }: KeyPatterns): Search {
+  const isWholeKey = name?.text.includes(separator)
+  return {
+    separator: parseSeparator(separator),
+    namePattern: isWholeKey ? undefined : name?.pattern,
+    keyRegexes: [isWholeKey ? name?.pattern : undefined, regex].filter((it) => it !== undefined),
+  }
+}

@@ -1,0 +1,80 @@
+// This module has the rules that `del` adds to --where. A mistyped `=` selects nothing, but a
+// mistyped `!=` selects every key.
+import { quoteGoString } from '../../../protocol/etcd/quote.js'
+import type { Column } from '../columns/column.js'
+import { UnsupportedFormatError } from '../result.js'
+import { itemsOf, parseCondition } from './condition.js'
+import { fieldText } from './field-text.js'
+import { matchesAsPattern, otherReadings } from './foreign-syntax.js'
+import { isMistyped, isSameWord } from './other-spelling.js'
+import { FieldReader } from './value-fields.js'
+
+interface DeletionFilter<Row> {
+  /** Call it for every row. `isMatch` says whether `get` would print the row. */
+  selects(row: Row, options: { isMatch: boolean }): boolean
+  /**
+   * Throws if the rows have shown another spelling of a `!=`. Call it before the first deletion.
+   */
+  refuseMistyped(): void
+}
+
+export function createDeletionFilter<Row>(
+  args: readonly Buffer[],
+  columns: readonly Column<Row>[],
+): DeletionFilter<Row> {
+  const fields = new FieldReader({ decode: undefined, onWarning: () => undefined })
+  const exclusions = args.flatMap((it) => createExclusion(it, columns, fields) ?? [])
+  return {
+    selects(row, { isMatch }) {
+      fields.startRow()
+      const isSelected = isMatch && exclusions.every((it) => it.hasField(row))
+      for (const exclusion of exclusions) exclusion.observe(row, { isSelected })
+      return isSelected
+    },
+    refuseMistyped() {
+      const problem = exclusions.map((it) => it.describeProblem()).find(Boolean)
+      if (problem !== undefined) throw new UnsupportedFormatError(`nothing deleted: ${problem}`)
+    },
+  }
+}
+
+/** Returns what observes the rows for a `!=`, or undefined for an `=`. */
+function createExclusion<Row>(
+  argument: Buffer,
+  columns: readonly Column<Row>[],
+  fields: FieldReader,
+) {
+  const { column, bytes, wantsEqual, isEqual } = parseCondition(argument, columns, fields)
+  if (wantsEqual) return undefined
+  const text = `${bytes}`
+  const readings = otherReadings(`${argument}`, { column, columns }, undefined)
+  let hasEqualRow = false
+  let sameWord: string | undefined
+  /** Unlike `sameWord`, this counts as another word if some row has the exact text. */
+  let similarWord: string | undefined
+  return {
+    hasField: (row: Row): boolean => !column.name.includes('.') || column.value(row) !== undefined,
+    observe(row: Row, { isSelected }: { isSelected: boolean }): void {
+      if (!isSelected) {
+        hasEqualRow ||= isEqual(column.value(row))
+        return
+      }
+      const value = column.value(row)
+      const texts = (itemsOf(value, column) ?? [value]).map((it) => `${fieldText(it)}`)
+      sameWord ??= texts.find((actual) => isSameWord(actual, text))
+      if (hasEqualRow) return
+      similarWord ??= readings.some((it) => !it.holds(row))
+        ? texts.join()
+        : texts.find((actual) => isMistyped(actual, text) || matchesAsPattern({ text, actual }))
+    },
+    describeProblem(): string | undefined {
+      const field = fields.spellingOf(column.name)
+      if (field !== undefined)
+        return `no value has the field ${column.name}, but one has ${quoteGoString(field)}`
+      const word = sameWord ?? (hasEqualRow ? undefined : similarWord)
+      if (word === undefined) return undefined
+      const advice = 'add a != with that exact text to keep such keys, or delete them with ='
+      return `${quoteGoString(argument)} also selects ${quoteGoString(word)}; ${advice}`
+    },
+  }
+}

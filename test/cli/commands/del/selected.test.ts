@@ -1,0 +1,156 @@
+// Tests `del` with --where, --name and --regex.
+import fc from 'fast-check'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { replaceCalls } from '../../../../src/connection/channel/replace-calls.js'
+import { connect } from '../../../../src/connection/connect.js'
+import { Etcd } from '../../../../src/sdk/client/client.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { type ContextsFixture, withContexts } from '../../framework/contexts/with-contexts.js'
+import type { RunOptions } from '../../framework/run.js'
+
+let server: EmbeddedServer
+let etcd: Etcd
+let contexts: ContextsFixture
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+  etcd = new Etcd(server.endpoint)
+  const at = `endpoints: [${server.endpoint}]`
+  contexts = await withContexts(
+    `current: dev\ncontexts:\n  dev:\n    ${at}\n  safe:\n    ${at}\n    protect: [/j/1]\n`,
+  )
+})
+afterAll(async () => {
+  contexts[Symbol.dispose]()
+  await etcd.close()
+  await server[Symbol.asyncDispose]()
+})
+
+async function tsctl(line: string, options: RunOptions = {}) {
+  const env = { ETCDCTL_COMMAND_TIMEOUT: '60s', XDG_STATE_HOME: contexts.folder }
+  const result = await contexts.run(line.split(' '), { connection: 'real', env, ...options })
+  return { ...result, lines: `${result.stdout}`.split('\n').filter(Boolean) }
+}
+
+const listKeys = async (flags = '') => (await tsctl(`get /j/ --prefix --columns key${flags}`)).lines
+
+async function store(values: readonly unknown[]): Promise<void> {
+  await etcd.deletePrefix('')
+  const textOf = (value: unknown) => (typeof value === 'string' ? value : JSON.stringify(value))
+  await Promise.all(values.map((value, index) => etcd.put(`/j/${index}`, textOf(value))))
+}
+
+/** Returns options with which `write` runs after the keys were read, and before any deletion. */
+function beforeDeletion(write: () => Promise<unknown>): RunOptions {
+  let written: Promise<unknown> | undefined
+  const wrapChannel = (channel) =>
+    replaceCalls(channel, {
+      stream: (...args) => channel.stream(...args),
+      async unary(path, request, ...rest) {
+        if (path.endsWith('/Txn') && /\/j\/\d/.test(`${Buffer.from(request)}`)) written ??= write()
+        await written
+        return channel.unary(path, request, ...rest)
+      },
+    })
+  return { connection: (options, deps) => connect(options, { ...deps, wrapChannel }) }
+}
+
+test('deletes what `get` prints among the values with the field, except changed keys', async () => {
+  const word = fc.constantFrom('done', 'failed', '完成', 1, true, null)
+  const field = fc.oneof(word, fc.array(word, { maxLength: 2 }))
+  const document = fc.record({ state: field, owner: field }, { requiredKeys: [] })
+  const values = fc.array(fc.oneof(document, document, fc.constantFrom('', 'text')), {
+    minLength: 6,
+  })
+  const condition = fc.tuple(fc.constantFrom('state', 'owner'), fc.constantFrom('=', '!='), word)
+  const conditions = fc.array(condition, { minLength: 1, maxLength: 2 })
+  const outcomes = new Set<string>()
+  await fc.assert(
+    fc.asyncProperty(values, conditions, fc.nat(5), async (values, conditions, changedIndex) => {
+      await store(values)
+      const flags = conditions
+        .map(([name, op, text]) => ` --where value.${name}${op}${text}`)
+        .join('')
+      const all = await listKeys()
+      const selected = (await listKeys(flags)).filter((key) =>
+        conditions.every(([name]) => values[key.slice(3)][name] !== undefined),
+      )
+      expect((await tsctl(`del /j/ --prefix --dry-run${flags}`)).lines).toEqual(selected)
+      const changed = `/j/${changedIndex}`
+      const writer = beforeDeletion(() => etcd.put(changed, 'new'))
+      const { code, lines } = await tsctl(`del /j/ --prefix${flags}`, writer)
+      const deleted = selected.filter((key) => key !== changed)
+      expect([code, lines]).toEqual([selected.includes(changed) ? 7 : 0, [`${deleted.length}`]])
+      expect(await listKeys()).toEqual(all.filter((key) => !deleted.includes(key)))
+      outcomes.add(`${code} ${deleted.length > 0}`)
+    }),
+    { numRuns: repetitions({ always: 30, all: 1000 }) },
+  )
+  expect([...outcomes]).toEqual(expect.arrayContaining(['0 false', '0 true', '7 true']))
+})
+
+const jobs = [{ state: 'done' }, { state: 'running' }, { state: 'Queued' }, { state: 'queued' }]
+
+test.each([
+  ['--name [01]', '/j/2 /j/3'],
+  ['--name /j/3', '/j/0 /j/1 /j/2'],
+  ['--regex [012]$ --where value.state!=running', '/j/1 /j/3'],
+  ['--where value.state!=queued --where value.state!=Queued', '/j/2 /j/3'],
+  ['--where value.error!=none --strict=all', '/j/0 /j/1 /j/2 /j/3'],
+  ['--where value.stat=done', '/j/0 /j/1 /j/2 /j/3'],
+  ['--where value.state!=paused', ''],
+  ['--name 0 --context safe', '/j/1 /j/2 /j/3'],
+])('%s leaves "%s"', async (flags, rest) => {
+  await store(jobs)
+  const { code } = await tsctl(`del /j/ --prefix ${flags}`)
+  expect([code, (await listKeys()).join(' ')]).toEqual([0, rest])
+})
+
+test.each([
+  ...['Running', 'runing', '"running"', 'run*', 'running,done', 'queued'].map((text) => [
+    `--where value.state!=${text}`,
+    /^4 .*also selects/,
+  ]),
+  ['--where value.stat!=running', /^4 .*one has "state"/],
+  ['--where state=done', /^4 /],
+  ...['--where value.state=', '--where value.state!=', '--name=', '--regex='].map((it) => [
+    it,
+    /^128 .*is empty/,
+  ]),
+  ['--regex (', /^128 /],
+  ['--regex 0 --regex .', /only one pattern/],
+  ['--name * --prev-kv', /^128 /],
+  ['--name * --context safe', /^7 /],
+])('%s deletes nothing', async (flags, error) => {
+  await store(jobs)
+  const { code, stderr } = await tsctl(`del /j/ --prefix ${flags}`)
+  expect(`${code} ${stderr}`).toMatch(error)
+  expect(await listKeys()).toHaveLength(jobs.length)
+})
+
+test('deletes leased keys, and prints the number in each format', async () => {
+  await store(jobs)
+  await tsctl('put /j/leased 1 --ttl 6000')
+  const { stdout, stderr } = await tsctl('del /j/ --prefix --where lease!=0 -w json')
+  const header = { revision: expect.any(Number) }
+  expect([JSON.parse(`${stdout}`), stderr]).toMatchObject([{ header, deleted: 1 }, ''])
+  expect((await tsctl('del /j/ --prefix --where key=/j/0 --columns deleted')).lines).toEqual(['1'])
+})
+
+test('a terminal asks before many keys are deleted, and gets an undo that works', async () => {
+  await store(Array.from({ length: 150 }, (_, index) => `value ${index}`))
+  const before = await listKeys(',value')
+  const reply = (stdin: string) =>
+    tsctl('del /j/ --prefix --name ??*', { terminal: { columns: 500 }, stdin })
+  expect(await reply('n\n')).toMatchObject({ code: 7, stderr: expect.stringContaining('140 keys') })
+  const { lines, stderr } = await reply('y\n')
+  expect([lines, (await listKeys()).length]).toEqual([['140'], 10])
+  await tsctl('compaction --keep 0')
+  await tsctl(/tsctl (.*rollback.*)\n/.exec(stderr)?.[1] ?? '')
+  expect(await listKeys(',value')).toEqual(before)
+})
+
+test('`find --delete` names `del`, and a transaction has no selectors', async () => {
+  expect((await tsctl('find /j --delete')).stderr).toContain('\tdel --prefix')
+  expect((await tsctl('txn', { stdin: '\ndel /j/ --prefix --name 0\n\n\n' })).code).toBe(3)
+})
