@@ -1,4 +1,5 @@
 // This module locates the checkout, and has the options that the bundles share.
+import { spawnSync } from 'node:child_process'
 import fs from 'node:fs'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
@@ -8,8 +9,25 @@ export const root = path.join(fileURLToPath(import.meta.url), '../..')
 
 export const manifest = JSON.parse(fs.readFileSync(path.join(root, 'package.json'), 'utf8'))
 
+/** Returns the commit and its date, or '' without git or outside of tsctl's own repository. */
+function describeCommit() {
+  if (!fs.existsSync(path.join(root, '.git'))) return ''
+  const args = [
+    'log',
+    '-1',
+    '--no-show-signature',
+    '--abbrev=8',
+    '--date=short',
+    '--format=%h (%cd)',
+  ]
+  return spawnSync('git', args, { cwd: root, encoding: 'utf8' }).stdout?.trim() ?? ''
+}
+
 /** The names that every bundle replaces with a value. */
-export const buildConstants = { BUILT_VERSION: JSON.stringify(manifest.version) }
+export const buildConstants = {
+  BUILT_VERSION: JSON.stringify(manifest.version),
+  BUILT_COMMIT: JSON.stringify(describeCommit()),
+}
 
 /**
  * Whitespace and comments are removed, because Node parses a whole bundle at every start.

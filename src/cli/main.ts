@@ -106,7 +106,8 @@ async function runCommandLine(
   )
   if (parsed.values.version === true && resolved.node === undefined) {
     const { formatFullVersion } = await import('./commands/version.js')
-    return output.writer.write(formatFullVersion(io.program ?? 'tsctl'))
+    const isTerminal = io.stdout.isTTY === true
+    return output.writer.write(formatFullVersion({ program: io.program ?? 'tsctl', isTerminal }))
   }
   const [firstPositional] = parsed.positionals
   const isUnknownSubcommand = resolved.node?.kind === 'group' && firstPositional !== undefined

@@ -5,12 +5,15 @@ import { apiVersion, etcdVersion, tsctlVersion } from '../../protocol/etcd/versi
 import { defineCommand } from '../framework/command.js'
 import type { ProgramName } from '../framework/process/program.js'
 
+/** The build replaces this name. It is undefined when the source runs directly. */
+declare const BUILT_COMMIT: string | undefined
+
 export const versionCommand = defineCommand({
   options: () => undefined,
   async run(ctx) {
     // Scripts parse etcdctl's lines, so only a terminal also gets the tsctl version.
     const isFull = ctx.isTerminal && ctx.program === 'tsctl'
-    await ctx.write(isFull ? formatFullVersion(ctx.program) : formatEtcdVersion(ctx.program))
+    await ctx.write(isFull ? formatFullVersion(ctx) : formatEtcdVersion(ctx.program))
   },
 })
 
@@ -18,8 +21,17 @@ export const versionCommand = defineCommand({
  * Returns the output of --version. It begins with the lines that the `version` command prints,
  * because scripts read the version number from the first line.
  */
-export const formatFullVersion = (program: ProgramName): string =>
-  `${formatEtcdVersion(program)}tsctl version: ${tsctlVersion}\n`
+export function formatFullVersion({
+  program,
+  isTerminal,
+}: {
+  program: ProgramName
+  isTerminal: boolean
+}): string {
+  const commit = isTerminal && typeof BUILT_COMMIT === 'string' ? BUILT_COMMIT : ''
+  const commitLine = commit === '' ? '' : `tsctl commit: ${commit}\n`
+  return `${formatEtcdVersion(program)}tsctl version: ${tsctlVersion}\n${commitLine}`
+}
 
 function formatEtcdVersion(program: ProgramName): string {
   const tool = program === 'etcdutl' ? program : 'etcdctl'
