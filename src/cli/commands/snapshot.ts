@@ -1,22 +1,17 @@
 // `tsctl snapshot` saves, inspects, verifies and restores snapshots of the database. It includes
 // the offline subcommands that etcdctl had up to 3.5 and that later releases moved to etcdutl.
 
-import { awaitBoth } from '../../data/snapshot/await-both.js'
 import { snapshotHashKv } from '../../data/snapshot/checks/hashkv.js'
-import { snapshotStatus } from '../../data/snapshot/checks/status.js'
-import { verifySnapshot } from '../../data/snapshot/checks/verify.js'
 import { withUnpackedSnapshot } from '../../data/snapshot/file/compressed.js'
-import { findDigestProblem } from '../../data/snapshot/file/digest.js'
 import { parseInt64 } from '../framework/arguments/flag-values.js'
 import {
-  CommandError,
+  type CommandLine,
   defineCommand,
   defineGroup,
   requireOneArg,
   subcommand,
   UsageError,
 } from '../framework/command.js'
-import { withSpinner } from '../framework/terminal/progress-line.js'
 import { restoreCommand } from './snapshot/restore.js'
 import { saveCommand } from './snapshot/save.js'
 
@@ -41,22 +36,20 @@ export const hashKvCommand = defineCommand({
   },
 })
 
+/** etcdctl and etcdutl take one file, and scripts may match their message. */
+const parseFiles = (name: string, args: readonly string[], { program }: CommandLine) =>
+  program === 'tsctl' && args.length > 1
+    ? args
+    : [requireOneArg(args, `snapshot ${name} requires exactly one argument`)]
+
+const loadInspect = () => import('./snapshot/inspect.js')
+
 const offlineCommands = {
   status: subcommand('Prints the hash, revision, key count, size and version of a snapshot file', {
-    declareArgs: (command) => command.argument('<filename>', 'path'),
-    options: (_flags, args) => requireOneArg(args, 'snapshot status requires exactly one argument'),
+    declareArgs: (command) => command.argument('<filename...>', 'path'),
+    options: (_flags, args, line) => parseFiles('status', args, line),
     rows: { kind: 'snapshotStatus' },
-    async run(ctx, file) {
-      const [status, problem] = await withSpinner(ctx, `Reading ${file}`, (progress) =>
-        withUnpackedSnapshot(file, ctx, (files) =>
-          awaitBoth(snapshotStatus(file, { files, progress }), findDigestProblem(file, { files })),
-        ),
-      )
-      await ctx.print({ kind: 'snapshotStatus', status })
-      // The file's SHA-256 digest can reveal a corrupt value even if all database pages are valid.
-      // The status has been printed regardless; now report the mismatch.
-      if (problem !== undefined) throw new CommandError(problem)
-    },
+    run: async (ctx, paths) => (await loadInspect()).printStatuses(ctx, paths),
   }),
   restore: subcommand(
     'Creates the data directory of a new member from a snapshot file',
@@ -67,19 +60,10 @@ const offlineCommands = {
     hashKvCommand,
   ),
   verify: subcommand('Verifies the digest, pages and records of a snapshot file', {
-    declareArgs: (command) => command.argument('<filename>', 'path'),
-    options: (_flags, args) => requireOneArg(args, 'snapshot verify requires exactly one argument'),
+    declareArgs: (command) => command.argument('<filename...>', 'path'),
+    options: (_flags, args, line) => parseFiles('verify', args, line),
     rows: { kind: 'snapshotVerify', isSimpleText: true },
-    async run(ctx, file) {
-      const report = await withSpinner(ctx, `Verifying ${file}`, (progress) =>
-        withUnpackedSnapshot(file, ctx, (files) => verifySnapshot(file, { files, progress })),
-      )
-      await ctx.print({ kind: 'snapshotVerify', report })
-      if (report.findingCount > 0) {
-        const problem = `snapshot file verification failed. ${report.findingCount} problems found.`
-        throw new CommandError(problem)
-      }
-    },
+    run: async (ctx, paths) => (await loadInspect()).printVerifications(ctx, paths),
   }),
 }
 

@@ -111,10 +111,16 @@ export type Result =
   | { kind: 'userGrantRole'; response: rpc.AuthUserGrantRoleResponse; user: string; role: string }
   | { kind: 'userRevokeRole'; response: rpc.AuthUserRevokeRoleResponse; user: string; role: string }
   | { kind: 'authStatus'; response: rpc.AuthStatusResponse }
-  | { kind: 'snapshotStatus'; status: SnapshotStatus }
+  | ({ kind: 'snapshotStatus' } & FileRows<{ status: SnapshotStatus }>)
   /** The hash of a snapshot file, as opposed to that of an endpoint. */
   | { kind: 'snapshotHashKv'; hash: SnapshotHashKv }
-  | { kind: 'snapshotVerify'; report: SnapshotReport }
+  | ({ kind: 'snapshotVerify' } & FileRows<{ report: SnapshotReport }>)
+
+interface FileRows<Row> {
+  rows: readonly (Row & { file: string })[]
+  /** Whether each row names its file, because the command was given several. */
+  withFile?: boolean
+}
 
 /** The options that select which parts of a range response are printed. */
 export interface RangeOptions {

@@ -486,17 +486,27 @@ export const samples: Samples = {
   snapshotStatus: {
     'of 3.7': {
       kind: 'snapshotStatus',
-      status: {
-        hash: 0x7ef846e,
-        revision: 485261,
-        totalKey: 11642,
-        totalSize: 94_000_000,
-        version: '3.7.0',
-      },
+      rows: [
+        {
+          file: 'backup.db',
+          status: {
+            hash: 0x7ef846e,
+            revision: 485261,
+            totalKey: 11642,
+            totalSize: 94_000_000,
+            version: '3.7.0',
+          },
+        },
+      ],
     },
     'before 3.6': {
       kind: 'snapshotStatus',
-      status: { hash: 350546935, revision: 7, totalKey: 10, totalSize: 20480, version: '' },
+      rows: [
+        {
+          file: 'backup.db',
+          status: { hash: 350546935, revision: 7, totalKey: 10, totalSize: 20480, version: '' },
+        },
+      ],
     },
   },
   snapshotHashKv: {
@@ -508,18 +518,23 @@ export const samples: Samples = {
   snapshotVerify: {
     sound: {
       kind: 'snapshotVerify',
-      report: { digest: 'valid', findings: [], findingCount: 0 },
+      rows: [{ file: 'backup.db', report: { digest: 'valid', findings: [], findingCount: 0 } }],
     },
     damaged: {
       kind: 'snapshotVerify',
-      report: {
-        digest: 'wrong',
-        findings: [
-          { file: 'backup.db', offset: 8192, what: 'page 99, expected page 2' },
-          { file: 'backup.db', offset: 20490, what: 'key "a" is not a revision' },
-        ],
-        findingCount: 102,
-      },
+      rows: [
+        {
+          file: 'backup.db',
+          report: {
+            digest: 'wrong',
+            findings: [
+              { file: 'backup.db', offset: 8192, what: 'page 99, expected page 2' },
+              { file: 'backup.db', offset: 20490, what: 'key "a" is not a revision' },
+            ],
+            findingCount: 102,
+          },
+        },
+      ],
     },
   },
 }

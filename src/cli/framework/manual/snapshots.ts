@@ -90,17 +90,22 @@ and exits with code 7.
 
 # snapshot status
 Prints the hash, revision, key count and size of a snapshot file, and checks its digest.
+Under the name tsctl, it takes several files, and then has the column \`file\`.
 - inspect a snapshot
 < tsctl put a 1
 < tsctl snapshot save backup.db
 $ tsctl snapshot status backup.db -w table
+- list several snapshots
+< tsctl snapshot save before-upgrade.db
+$ tsctl snapshot status *.db -w table
+* A damaged file does not keep the others from being listed. -w json prints a line for each file.
 * The exit code is 1 if a page or the digest is wrong. A copy of member/snap/db has no digest, so
 damage inside its values goes unnoticed.
 
 # snapshot verify
 Reads every page and record of a snapshot file and reports any problems. Only the digest verifies
 the values. With "digest missing", as for a copy of member/snap/db, only the structure was checked,
-and a restore needs --skip-hash-check.
+and a restore needs --skip-hash-check. Like \`snapshot status\`, it takes several files.
 - verify a snapshot
 < tsctl snapshot save backup.db
 $ tsctl snapshot verify backup.db

@@ -118,17 +118,25 @@ export const hashKvColumns: readonly Column<ResultOf<'endpointHashKv'>['rows'][n
   { name: 'hashRevision', value: ({ response }) => parseInteger(response.hash_revision) },
 ]
 
-export const snapshotStatusColumns: readonly Column<ResultOf<'snapshotStatus'>['status']>[] = [
-  { name: 'hash', value: ({ hash }) => hash.toString(16) },
-  { name: 'revision', value: ({ revision }) => revision },
-  { name: 'totalKeys', value: ({ totalKey }) => totalKey },
-  {
-    name: 'totalSize',
-    value: ({ totalSize }) => totalSize,
-    cell: ({ totalSize }) => humanSize(totalSize),
-  },
-  { name: 'version', value: ({ version }) => version },
-]
+export const fileColumn: Column<{ file: string }> = {
+  name: 'file',
+  isLeftAligned: true,
+  fit: { isRequired: true, narrowing: 'middle' },
+  value: ({ file }) => file,
+}
+
+export const snapshotStatusColumns: readonly Column<ResultOf<'snapshotStatus'>['rows'][number]>[] =
+  [
+    { name: 'hash', value: ({ status }) => status.hash.toString(16) },
+    { name: 'revision', value: ({ status }) => status.revision },
+    { name: 'totalKeys', value: ({ status }) => status.totalKey },
+    {
+      name: 'totalSize',
+      value: ({ status }) => status.totalSize,
+      cell: ({ status }) => humanSize(status.totalSize),
+    },
+    { name: 'version', value: ({ status }) => status.version },
+  ]
 
 export const snapshotHashKvColumns: readonly Column<ResultOf<'snapshotHashKv'>['hash']>[] = [
   { name: 'hash', value: ({ hash }) => hash },

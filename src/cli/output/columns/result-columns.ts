@@ -20,6 +20,7 @@ import { displayText } from '../text/display-text.js'
 import { zeroPaddedId } from '../text/numbers.js'
 import {
   endpointColumn,
+  fileColumn,
   hashKvColumns,
   snapshotHashKvColumns,
   snapshotStatusColumns,
@@ -147,9 +148,19 @@ const definitions: {
   endpointHealth: endpointTable(() => healthColumns),
   endpointStatus: endpointTable(statusColumnsOf),
   endpointHashKv: endpointTable(() => hashKvColumns),
-  snapshotStatus: table({ columns: () => snapshotStatusColumns, rows: ({ status }) => [status] }),
+  snapshotStatus: table({
+    columns: ({ withFile }) => [
+      { ...fileColumn, isNamedOnly: !withFile },
+      ...snapshotStatusColumns,
+    ],
+    rows: ({ rows }) => rows,
+    withRows: (result, rows: ResultOf<'snapshotStatus'>['rows']) => ({ ...result, rows }),
+  }),
   snapshotHashKv: table({ columns: () => snapshotHashKvColumns, rows: ({ hash }) => [hash] }),
-  snapshotVerify: table({ columns: () => findingColumns, rows: (it) => findingRows(it.report) }),
+  snapshotVerify: table({
+    columns: ({ withFile }) => [{ ...fileColumn, isNamedOnly: !withFile }, ...findingColumns],
+    rows: ({ rows }) => rows.flatMap(findingRows),
+  }),
   get: table({
     columns: (_, settings) => keyValueColumns(settings),
     rows: ({ response }) => response.kvs.map(toKeyValueRow),
@@ -238,9 +249,12 @@ export const healthColumns: readonly Column<EndpointHealth>[] = [
   },
 ]
 
+type VerifiedFile = ResultOf<'snapshotVerify'>['rows'][number]
+
 interface FindingRow {
+  file: string
   digest: string
-  finding: ResultOf<'snapshotVerify'>['report']['findings'][number] | undefined
+  finding: VerifiedFile['report']['findings'][number] | undefined
 }
 
 const findingColumns: readonly Column<FindingRow>[] = [
@@ -255,12 +269,12 @@ const findingColumns: readonly Column<FindingRow>[] = [
 ]
 
 const findingRows = ({
-  digest,
-  findings: allFindings,
-}: ResultOf<'snapshotVerify'>['report']): readonly FindingRow[] =>
-  allFindings.length === 0
-    ? [{ digest, finding: undefined }]
-    : allFindings.map((finding) => ({ digest, finding }))
+  file,
+  report: { digest, findings },
+}: VerifiedFile): readonly FindingRow[] =>
+  findings.length === 0
+    ? [{ file, digest, finding: undefined }]
+    : findings.map((finding) => ({ file, digest, finding }))
 
 const leaseIdColumn: Column<{ ID: string }> = {
   name: 'id',

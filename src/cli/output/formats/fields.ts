@@ -160,22 +160,32 @@ const formatters: { [K in ResultKind]?: (result: ResultOf<K>, ids: IdFormatters)
   userPasswd: ({ response }, ids) => formatHeader(response, ids),
   userGrantRole: ({ response }, ids) => formatHeader(response, ids),
   userRevokeRole: ({ response }, ids) => formatHeader(response, ids),
-  snapshotStatus: ({ status: { hash, revision, totalKey, totalSize, version } }) =>
-    unquotedField('Hash', hash) +
-    unquotedField('Revision', revision) +
-    unquotedField('Keys', totalKey) +
-    unquotedField('Size', totalSize) +
-    unquotedField('Version', version),
+  snapshotStatus: ({ rows, withFile }) =>
+    formatEach(
+      rows,
+      ({ file, status: { hash, revision, totalKey, totalSize, version } }) =>
+        (withFile ? quotedField('File', file) : '') +
+        unquotedField('Hash', hash) +
+        unquotedField('Revision', revision) +
+        unquotedField('Keys', totalKey) +
+        unquotedField('Size', totalSize) +
+        unquotedField('Version', version),
+    ),
   snapshotHashKv: ({ hash: { hash, hashRevision, compactRevision } }) =>
     unquotedField('Hash', hash) +
     unquotedField('Hash revision', hashRevision) +
     unquotedField('Compact revision', compactRevision),
-  snapshotVerify: ({ report: { digest, findings, findingCount } }) =>
-    unquotedField('Digest', digest) +
-    unquotedField('Findings', findingCount) +
+  snapshotVerify: ({ rows, withFile }) =>
     formatEach(
-      findings,
-      ({ offset, what }) => unquotedField('Offset', offset) + quotedField('What', what),
+      rows,
+      ({ file, report: { digest, findings, findingCount } }) =>
+        (withFile ? quotedField('File', file) : '') +
+        unquotedField('Digest', digest) +
+        unquotedField('Findings', findingCount) +
+        formatEach(
+          findings,
+          ({ offset, what }) => unquotedField('Offset', offset) + quotedField('What', what),
+        ),
     ),
 }
 

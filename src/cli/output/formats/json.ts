@@ -50,6 +50,7 @@ type StructKind =
 
 /** Public format: the output of `snapshot status -w json`. */
 interface SnapshotStatusJson {
+  file?: string
   hash: number
   revision: number
   totalKey: number
@@ -113,22 +114,32 @@ const structFormatters: { [K in StructKind]: (result: ResultOf<K>) => string } =
     ),
   endpointStatus: ({ rows }) => formatEndpointResponses(rows, 'Status'),
   endpointHashKv: ({ rows }) => formatEndpointResponses(rows, 'HashKV'),
-  snapshotStatus: ({ status: { hash, revision, totalKey, totalSize, version } }) =>
-    JSON.stringify({ hash, revision, totalKey, totalSize, version } satisfies SnapshotStatusJson),
+  // Each file has a line, so that a script reads the result of `*.db` alike for one file and many.
+  snapshotStatus: ({ rows, withFile }) =>
+    rows
+      .map(({ file, status: { hash, revision, totalKey, totalSize, version } }) => {
+        const fields = { hash, revision, totalKey, totalSize, version }
+        return JSON.stringify({ ...(withFile && { file }), ...fields } satisfies SnapshotStatusJson)
+      })
+      .join('\n'),
   snapshotHashKv: ({ hash: { hash, hashRevision, compactRevision } }) =>
     JSON.stringify({ hash, hashRevision, compactRevision } satisfies SnapshotHashKvJson),
-  snapshotVerify: ({ report: { digest, findings, findingCount } }) => {
-    const findingObjects = findings.map(({ offset, what }) =>
-      jsonObject(...formatRequiredFields({ offset, what: encodeJsonString(what) })),
-    )
-    return jsonObject(
-      ...formatRequiredFields({
-        digest: encodeJsonString(digest),
-        findingCount,
-        findings: `[${findingObjects}]`,
-      }),
-    )
-  },
+  snapshotVerify: ({ rows, withFile }) =>
+    rows
+      .map(({ file, report: { digest, findings, findingCount } }) => {
+        const findingObjects = findings.map(({ offset, what }) =>
+          jsonObject(...formatRequiredFields({ offset, what: encodeJsonString(what) })),
+        )
+        return jsonObject(
+          ...formatRequiredFields({
+            ...(withFile && { file: encodeJsonString(file) }),
+            digest: encodeJsonString(digest),
+            findingCount,
+            findings: `[${findingObjects}]`,
+          }),
+        )
+      })
+      .join('\n'),
 }
 
 const formatEndpointResponses = (

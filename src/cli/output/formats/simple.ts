@@ -11,6 +11,7 @@ import { AlarmType } from '../../../protocol/etcd/gen/rpc_alarm_type.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import {
+  fileColumn,
   hashKvColumns,
   snapshotHashKvColumns,
   snapshotStatusColumns,
@@ -160,13 +161,17 @@ const resultWriters: { [K in TextKind]: (out: OutputBuffer, result: ResultOf<K>)
   userRevokeRole: (out, { user, role }) => out.text(`Role ${role} is revoked from user ${user}\n`),
   authStatus: (out, { response: { enabled, authRevision } }) =>
     out.text(`Authentication Status: ${enabled}\nAuthRevision: ${authRevision}\n`),
-  snapshotStatus: (out, { status }) => writeRows(out, snapshotStatusColumns, [status]),
+  snapshotStatus: (out, { rows, withFile }) =>
+    writeRows(out, [...(withFile ? [fileColumn] : []), ...snapshotStatusColumns], rows),
   snapshotHashKv: (out, { hash }) => writeRows(out, snapshotHashKvColumns, [hash]),
-  snapshotVerify: (out, { report: { digest, findings, findingCount } }) => {
-    out.text(`digest ${digest}, ${findingCount} problems\n`)
-    for (const { offset, what } of findings) out.text(`at ${offset}: ${what}\n`)
-    const omittedCount = findingCount - findings.length
-    if (omittedCount > 0) out.text(`and ${omittedCount} more\n`)
+  snapshotVerify: (out, { rows, withFile }) => {
+    for (const { file, report } of rows) {
+      const label = withFile ? `${file}: ` : ''
+      out.text(`${label}digest ${report.digest}, ${report.findingCount} problems\n`)
+      for (const { offset, what } of report.findings) out.text(`${label}at ${offset}: ${what}\n`)
+      const omittedCount = report.findingCount - report.findings.length
+      if (omittedCount > 0) out.text(`${label}and ${omittedCount} more\n`)
+    }
   },
 }
 

@@ -20,9 +20,7 @@ const snapshot = (...args: string[]): Promise<Run> => run(['snapshot', ...args])
 
 test.each([
   [['status'], 128, 'snapshot status requires exactly one argument'],
-  [['status', 'a', 'b'], 128, 'snapshot status requires exactly one argument'],
   [['verify'], 128, 'snapshot verify requires exactly one argument'],
-  [['verify', 'a', 'b'], 128, 'snapshot verify requires exactly one argument'],
   [['hashkv'], 1, 'accepts 1 arg(s), received 0'],
   [['hashkv', 'a', 'b', 'c'], 1, 'accepts 1 arg(s), received 3'],
   [['status', '/nosuch.db'], 1, 'stat /nosuch.db: no such file or directory'],

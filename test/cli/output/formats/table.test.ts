@@ -87,9 +87,9 @@ describe('tables recorded from etcdctl 3.4', () => {
 
   test('snapshot status includes all cells of 3.4', async () => {
     const status = { ...JSON.parse(recordedOutput('snapshot/status/json')), version: '' }
-    expect(parseTable(await drawTable({ kind: 'snapshotStatus', status }))).toMatchObject(
-      parseTable(recordedOutput('snapshot/status/table')),
-    )
+    expect(
+      parseTable(await drawTable({ kind: 'snapshotStatus', rows: [{ file: 'a.db', status }] })),
+    ).toMatchObject(parseTable(recordedOutput('snapshot/status/table')))
   })
 })
 

@@ -1,0 +1,69 @@
+// `tsctl snapshot status` and `tsctl snapshot verify` read snapshot files. Among several files, one
+// that is damaged fails the command only after the others have been listed.
+
+import { awaitBoth } from '../../../data/snapshot/await-both.js'
+import { snapshotStatus } from '../../../data/snapshot/checks/status.js'
+import { verifySnapshot } from '../../../data/snapshot/checks/verify.js'
+import { withUnpackedSnapshot } from '../../../data/snapshot/file/compressed.js'
+import { findDigestProblem } from '../../../data/snapshot/file/digest.js'
+import { errorMessage } from '../../../platform/error-message.js'
+import { type CommandContext, CommandError } from '../../framework/command.js'
+import { withSpinner } from '../../framework/terminal/progress-line.js'
+
+export const printStatuses = (ctx: CommandContext, paths: readonly string[]): Promise<void> =>
+  inspectFiles(ctx, paths, {
+    async read(file) {
+      // The file's SHA-256 digest can reveal a corrupt value even if all database pages are valid.
+      const [status, problem] = await withSpinner(ctx, `Reading ${file}`, (progress) =>
+        withUnpackedSnapshot(file, ctx, (files) =>
+          awaitBoth(snapshotStatus(file, { files, progress }), findDigestProblem(file, { files })),
+        ),
+      )
+      return { row: { file, status }, problem }
+    },
+    print: (rows) => ctx.print({ kind: 'snapshotStatus', rows, withFile: paths.length > 1 }),
+  })
+
+export const printVerifications = (ctx: CommandContext, paths: readonly string[]): Promise<void> =>
+  inspectFiles(ctx, paths, {
+    async read(file) {
+      const report = await withSpinner(ctx, `Verifying ${file}`, (progress) =>
+        withUnpackedSnapshot(file, ctx, (files) => verifySnapshot(file, { files, progress })),
+      )
+      const problem = `snapshot file verification failed. ${report.findingCount} problems found.`
+      return { row: { file, report }, problem: report.findingCount > 0 ? problem : undefined }
+    },
+    print: (rows) => ctx.print({ kind: 'snapshotVerify', rows, withFile: paths.length > 1 }),
+  })
+
+interface Inspection<Row> {
+  /** Throws if the file is too damaged to have a row. */
+  read(file: string): Promise<{ row: Row; problem: string | undefined }>
+  print(rows: readonly Row[]): Promise<void>
+}
+
+async function inspectFiles<Row>(
+  ctx: CommandContext,
+  paths: readonly string[],
+  { read, print }: Inspection<Row>,
+): Promise<void> {
+  const rows: Row[] = []
+  const failures: { file: string; problem: string }[] = []
+  for (const file of paths) {
+    try {
+      const { row, problem } = await read(file)
+      rows.push(row)
+      if (problem !== undefined) failures.push({ file, problem })
+    } catch (error) {
+      if (paths.length === 1) throw error
+      failures.push({ file, problem: errorMessage(error) })
+    }
+  }
+  if (rows.length > 0) await print(rows)
+  if (failures[0] === undefined) return
+  if (paths.length === 1) throw new CommandError(failures[0].problem)
+  for (const { file, problem } of failures) {
+    ctx.warning(problem.split(/:? /).includes(file) ? problem : `${file}: ${problem}`)
+  }
+  throw new CommandError(`damaged or unreadable: ${failures.length} of ${paths.length} files`)
+}
