@@ -1,11 +1,12 @@
 // This module chooses the member whose database `snapshot save` stores. As in etcdctl, a user who
-// lists endpoints must list exactly one. A context, however, names all members of its cluster.
+// lists endpoints must list exactly one, except with --keep. A context names all members.
 
 import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
 import { type EndpointView, queryEndpoint } from '../../../connection/diagnosis/endpoint-query.js'
 import { detectMixedClusters } from '../../../health/cluster-view.js'
 import { alarmsIn } from '../../../health/member-status.js'
 import { errorMessage } from '../../../platform/error-message.js'
+import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { createQueryDeps } from '../../framework/cluster/member-timeout.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 
@@ -13,11 +14,16 @@ import { type CommandContext, CommandError } from '../../framework/command.js'
  * Returns the endpoint of the healthy member that has applied the most.
  * @throws CommandError if there is none, or if the endpoints belong to different clusters
  */
-export async function chooseHealthyEndpoint(ctx: CommandContext): Promise<string> {
+export async function chooseHealthyEndpoint(
+  ctx: CommandContext,
+  { isRotating = false } = {},
+): Promise<string> {
   const endpoints = await ctx.endpoints()
   // A long --command-timeout is meant for the download, not for a member that hangs.
   const timeoutMs = Math.min(ctx.globals.commandTimeoutMs, statusTimeoutMs)
   const deps = createQueryDeps(ctx, { timeoutMs, ignoresCommandTimeout: true })
+  // --keep reads the cluster's revision from the member.
+  if (isRotating) Object.assign(deps, { readCheck: 'full' })
   const views = await Promise.all(endpoints.map((endpoint) => queryEndpoint(endpoint, deps)))
   const mismatch = detectMixedClusters(views)
   if (mismatch !== undefined) throw new CommandError(diagnose(mismatch).cause, notSaved)
@@ -26,10 +32,9 @@ export async function chooseHealthyEndpoint(ctx: CommandContext): Promise<string
     .sort((one, other) => appliedIndex(other) - appliedIndex(one))
   if (chosen === undefined) {
     const problems = views.map(describeProblem).join('; ')
-    throw new CommandError(
-      `no member is healthy (${problems}); to use a member anyway, pass only its endpoint`,
-      notSaved,
-    )
+    const flagAdvice = isRotating ? ' and omit --keep' : ''
+    const advice = `to use a member anyway, pass only its endpoint${flagAdvice}`
+    throw new CommandError(`no member is healthy (${problems}); ${advice}`, notSaved)
   }
   return chosen.endpoint
 }
@@ -51,10 +56,14 @@ function describeProblem(view: EndpointView): string {
 /** Returns why a member's data may be unavailable, stale or wrong. A full database is no reason. */
 function findProblem({ result, error }: EndpointView): string | undefined {
   if (result === undefined) return errorMessage(error)
-  const { leader, isLearner, header } = result.status
+  return result.isServing === false ? 'it serves no reads' : findStatusProblem(result.status)
+}
+
+export function findStatusProblem(status: StatusResponse): string | undefined {
+  const { leader, isLearner, header } = status
   if (isLearner) return 'it is a learner'
   if (leader === '0') return 'it has no leader'
-  const isCorrupt = alarmsIn(result.status).some(
+  const isCorrupt = alarmsIn(status).some(
     ({ memberId, type }) => memberId === header?.member_id && type === 'CORRUPT',
   )
   return isCorrupt ? 'it has a CORRUPT alarm' : undefined

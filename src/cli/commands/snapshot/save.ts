@@ -4,9 +4,9 @@
 // `saveSnapshot` receives the stream, verifies its digest and writes the file.
 
 import type { Connection } from '../../../connection/connect.js'
-import { ConnectionError } from '../../../connection/errors.js'
 import { resolveTarget, type Target } from '../../../data/claim/target.js'
 import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
+import { parseS3Location } from '../../../data/s3/location.js'
 import type { SalvageSource } from '../../../data/salvage/source-paths.js'
 import { checkSnapshotTarget, toSnapshotError } from '../../../data/snapshot/file/part-file.js'
 import {
@@ -16,11 +16,8 @@ import {
 } from '../../../data/snapshot/file/save.js'
 import { cancelableFiles } from '../../../platform/files/cancelable-files.js'
 import { isBucketPath } from '../../../platform/files/url-scheme.js'
-import { ExitCode } from '../../../platform/process/exit-codes.js'
-import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import type { ArgsDeclaration, FlagsOf } from '../../framework/arguments/declaration.js'
-import { textOf } from '../../framework/arguments/flag-values.js'
-import { isFatalError } from '../../framework/cluster/endpoints.js'
+import { parseWholeNumber, textOf } from '../../framework/arguments/flag-values.js'
 import {
   type CommandContext,
   CommandError,
@@ -38,10 +35,13 @@ import {
   withSpinner,
 } from '../../framework/terminal/progress-line.js'
 import { confirmOtherUsers, yesFlag } from './confirm-users.js'
+import { rethrowAsNotSaved, saveError } from './save-error.js'
 import { parseObjectLocation, withUpload, writeOrUpload } from './upload.js'
 
 type SaveOptions = { file: string; ifAbsent: boolean } & (
   | { mode: 'plain' }
+  // `file` is a folder.
+  | { mode: 'rotate'; keep: number }
   // `yes` accepts other users and roles than the moment of a backup had.
   | { mode: 'source'; from: SourceSpec; yes: boolean }
   | { mode: 'salvage'; damaged: SalvageSource }
@@ -70,12 +70,19 @@ const declareFlags = (command: ArgsDeclaration) =>
       false,
     )
     .option('--if-absent', 'save only if the file does not exist; else exit with code 7', false)
+    .option(
+      '--keep <count>',
+      "save into a folder, verify, and keep only this many of the cluster's snapshots there",
+      parseWholeNumber,
+    )
     .option(...yesFlag)
+    .conflicts('keep', ['from', 'if-absent'])
 
 export const saveCommand = defineCommand({
   declareArgs: declareFlags,
   options: parseSaveOptions,
   async run(ctx, options) {
+    if (options.mode === 'rotate') return saveIntoFolder(ctx, options.file, options.keep)
     await checkTarget(ctx, options)
     if (options.mode === 'plain') return saveFromServer(ctx, options.file)
     if (options.mode === 'source') return saveFromSource(ctx, options.file, options)
@@ -83,6 +90,13 @@ export const saveCommand = defineCommand({
     return runSalvage(ctx, options.file, options.damaged)
   },
 })
+
+async function saveIntoFolder(ctx: CommandContext, location: string, keep: number): Promise<void> {
+  const { saveAndRotate } = await import('./keep/rotate.js')
+  const { openSender } = await import('./keep/sender.js')
+  ctx.catchInterrupts()
+  await saveAndRotate(ctx, { location, keep, openSender: () => openSender(ctx) })
+}
 
 async function saveFromServer(ctx: CommandContext, file: string): Promise<void> {
   const { endpoints } = ctx.globals
@@ -94,18 +108,7 @@ async function saveFromServer(ctx: CommandContext, file: string): Promise<void> 
   // Catch Ctrl-C, so that the stream is canceled and the partial file is removed before the
   // command exits.
   ctx.catchInterrupts()
-  const result = await download(ctx, file).catch(async (error: Error) => {
-    // A failure of standard output aborts `ctx.signal`, just like Ctrl-C. This empty write throws
-    // that failure, so that it is not reported as an interruption.
-    await ctx.write('')
-    if (ctx.signal.aborted) throw saveError('interrupted, nothing was saved', error)
-    // Configuration errors, such as an invalid TLS file, output format or discovery domain, keep
-    // their own message and exit code, as in every other command.
-    const isConnectionFailure =
-      error instanceof ConnectionError && error.exitCode === ExitCode.noConnection
-    if (isFatalError(error) && !isConnectionFailure) throw error
-    throw saveError(streamErrorMessage(error), error)
-  })
+  const result = await download(ctx, file).catch(rethrowAsNotSaved(ctx))
   const version = result.version === '' ? '' : `Server version ${result.version}\n`
   const text = `Snapshot saved at ${file}\n${version}`
   if (file === standardOutput) ctx.writeStderr(text)
@@ -150,6 +153,12 @@ function parseSaveOptions(
     ? { path: parseSalvagePath(from), walDir, includesUncommitted }
     : undefined
   const file = requireOneArg(args, 'snapshot save expects one argument <filename>')
+  if (flags.keep !== undefined) {
+    if (flags.keep < 1) throw new UsageError('--keep must be at least 1')
+    if (file === standardOutput) throw new UsageError('--keep needs a folder')
+    parseS3Location(file) // This only validates.
+    return { mode: 'rotate', file, ifAbsent, keep: flags.keep }
+  }
   parseObjectLocation(file) // This only validates.
   if (from !== undefined && file === standardOutput) {
     throw new UsageError('with --from, the snapshot cannot go to standard output; specify a file')
@@ -220,19 +229,6 @@ async function saveFromSource(
   })
   await ctx.write(`Snapshot saved at ${file}\nRevision ${revision}\n`)
 }
-
-/**
- * Returns the full gRPC message. Go's client does not convert errors on this stream to etcd's short
- * error texts.
- */
-function streamErrorMessage(error: Error): string {
-  const { cause } = error
-  return error instanceof EtcdError && cause instanceof Error ? cause.message : error.message
-}
-
-/** Creates the error for a failed save, which has exit code 5 as in etcdctl. */
-const saveError = (message: string, cause?: unknown): CommandError =>
-  new CommandError(message, { code: 'interrupted', cause })
 
 async function connectToOneMember(ctx: CommandContext): Promise<Connection> {
   if (ctx.globals.endpoints.length === 1) return ctx.connect()

@@ -9,6 +9,8 @@ import { parseS3Location, type S3Location } from '../../../data/s3/location.js'
 import type { SnapshotTarget } from '../../../data/snapshot/file/save.js'
 import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
 
+export type UploadDeps = Pick<CommandContext, 'files' | 'random' | 'openBucket'>
+
 /**
  * Returns the location that an `s3://` URL names, or undefined for a local path.
  * @throws UsageError if the URL has no object name
@@ -24,7 +26,7 @@ export function parseObjectLocation(file: string): S3Location | undefined {
  * otherwise.
  */
 export async function withUpload<T>(
-  ctx: CommandContext,
+  ctx: UploadDeps,
   location: S3Location,
   work: (target: SnapshotTarget) => Promise<T>,
 ): Promise<T> {
@@ -57,7 +59,7 @@ const chunkSizeBytes = 8 * 1024 * 1024
  * `s3://` URL, that is a temporary file, which is then uploaded.
  */
 export async function writeOrUpload<T>(
-  ctx: CommandContext,
+  ctx: UploadDeps,
   target: string,
   writeFile: (file: string) => Promise<T>,
 ): Promise<T> {

@@ -65,8 +65,15 @@ roles. Every member has all the data, so one snapshot is a backup of the cluster
 # snapshot save
 Saves a snapshot of the member at the endpoint to a file. The file appears only once it is
 completely on disk. Use \`-\` to write to standard output.
+
+With --keep, the argument is an existing folder or s3://BUCKET/PREFIX. The command saves
+etcd-CLUSTER-TIME-rREVISION.db from a healthy member, verifies it, and then removes the cluster's
+oldest files of that pattern. docs/reference/backup.md has the rules.
 - save a snapshot with the date in its name
 $ tsctl snapshot save "backup-$(date +%F).db"
+- keep the 14 newest snapshots in a folder
+$ tsctl snapshot save /backup --keep 14
+! needs a folder for backups
 - compress the snapshot
 $ tsctl snapshot save - | gzip > backup.db.gz
 - encrypt the snapshot, which contains every secret of the cluster
@@ -83,6 +90,8 @@ $ tsctl snapshot save salvaged.db --from /var/lib/etcd --salvage
 ! needs a stopped member
 * If the command is interrupted, it leaves no file behind and exits with code 5.
 * An existing file is replaced, unless --if-absent is set. So is a link, with a warning.
+* While the cluster's revision is below that of one of its files, --keep saves, removes nothing, and
+exits with code 7.
 * If a backup's cluster has lost its data and started empty, --from needs a moment, such as
 FOLDER@h1. Without one, the exit code is 7.
 * --salvage never writes to its source. If the saved snapshot may lack something, it prints what,

@@ -58,11 +58,12 @@ export async function saveSnapshot(
   })
 }
 
-async function receiveToFile(
+/** Writes a stream to an open file, which the caller syncs and commits. */
+export async function receiveToFile(
   handle: FileHandle,
   partFile: string,
   blobs: AsyncIterable<SnapshotBlob>,
-  options: SaveOptions,
+  options: Pick<SaveOptions, 'progress'>,
 ): Promise<SavedSnapshot> {
   const writer = new BatchWriter(handle, partFile)
   try {

@@ -77,6 +77,16 @@ export const agentScenarios: readonly Scenario[] = [
     },
   },
   {
+    name: 'rotating snapshots',
+    commands: ['snapshot save'],
+    async run(trial) {
+      const varying = /etcd-\S+\.db/g
+      await trial.tsctl('snapshot save DIR/ --keep 1', { varying })
+      await writeAppKeys(trial)
+      await trial.tsctl('snapshot save DIR/ --keep 1', { varying })
+    },
+  },
+  {
     name: 'keeping a continuous backup',
     commands: ['backup follow', 'backup verify'],
     hasOverlappingWatches: true,

@@ -1,0 +1,63 @@
+// This module connects `snapshot save --keep` to a healthy member. The command runs unattended, so
+// every wait has a limit, unlike those of a plain `snapshot save`.
+
+import type { Connection } from '../../../../connection/connect.js'
+import { probeKey } from '../../../../connection/diagnosis/read-check.js'
+import { SnapshotError } from '../../../../data/snapshot/errors.js'
+import { receiveToFile, type SaveProgress } from '../../../../data/snapshot/file/save.js'
+import { LinkedAbortController } from '../../../../platform/abort/linked-abort.js'
+import { hexId } from '../../../../protocol/etcd/ids.js'
+import type { CommandContext } from '../../../framework/command.js'
+import { withSpinner } from '../../../framework/terminal/progress-line.js'
+import { chooseHealthyEndpoint, findStatusProblem } from '../choose-endpoint.js'
+import type { SnapshotSender } from './rotate.js'
+
+export async function openSender(ctx: CommandContext): Promise<SnapshotSender> {
+  const connection = await ctx.connect(
+    (await ctx.endpoints()).length > 1
+      ? { endpoints: [await chooseHealthyEndpoint(ctx, { isRotating: true })] }
+      : undefined,
+  )
+  const problem = findStatusProblem(await connection.maintenance.status(ctx.commandTimeout()))
+  if (problem !== undefined) {
+    throw new SnapshotError(`the member is not healthy (${problem}); to use it anyway, omit --keep`)
+  }
+  // The read is linearizable, because the revision of a member that lags would look like a restore.
+  const { header } = await connection.kv.range({ key: probeKey }, ctx.commandTimeout())
+  if (header === undefined) throw new SnapshotError('the server did not report its revision')
+  return {
+    origin: { clusterId: hexId(header.cluster_id), revision: BigInt(header.revision) },
+    download: (handle, file) =>
+      withSpinner(ctx, 'Saving a snapshot', (showProgress) => {
+        const progress = ({ receivedBytes, remainingBytes }: SaveProgress): void =>
+          showProgress({ doneBytes: receivedBytes, totalBytes: receivedBytes + remainingBytes })
+        return receiveToFile(handle, file, streamUntilSilent(ctx, connection), { progress })
+      }),
+  }
+}
+
+/** This is far longer than a member needs to begin a snapshot, or a slow link for one chunk. */
+const silenceMsMin = 60_000
+
+async function* streamUntilSilent(ctx: CommandContext, connection: Connection) {
+  const silenceMs = Math.max(silenceMsMin, ctx.globals.commandTimeoutMs)
+  const timeout = ctx.globals.isCommandTimeoutSet ? ctx.commandTimeout() : {}
+  const controller = new LinkedAbortController(ctx.signal)
+  const { signal } = controller
+  const startTimer = () => ctx.clock.after(silenceMs, () => controller.abort())
+  let timer = startTimer()
+  try {
+    for await (const chunk of connection.snapshot({ signal, ...timeout, isLent: true })) {
+      // The time that our own disk takes does not count as silence.
+      timer.cancel()
+      yield chunk
+      timer = startTimer()
+    }
+  } catch (error) {
+    if (!signal.aborted) throw error
+    throw new SnapshotError(`nothing was saved: the member sent no data for ${silenceMs / 1000}s`)
+  } finally {
+    timer.cancel()
+    controller.abort()
+  }
+}
