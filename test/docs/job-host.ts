@@ -20,8 +20,6 @@ export type Variables = Readonly<Record<string, string>>
 export interface Job {
   readonly script: string
   readonly env?: Variables
-  /** The command that interprets the script; `sh -c` by default. */
-  readonly shell?: readonly string[]
 }
 
 export interface BucketAccess {
@@ -51,9 +49,9 @@ export async function startJobHost(bucket?: BucketAccess) {
       .replace('https://127.0.0.1:2379', endpoint)
 
   /** Starts a job in the home folder. Disposing ends all of its processes. */
-  function start({ script, env, shell: [program = 'sh', ...args] = ['sh', '-c'] }: Job) {
+  function start({ script, env }: Job) {
     const variables = Object.entries({ PATH: `/usr/local/bin:${process.env.PATH}`, ...env })
-    const child = spawn(program, [...args, localize(script)], {
+    const child = spawn('sh', ['-c', localize(script)], {
       cwd: root,
       env: {
         HOME: root,

@@ -3,7 +3,7 @@
 // the previous backup intact. Only that run has its time limit shortened.
 import assert from 'node:assert'
 import { readFileSync } from 'node:fs'
-import { readdir, utimes, writeFile } from 'node:fs/promises'
+import { readdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
@@ -71,13 +71,15 @@ function parseCrontab(crontab: string): Job {
 }
 
 /** Matches the duration after `timeout` or `--command-timeout`. */
-const limitPattern = /(?<=timeout )\d+[mh]\b/
+const limitPattern = /(?<=timeout[ =])\d+[mh]\b/
 
 async function expectTimelyFailure(host: JobHost, job: Job): Promise<void> {
-  expect(job.script).toMatch(limitPattern)
+  // `snapshot save --keep` limits its own waits, by the default of --command-timeout.
+  const hasLimit = limitPattern.test(job.script)
+  if (!hasLimit) expect(job.script).toContain(' --keep ')
   const { code, output } = await host.run({
-    ...job,
     script: job.script.replace(limitPattern, '2s'),
+    env: { ...job.env, ...(!hasLimit && { ETCDCTL_COMMAND_TIMEOUT: '1s' }) },
   })
   expect(code, output).not.toBe(0)
 }
@@ -125,36 +127,37 @@ async function expectAlertsOnlyWithoutCluster(host: JobHost, location: string, e
 
 const crontab = blocksOf('backup', 'Save a snapshot every night')(0)
 const readSavedFile = {
-  script: `f=$(ls /backup/etcd-2*.db | tail -n 1) &&
+  script: `f=$(ls /backup/etcd-*.db | tail -n 1) &&
     tsctl snapshot verify "$f" && tsctl get /app/name --from "$f"`,
 }
+
+/** Fills /backup with 14 earlier files of the host's cluster, and returns their names. */
+async function addOldFiles(host: JobHost): Promise<string[]> {
+  const status = await host.succeed({ script: 'tsctl --context prod get /app/name -w json' })
+  const id = BigInt(/"cluster_id":(\d+)/.exec(status)?.[1] ?? 0).toString(16)
+  const nameOf = (day: number) => `etcd-${id}-199901${day}T023000Z-r1.db`
+  const names = Array.from({ length: 14 }, (_, index) => nameOf(11 + index))
+  for (const name of names) await writeFile(path.join(host.root, 'backup', name), '')
+  return names
+}
+
+const listBackup = async (host: JobHost) => (await readdir(path.join(host.root, 'backup'))).sort()
 
 describe('on a machine', needsLinux, () => {
   test('the crontab keeps 14 snapshots, and removes none after a failure', async () => {
     await using host = await startJobHost()
-    const dir = path.join(host.root, 'backup')
-    const addOldFile = async (day: number): Promise<void> => {
-      const file = path.join(dir, `etcd-1999-01-${day}.db`)
-      await writeFile(file, '')
-      await utimes(file, day, day)
-    }
-    for (let day = 11; day <= 24; day++) await addOldFile(day)
-    const job = parseCrontab(crontab)
-    await expectBackupToSurvive(host, job, readSavedFile)
-    const names = (await readdir(dir)).filter((name) => name.endsWith('.db'))
-    expect(names).toHaveLength(14)
-    expect(names).not.toContain('etcd-1999-01-11.db')
+    const old = await addOldFiles(host)
+    await expectBackupToSurvive(host, parseCrontab(crontab), readSavedFile)
+    expect(await listBackup(host)).toEqual([...old.slice(1), expect.stringMatching(/-r2\.db$/)])
   })
 
   test('the crontab fails and removes nothing if the cluster has lost its keys', async () => {
     await using host = await startJobHost()
-    const dir = path.join(host.root, 'backup')
-    for (let day = 11; day <= 24; day++)
-      await writeFile(path.join(dir, `etcd-1999-01-${day}.db`), '')
+    const old = await addOldFiles(host)
     await host.succeed({ script: 'tsctl --context prod del /app/name' })
     const { script, env } = parseCrontab(crontab)
     expect((await host.run({ script, env: { ...longTimeoutEnv, ...env } })).code).toBe(7)
-    expect(await readdir(dir)).toHaveLength(15)
+    expect(await listBackup(host)).toEqual(old)
   })
 
   test('the checks of the service', async () => {
@@ -171,21 +174,19 @@ describe('on a machine', needsLinux, () => {
     await expectTimelyFailure(host, job)
   })
 
-  const busybox = findProgram('busybox')
-
-  test("the CronJob, in the image's shell", needsInstalled(!!busybox, 'busybox'), async () => {
+  test('the CronJob', async () => {
     const { spec } = parse(blocksOf('kubernetes', 'Save a daily snapshot', 'yaml')(0))
     const { activeDeadlineSeconds, backoffLimit, template } = spec.jobTemplate.spec
-    const [{ command, args, env }] = template.spec.containers
+    const [{ command = ['tsctl'], args, env }] = template.spec.containers
+    const script = [...command, ...args].join(' ')
     // The deadline also ends a Pod that never starts, and must leave time for every attempt.
-    const attemptSeconds = 60 * Number(/--command-timeout (\d+)m/.exec(args[0])?.[1])
+    const attemptSeconds = 60 * Number(/--command-timeout=(\d+)m/.exec(script)?.[1])
     expect(activeDeadlineSeconds).toBeGreaterThan((backoffLimit + 1) * attemptSeconds)
     expect(template.spec.restartPolicy).toBe('Never')
     await using host = await startJobHost()
     const variables: { name: string; value: string }[] = env
     const job = {
-      shell: [busybox, ...command],
-      script: args[0],
+      script,
       env: Object.fromEntries(variables.map(({ name, value }) => [name, value])),
     }
     await expectBackupToSurvive(host, job, readSavedFile)
@@ -212,7 +213,14 @@ function testBucketJobs(): void {
     await host.succeed({ script: save(1), env })
     const job = parseCrontab(crontab + save(2))
     expect(job.env).toMatchObject(env)
-    const script = 'tsctl --context prod get /app/name --from s3://backups/nightly/2026-12-25.db'
+    // The policy must allow the removal, which the second run needs if it keeps only one file.
+    await host.succeed(job)
+    const output = await host.succeed({
+      ...job,
+      script: job.script.replace('--keep 14', '--keep 1'),
+    })
+    expect(output).toContain('Removed s3://backups/nightly/etcd-')
+    const script = `tsctl --context prod get /app/name --from ${/saved at (.*)/.exec(output)?.[1]}`
     await expectBackupToSurvive(host, job, { script, env })
   })
 
