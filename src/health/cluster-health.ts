@@ -32,7 +32,7 @@ import type { Member, StatusResponse } from '../protocol/etcd/gen/rpc.js'
 import { hexId } from '../protocol/etcd/ids.js'
 import { quorumSize } from '../protocol/etcd/quorum-size.js'
 import { hasPlaceholders, isUnlisted, lacksLeader, type MemberView } from './cluster-view.js'
-import { type MemberQuotas, spaceOf } from './database-space.js'
+import { hasReachedQuota, type MemberQuotas, spaceOf } from './database-space.js'
 import { type Alarm, alarmsIn, isVoter, memberLabel, shortageOf } from './member-status.js'
 
 export interface ClusterReports {
@@ -488,10 +488,9 @@ function findFullDatabases(
   alarms: readonly Alarm[],
   { quotas = new Map() }: ClusterReports,
 ): Violation | undefined {
-  const full = members.filter(hasStatus).filter(({ result }) => {
-    const { sizeBytes, quotaBytes = 0 } = spaceOf(result.status, quotas)
-    return quotaBytes > 0 && sizeBytes >= quotaBytes
-  })
+  const full = members
+    .filter(hasStatus)
+    .filter(({ result }) => hasReachedQuota(spaceOf(result.status, quotas)))
   if (full.length === 0 || alarms.some(({ type }) => type === 'NOSPACE')) return undefined
   const facts = { members: full.map(memberLabel).join(', ') }
   return { symptom: 'quotaReached', facts, memberIds: [] }

@@ -41,6 +41,10 @@ export function spacesOf(views: readonly MemberView[], quotas: MemberQuotas): Da
     .sort((a, b) => usage(b) - usage(a))
 }
 
+/** Returns false if the quota is unknown. */
+export const hasReachedQuota = ({ sizeBytes, quotaBytes = 0 }: DatabaseSpace): boolean =>
+  quotaBytes > 0 && sizeBytes >= quotaBytes
+
 /** etcd's default limit. The alarm is raised when a request does not fit, so before 100%. */
 const requestBytesMax = 1.5 * 1024 * 1024
 

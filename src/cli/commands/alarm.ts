@@ -1,9 +1,9 @@
 // `alarm list` and `alarm disarm` show and clear the alarms that members have raised.
 
-import type { AlarmMember } from '../../protocol/etcd/gen/rpc.js'
 import { AlarmRequest_AlarmAction as Action } from '../../protocol/etcd/gen/rpc_maintenance.js'
 import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
 import { defineGroup, refuseArgs, subcommand } from '../framework/command.js'
+import { disarmAlarms } from './alarm/disarm.js'
 
 export const alarmCommand = defineGroup({
   list: subcommand('Lists the active alarms', {
@@ -27,14 +27,7 @@ export const alarmCommand = defineGroup({
       const budget = ctx.startCommandTimeout()
       const { maintenance } = await ctx.connect()
       const { alarms } = await maintenance.alarm({ action: Action.GET }, budget())
-      const disarmed: AlarmMember[] = []
-      for (const { memberID, alarm } of alarms) {
-        const result = await maintenance.alarm(
-          { action: Action.DEACTIVATE, memberID, alarm },
-          budget(),
-        )
-        disarmed.push(...result.alarms)
-      }
+      const disarmed = await disarmAlarms(maintenance, alarms, budget)
       const response = { header: undefined, alarms: disarmed }
       await ctx.print({ kind: 'alarm', response, isDisarmed: true })
     },

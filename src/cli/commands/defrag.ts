@@ -6,13 +6,26 @@ import { errorMessage } from '../../platform/error-message.js'
 import { ExitCode } from '../../platform/process/exit-codes.js'
 import { formatGoDuration } from '../../protocol/etcd/duration.js'
 import {
+  type EndpointTarget,
   elapsedNs,
   isFatalError,
   listEndpoints,
   withEndpoint,
 } from '../framework/cluster/endpoints.js'
-import { CommandExit, defineCommand, UsageError } from '../framework/command.js'
-import { parseMinFree, shouldDefragmentEndpoint } from './defrag/min-free.js'
+import {
+  type CommandContext,
+  CommandError,
+  CommandExit,
+  defineCommand,
+  UsageError,
+} from '../framework/command.js'
+import { checkKeep, parseKeep } from './compaction/keep.js'
+import {
+  type MinFree,
+  parseMinFree,
+  shouldDefragmentEndpoint,
+  type Threshold,
+} from './defrag/min-free.js'
 import { declareDataDirFlag, runOfflineDefrag } from './defrag/offline.js'
 
 export const defragCommand = defineCommand({
@@ -30,57 +43,126 @@ export const defragCommand = defineCommand({
           '--min-free <amount>',
           'skip members where less than this can be freed, such as 40% or 500MB',
           parseMinFree,
-        ),
+        )
+        .option(
+          '--compact <revisions>',
+          'first discard the history, except this many revisions',
+          parseKeep,
+        )
+        .option(
+          '--yes',
+          "with --compact: do not ask if the context's backup lacks revisions",
+          false,
+        )
+        .option('--disarm', 'with --cluster: afterwards disarm the alarm NOSPACE', false),
     ),
   options(options) {
-    const { rolling, skipUnreachable, cluster, dataDir } = options
+    const { rolling, skipUnreachable, cluster, dataDir, minFree, compact, disarm } = options
     if (rolling && (!cluster || dataDir !== '')) {
       throw new UsageError('--rolling needs --cluster')
     }
     if (skipUnreachable && (!cluster || rolling || dataDir !== '')) {
       throw new UsageError('--skip-unreachable needs --cluster, and cannot be used with --rolling')
     }
-    if (options.minFree !== undefined && dataDir !== '') {
+    const onlineFlag =
+      (minFree && '--min-free') || (compact !== undefined && '--compact') || (disarm && '--disarm')
+    if (onlineFlag && dataDir !== '') {
       throw new UsageError(
-        '--min-free needs a running member, so it cannot be used with --data-dir',
+        `${onlineFlag} needs a running member, so it cannot be used with --data-dir`,
       )
     }
+    if (disarm && !cluster) throw new UsageError('--disarm needs --cluster')
+    if (compact !== undefined) checkKeep('--compact', compact)
+    else if (options.yes) throw new UsageError('--yes needs --compact')
     return options
   },
   async run(ctx, options) {
     if (options.dataDir !== '') return runOfflineDefrag(ctx, options)
-    const { minFree } = options
-    if (options.rolling) return (await import('./defrag/rolling.js')).runRollingDefrag(ctx, minFree)
-    let failureCount = 0
-    const members = options.cluster ? await import('./defrag/reachable.js') : undefined
-    const reachable = options.skipUnreachable && (await members?.listReachableEndpoints(ctx))
-    const endpoints = reachable || (await listEndpoints(ctx, options))
-    if (endpoints.some(({ target }) => !target)) await members?.refuseUnlistedMembers(ctx)
-    for (const target of endpoints) {
-      if (minFree && !(await shouldDefragmentEndpoint(ctx, target, minFree))) continue
-      const startMs = ctx.clock.now()
-      let { endpoint } = target
-      const failure = await withEndpoint(ctx, target, ({ maintenance }, usedEndpoint) => {
-        endpoint = usedEndpoint
-        return maintenance.defragment(ctx.commandTimeout())
-      }).then(
-        () => undefined,
-        (error) => {
-          if (isFatalError(error)) throw error
-          return { error }
-        },
-      )
-      const took = `took ${formatGoDuration(elapsedNs(ctx, startMs))}`
-      if (failure === undefined) {
-        await ctx.write(`Finished defragmenting etcd member[${endpoint}]. ${took}\n`)
-      } else {
-        failureCount++
-        const { explainEndpointError } = await import('../framework/hints/explain-error.js')
-        const reason = errorMessage(failure.error)
-        ctx.writeStderr(explainEndpointError(failure.error, ctx))
-        ctx.writeStderr(`Failed to defragment etcd member[${endpoint}]. ${took}. (${reason})\n`)
-      }
-    }
-    if (failureCount > 0) throw new CommandExit(ExitCode.failure)
+    await (options.rolling ? runRolling(ctx, options) : runOnEndpoints(ctx, options))
   },
 })
+
+interface DefragOptions {
+  readonly cluster: boolean
+  readonly rolling: boolean
+  readonly skipUnreachable: boolean
+  readonly minFree?: MinFree | undefined
+  readonly compact?: bigint | undefined
+  readonly yes: boolean
+  readonly disarm: boolean
+}
+
+async function runRolling(ctx: CommandContext, options: DefragOptions): Promise<void> {
+  const { requireHealthyMembers, runRollingDefrag } = await import('./defrag/rolling.js')
+  // A compaction cannot be undone, so a run that will be refused must not begin with one.
+  if (options.compact !== undefined) await requireHealthyMembers(ctx)
+  await runRollingDefrag(ctx, await compactIfRequested(ctx, options))
+  if (options.disarm) await (await import('./defrag/disarm.js')).disarmNoSpace(ctx)
+}
+
+async function runOnEndpoints(ctx: CommandContext, options: DefragOptions): Promise<void> {
+  if (options.disarm)
+    await (await import('../framework/cluster/single-cluster.js')).requireSingleCluster(ctx)
+  const members = options.cluster ? await import('./defrag/reachable.js') : undefined
+  const reachable = options.skipUnreachable && (await members?.listReachableEndpoints(ctx))
+  const endpoints = reachable || (await listEndpoints(ctx, options))
+  if (endpoints.some(({ target }) => !target)) await members?.refuseUnlistedMembers(ctx)
+  const failureCount = await defragmentEach(ctx, endpoints, await compactIfRequested(ctx, options))
+  if (failureCount > 0) {
+    if (!options.disarm) throw new CommandExit(ExitCode.failure)
+    throw new CommandError(
+      'no alarm was disarmed: not every member was defragmented; ' +
+        'if those that failed are not full, use `alarm disarm`',
+    )
+  }
+  if (!options.disarm) return
+  const { disarmNoSpace } = await import('./defrag/disarm.js')
+  const ids = new Set(endpoints.map(({ target }) => target?.member.ID))
+  await disarmNoSpace(ctx, ({ member }) => !ids.has(member.ID))
+}
+
+/** Returns the threshold of --min-free, which depends on the outcome. */
+async function compactIfRequested(
+  ctx: CommandContext,
+  { compact, minFree, ...flags }: DefragOptions,
+): Promise<Threshold | undefined> {
+  const isAfterCompaction =
+    compact !== undefined &&
+    (await (await import('./defrag/compact.js')).compactMembers(ctx, compact, flags))
+  return minFree && { minFree, isAfterCompaction }
+}
+
+/** Returns the number of endpoints that have failed. */
+async function defragmentEach(
+  ctx: CommandContext,
+  endpoints: readonly EndpointTarget[],
+  threshold: Threshold | undefined,
+): Promise<number> {
+  let failureCount = 0
+  for (const target of endpoints) {
+    if (threshold && !(await shouldDefragmentEndpoint(ctx, target, threshold))) continue
+    const startMs = ctx.clock.now()
+    let { endpoint } = target
+    const failure = await withEndpoint(ctx, target, ({ maintenance }, usedEndpoint) => {
+      endpoint = usedEndpoint
+      return maintenance.defragment(ctx.commandTimeout())
+    }).then(
+      () => undefined,
+      (error) => {
+        if (isFatalError(error)) throw error
+        return { error }
+      },
+    )
+    const took = `took ${formatGoDuration(elapsedNs(ctx, startMs))}`
+    if (failure === undefined) {
+      await ctx.write(`Finished defragmenting etcd member[${endpoint}]. ${took}\n`)
+    } else {
+      failureCount++
+      const { explainEndpointError } = await import('../framework/hints/explain-error.js')
+      const reason = errorMessage(failure.error)
+      ctx.writeStderr(explainEndpointError(failure.error, ctx))
+      ctx.writeStderr(`Failed to defragment etcd member[${endpoint}]. ${took}. (${reason})\n`)
+    }
+  }
+  return failureCount
+}

@@ -13,6 +13,7 @@ import { nameOrId } from '../../health/member-status.js'
 import { pause } from '../../platform/time/pause.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
 import { parseShortDurationMs } from '../framework/arguments/flag-values.js'
+import { readQuotas } from '../framework/cluster/member-quotas.js'
 import { surveyHealth } from '../framework/cluster/member-survey.js'
 import {
   type MemberTimeout,
@@ -32,7 +33,6 @@ import { createTableCellRenderer } from '../output/tables/table-cells.js'
 import { loadTerminal, type Terminal } from '../output/terminal.js'
 import type { TextStyle } from '../output/text/colors.js'
 import { escapeControlCharacters } from '../output/text/display-text.js'
-import { readQuotas } from './status/quotas.js'
 import { buildStatusRows, type StatusRow, statusColumns } from './status/rows.js'
 import type { HealthWait } from './status/wait.js'
 

@@ -17,12 +17,11 @@ import {
 /** On a large database, compacting and defragmenting take longer than the default 5 seconds. */
 const longTimeout = '--command-timeout 10m'
 const compactAll = `{tsctl} compaction --keep 0 --physical ${longTimeout}`
-const defrag = `{defrag} ${longTimeout}`
 const disarm = '{tsctl} alarm disarm'
 const rollingDefrag = '{tsctl} defrag --cluster --rolling'
-const compactAndDefrag = formatCommandLines([compactAll, rollingDefrag])
-const defragAndDisarm = formatCommandLines([defrag, disarm])
-const compactDefragAndDisarm = formatCommandLines([compactAll, defrag, disarm])
+const compactAndDefrag = formatCommandLines([`${rollingDefrag} --compact 0`])
+const defragAndDisarm = formatCommandLines([`{defrag} --disarm ${longTimeout}`])
+const compactDefragAndDisarm = formatCommandLines([`{defrag} --compact 0 --disarm ${longTimeout}`])
 const repeatable = 'ignore an error that the user or the role already exists'
 const checkKeys = 'delete the keys that you do not need ({keysHint})'
 const reduceKeys =

@@ -70,7 +70,7 @@ describe('the diagnosis table', () => {
 
   test('describes the side effects of a disruptive command before suggesting it', () => {
     const announced: readonly (readonly [RegExp, RegExp])[] = [
-      [/\} compaction /, /remove/],
+      [/\} compaction | --compact /, /remove/],
       [/ \{?defrag\b/, /pauses one member|remove/],
       [/ alarm disarm/, /disarm the alarm|allow writes again|which removes|add it again/],
       [/ auth enable/, /locks out every client without a user/],

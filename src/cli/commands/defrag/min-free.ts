@@ -5,7 +5,6 @@ import { alarmsIn } from '../../../health/member-status.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { ValueError } from '../../framework/arguments/flag-values.js'
-import { shortTimeoutMs } from '../../framework/cluster/connect-options.js'
 import {
   type EndpointTarget,
   isFatalError,
@@ -15,6 +14,7 @@ import { memberTimeoutMs } from '../../framework/cluster/member-timeout.js'
 import type { CommandContext } from '../../framework/command.js'
 import { parseSizeBytes } from '../../framework/flags/size-flag.js'
 import { humanSize } from '../../output/text/numbers.js'
+import { statusTimeout } from './timeouts.js'
 
 /** The free space that a database file must have. `text` is the value as the user wrote it. */
 export type MinFree = { readonly text: string } & (
@@ -37,6 +37,12 @@ export function parseMinFree(text: string): MinFree {
   throw new ValueError('must be a percentage or a size with a unit, such as 40% or 500MB')
 }
 
+export interface Threshold {
+  readonly minFree: MinFree
+  /** Whether --compact has just run. */
+  readonly isAfterCompaction: boolean
+}
+
 interface Candidate {
   /** The member's name or endpoint, for messages. */
   readonly name: string
@@ -50,7 +56,7 @@ interface Candidate {
 export function shouldDefragment(
   ctx: CommandContext,
   { name, status }: Candidate,
-  minFree: MinFree,
+  { minFree, isAfterCompaction }: Threshold,
 ): boolean {
   const sizeBytes = Number(status?.dbSize ?? 0)
   const inUseBytes = Number(status?.dbSizeInUse ?? 0)
@@ -67,9 +73,12 @@ export function shouldDefragment(
     warnUnmeasured(ctx, name, 'etcd does not update it during a NOSPACE alarm')
     return true
   }
-  const caveat = status?.version.startsWith('3.4.')
-    ? '; etcd 3.4 updates this figure only after further writes'
-    : ''
+  const mayBeStale = status?.version.startsWith('3.4.')
+  if (mayBeStale && isAfterCompaction) {
+    warnUnmeasured(ctx, name, 'etcd 3.4 does not report yet what the compaction has freed')
+    return true
+  }
+  const caveat = mayBeStale ? '; etcd 3.4 updates this figure only after further writes' : ''
   // Rounding up would print "40%" for a member that is below 40%.
   const figures = `${humanSize(freeBytes)} of ${humanSize(sizeBytes)} (${Math.floor(percent)}%)`
   const reason = `${figures} is free, less than --min-free ${minFree.text}`
@@ -81,21 +90,19 @@ export function shouldDefragment(
 export async function shouldDefragmentEndpoint(
   ctx: CommandContext,
   target: EndpointTarget,
-  minFree: MinFree,
+  threshold: Threshold,
 ): Promise<boolean> {
   const { endpoint } = target
   let status: StatusResponse
   try {
-    // --command-timeout is for the defragmentation, and may be many minutes.
-    const timeout = { timeoutMs: shortTimeoutMs(ctx.globals), ignoresCommandTimeout: true }
-    const callOptions = { deadlineMs: memberTimeoutMs(ctx, timeout) }
+    const callOptions = { deadlineMs: memberTimeoutMs(ctx, statusTimeout(ctx)) }
     status = await withEndpoint(ctx, target, ({ maintenance }) => maintenance.status(callOptions))
   } catch (error) {
     if (isFatalError(error)) throw error
     warnUnmeasured(ctx, endpoint, errorMessage(error))
     return true
   }
-  return shouldDefragment(ctx, { name: endpoint, status }, minFree)
+  return shouldDefragment(ctx, { name: endpoint, status }, threshold)
 }
 
 function warnUnmeasured(ctx: CommandContext, name: string, reason: string): void {

@@ -4,19 +4,17 @@ import { hasNoId } from '../../../connection/diagnosis/endpoint-query.js'
 import { assessCluster } from '../../../health/cluster-health.js'
 import { targetOf } from '../../../health/cluster-view.js'
 import { memberLabel } from '../../../health/member-status.js'
-import { shortTimeoutMs } from '../../framework/cluster/connect-options.js'
 import type { EndpointTarget } from '../../framework/cluster/endpoints.js'
 import { surveyMembers } from '../../framework/cluster/member-survey.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { escapeControlCharacters } from '../../output/text/display-text.js'
+import { statusTimeout } from './timeouts.js'
 
 /** Returns one endpoint of each member that is not down, and names the others as skipped. */
 export async function listReachableEndpoints(
   ctx: CommandContext,
 ): Promise<readonly EndpointTarget[]> {
-  // --command-timeout is for the defragmentation, and may be many minutes.
-  const timeout = { timeoutMs: shortTimeoutMs(ctx.globals), ignoresCommandTimeout: true }
-  const views = await surveyMembers(ctx, timeout)
+  const views = await surveyMembers(ctx, statusTimeout(ctx))
   const endpoints: EndpointTarget[] = []
   for (const view of assessCluster({ members: views }).members) {
     // A member that rejects the status request or has no route is kept, so that its error is shown.

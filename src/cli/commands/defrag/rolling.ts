@@ -21,8 +21,9 @@ import { surveyHealth } from '../../framework/cluster/member-survey.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { escapeControlCharacters } from '../../output/text/display-text.js'
 import { humanSize } from '../../output/text/numbers.js'
-import { type MinFree, shouldDefragment } from './min-free.js'
+import { shouldDefragment, type Threshold } from './min-free.js'
 import { refuseUnlistedMembers } from './reachable.js'
+import { rollingCallOptions } from './timeouts.js'
 
 /** How long to wait for a member to catch up, or for all members to recognize a new leader. */
 const waitTimeoutMs = 60_000
@@ -33,15 +34,22 @@ const leaderPauseMsMax = 1000
 /** The interval at which member status is polled while waiting. */
 const pollIntervalMs = 100
 
-export async function runRollingDefrag(ctx: CommandContext, minFree?: MinFree): Promise<void> {
+/** Returns the members, or throws if a rolling run must not begin. */
+export async function requireHealthyMembers(
+  ctx: CommandContext,
+): Promise<readonly AssessedMember[]> {
   const health = await pollHealth(ctx)
   if (health.members.some(({ member }) => hasNoId(member))) await refuseUnlistedMembers(ctx)
   checkHealthy(health)
-  let views = health.members
+  return health.members
+}
+
+export async function runRollingDefrag(ctx: CommandContext, threshold?: Threshold): Promise<void> {
+  let views = await requireHealthyMembers(ctx)
   const selected = views.filter(
     (view) =>
-      minFree === undefined ||
-      shouldDefragment(ctx, { name: memberName(view), status: view.result?.status }, minFree),
+      threshold === undefined ||
+      shouldDefragment(ctx, { name: memberName(view), status: view.result?.status }, threshold),
   )
   if (selected.length === 0) return
   await ctx.write(formatPlan(selected, views))
@@ -159,12 +167,8 @@ async function defragment(
   view: AssessedMember,
   views: readonly AssessedMember[],
 ): Promise<void> {
-  const { isCommandTimeoutSet, commandTimeoutMs } = ctx.globals
-  // Use no deadline by default: the server keeps working after a timeout, and the next member must
-  // not start meanwhile.
-  const callOptions = isCommandTimeoutSet ? { deadlineMs: commandTimeoutMs } : {}
   const { connection } = await connectToMember(ctx, targetOf(view, views))
-  await connection.maintenance.defragment(callOptions).finally(() => connection.close())
+  await connection.maintenance.defragment(rollingCallOptions(ctx)).finally(() => connection.close())
 }
 
 /**

@@ -132,13 +132,19 @@ transfers leadership if another member took longer than a second.
 $ tsctl defrag
 - defragment a cluster that is in use
 $ tsctl defrag --cluster --rolling
-- in a scheduled job, skip members whose file is less than 40% free space
-$ tsctl defrag --cluster --rolling --min-free 40%
+- in a scheduled job, keep 1000 revisions, and skip members with less than 40% free space
+$ tsctl defrag --cluster --rolling --compact 1000 --min-free 40%
+- make a full database take writes again, discarding all old revisions
+$ tsctl defrag --cluster --compact 0 --disarm
 - defragment a member that cannot start because its disk is full
 $ tsctl defrag --data-dir /var/lib/etcd
 ! needs a data directory
 * The exit code is 1 if any endpoint fails. The other endpoints are still defragmented.
 * A member that --min-free skips is not a failure. One whose free space is unknown is defragmented.
+* --compact N first does \`compaction --keep N --physical\`, unless --rolling finds a member
+unhealthy. On etcd 3.4, the free space is unknown after it.
+* --disarm never disarms CORRUPT. It disarms nothing, and the exit code is 1, if a member has failed
+or is known to be still over its quota. A member that is skipped does not prevent it.
 * --rolling stops at the first failure and lists the remaining members.
 * --cluster waits for a member that is down, and then fails. With --skip-unreachable, it names that
 member on standard error and succeeds. A member that status shows as not checked is not skipped.

@@ -67,7 +67,7 @@ test('a full database has one remedy, which says what the context and the user l
   expect(remedyOf('quotaNearlyFull')).toEqual([''])
   expect(remedyOf('noSpace')).toEqual([
     expect.stringMatching(
-      /^the context ro is read-only.*the etcd user root.* --user root alarm disarm$/s,
+      /^the context ro is read-only.*the etcd user root.* --user root defrag .*--disarm \S+ 10m$/s,
     ),
   ])
 })
@@ -94,7 +94,11 @@ describeWithEtcd('etcd', () => {
       parseRows(await runAs(certificate, doctor)).find(({ problem }) => problem === 'noSpace')
         ?.remedy
     expect(await remedyFor('server')).toMatch(
-      /run as the etcd user root.* --user root alarm disarm$/s,
+      /run as the etcd user root.* --user root defrag .*--disarm \S+ 10m$/s,
+    )
+    // Before 3.6, only the metrics have the quota.
+    expect((await runAs('client', ['defrag', '--cluster', '--disarm'])).stderr).toContain(
+      'still over its quota',
     )
     expect(await remedyFor('client')).not.toContain('--user')
     expect((await runAs('server', ['get', 'k'])).stderr).toMatch(

@@ -48,6 +48,8 @@ test.each([
   ['role', 'add', 'reader'],
   ['auth', 'enable'],
   ['compaction', '2'],
+  ['defrag', '--compact=0'],
+  ['defrag', '--disarm', '--cluster'],
   ['alarm', 'disarm'],
   ['edit', 'app/a'],
 ])('%s %s rejects endpoints of two clusters', async (...args) => {

@@ -19,7 +19,12 @@ const proxyList = [{ clientURLs: ['http://127.0.0.1:1'] }]
 test.each([
   ['a tunnel', members, '1', /there is none to m2, m3; .*--proxy-url/],
   ['etcd grpc-proxy', proxyList, '1', /etcd grpc-proxy hides them; .*--endpoints/],
-  ['a route to a quorum', members, '12', /defrag --cluster --skip-unreachable .*alarm disarm/s],
+  [
+    'a route to a quorum',
+    members,
+    '12',
+    /defrag --cluster --skip-unreachable --compact 0 --disarm/,
+  ],
 ])('the remedy for a full database fits %s', async (_, list, reachedIds, remedy) => {
   const connection = ({ endpoints }: ConnectOptions) => {
     const id = endpoints[0]?.at(-1) ?? ''

@@ -62,6 +62,15 @@ function pollingClock(onPause: () => Promise<unknown>): Clock {
   }
 }
 
+test('defrag --compact asks about a stopped backup, unless it has --yes', async () => {
+  await fallBehind({ ageMs: 3_600_000 })
+  expect(await tsctl('defrag --compact 0', typing('n'))).toMatchObject({ code: 7, stdout: '' })
+  expect(await tsctl('defrag --compact 0 --yes', typing('n'))).toMatchObject({
+    stdout: expect.stringMatching(/^compacted revision 6\nFinished/),
+    stderr: expect.stringContaining('lacks revisions 3 to 6'),
+  })
+})
+
 test('only a compaction that removes what a stopped backup lacks warns, and only --keep asks', async () => {
   await fallBehind({ ageMs: 3_600_000 })
   const warned = (revisions: string) => ({

@@ -82,6 +82,7 @@ export const maintenanceScenarios: readonly Scenario[] = [
   },
   defragCluster('defrag --cluster'),
   defragCluster('defrag --cluster --rolling'),
+  defragCluster('defrag --cluster --compact 0 --disarm'),
   {
     name: 'disarming an alarm',
     commands: ['alarm list', 'alarm disarm'],

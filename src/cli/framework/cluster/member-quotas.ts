@@ -3,8 +3,8 @@
 
 import type { MemberView } from '../../../health/cluster-view.js'
 import { type MemberQuotas, quotasOf } from '../../../health/database-space.js'
-import { readMemberMetrics } from '../../framework/cluster/member-metrics.js'
-import type { CommandContext } from '../../framework/command.js'
+import type { CommandContext } from '../command.js'
+import { readMemberMetrics } from './member-metrics.js'
 
 export async function readQuotas(
   ctx: CommandContext,
