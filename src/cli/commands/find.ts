@@ -89,7 +89,7 @@ export const findCommand = defineCommand({
       lease: lease === undefined ? undefined : parseLeaseId(lease),
     }
     const directory = { prefix: argToBytes(prefix), separator: search.separator }
-    const { null: endsWithNul, long: isLong = false, sortBy: order, limit } = flags
+    const { null: endsWithNul, long: isLong, sortBy: order, limit } = flags
     checkDeletedFlags(flags)
     if (flags.includeLeased && !flags.deleted) {
       throw new UsageError('--include-leased needs --deleted')
@@ -106,7 +106,9 @@ export const findCommand = defineCommand({
     return { columns: (await import('./find/deleted.js')).deletedColumns(columns, false) }
   },
   async run(ctx, options) {
-    const { directory, endsWithNul, isLong, order, limit } = options
+    const { directory, endsWithNul, order, limit } = options
+    const isForReading = ctx.isTerminal && ['simple', 'table'].includes(ctx.outputFormat)
+    const isLong = options.isLong ?? (order === 'size' && isForReading && !endsWithNul)
     if (endsWithNul && ctx.outputFormat === tabSeparated) {
       throw new UsageError(
         '-0 prints only keys, so it cannot be used with --columns or --count-only',

@@ -3,7 +3,6 @@
 
 import type { Connection } from '../../connection/connect.js'
 import { errorMessage } from '../../platform/error-message.js'
-import type { LeaseLeasesResponse } from '../../protocol/etcd/gen/rpc.js'
 import { parseDecimalInt64, ValueError } from '../framework/arguments/flag-values.js'
 import { durationToSeconds } from '../framework/arguments/ttl-argument.js'
 import {
@@ -67,8 +66,7 @@ export const leaseCommand = defineGroup({
     rows: { kind: 'leaseList' },
     async run(ctx) {
       const response = await connectAndCall(ctx, ({ lease }, options) => lease.leaseLeases(options))
-      const details = await fetchNamedDetails(ctx, response)
-      await ctx.print({ kind: 'leaseList', response, details })
+      await (await import('./lease/list.js')).printLeases(ctx, response)
     },
   }),
   revoke: subcommand('Revokes a lease and deletes its keys', {
@@ -111,16 +109,6 @@ async function withErrorPrefix<T>(prefix: string, call: () => Promise<T>): Promi
   } catch (error) {
     throw new CommandError(`${prefix} (${errorMessage(error)})`, { cause: error })
   }
-}
-
-/** The list has only IDs, so any other column costs a request for each lease. */
-async function fetchNamedDetails(ctx: CommandContext, { leases }: LeaseLeasesResponse) {
-  const named = await ctx.namedColumns()
-  if ([...named].every((name) => name === 'id')) return undefined
-  const { fetchLeases } = await import('../../connection/lease/lease-lookup.js')
-  const ids = leases.map(({ ID }) => ID)
-  const call = ctx.commandTimeout()
-  return fetchLeases(await ctx.connect(), ids, { call, withKeys: named.has('keys') })
 }
 
 /**

@@ -172,13 +172,7 @@ export const userCommand = defineGroup({
   list: subcommand('Prints the names of all users', {
     options: refuseArgs('user list command requires no arguments'),
     rows: { kind: 'userList' },
-    async run(ctx) {
-      const { auth } = await ctx.connect()
-      await ctx.print({
-        kind: 'userList',
-        response: await auth.userList(ctx.commandTimeout()),
-      })
-    },
+    run: async (ctx) => (await import('./user/list.js')).listUsers(ctx),
   }),
   passwd: subcommand('Changes the password of a user', {
     declareArgs: (command) =>

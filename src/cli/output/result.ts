@@ -58,6 +58,10 @@ export type Result =
       kind: 'leaseList'
       response: rpc.LeaseLeasesResponse
       details?: ReadonlyMap<string, rpc.LeaseTimeToLiveResponse> | undefined
+      /** Whether the remaining time and the first keys are among the default columns. */
+      showsDetails?: boolean
+      /** Whether the rows are sorted, and times have units. */
+      isTerminalTable?: boolean
     }
   | { kind: 'memberList'; response: rpc.MemberListResponse }
   /**
@@ -106,7 +110,14 @@ export type Result =
    * around them is the same in all formats.
    */
   | { kind: 'userDetail'; user: string; roles: readonly RoleResponse[] }
-  | { kind: 'userList'; response: rpc.AuthUserListResponse }
+  | {
+      kind: 'userList'
+      response: rpc.AuthUserListResponse
+      /** The roles of each user, if a column needs them. */
+      roles?: ReadonlyMap<string, readonly string[]> | undefined
+      /** Whether the roles are among the default columns. */
+      showsRoles?: boolean
+    }
   | { kind: 'userPasswd'; response: rpc.AuthUserChangePasswordResponse }
   | { kind: 'userGrantRole'; response: rpc.AuthUserGrantRoleResponse; user: string; role: string }
   | { kind: 'userRevokeRole'; response: rpc.AuthUserRevokeRoleResponse; user: string; role: string }

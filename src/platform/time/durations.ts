@@ -8,13 +8,22 @@ export const minuteMs = 60_000
 export const hourMs = 3_600_000
 export const dayMs = 86_400_000
 
+const remainder = (value: number): string => String(value % 60).padStart(2, '0')
+
 /** Formats a duration with at most two units, such as `90 s` or `2 h 05 min`. */
 export function formatDuration(seconds: number): string {
   if (seconds < 120) return `${seconds} s`
   const minutes = Math.floor(seconds / 60)
-  const remainder = (value: number): string => String(value % 60).padStart(2, '0')
   if (minutes < 120) return `${minutes} min ${remainder(seconds)} s`
   return `${Math.floor(minutes / 60)} h ${remainder(minutes)} min`
+}
+
+/** Formats whole seconds for a table, such as `45s`, `4m05s` or `23h59m`. */
+export function formatShortDuration(seconds: number): string {
+  if (seconds < 60) return `${seconds}s`
+  const minutes = Math.floor(seconds / 60)
+  if (minutes < 60) return `${minutes}m${remainder(seconds)}s`
+  return `${Math.floor(minutes / 60)}h${remainder(minutes)}m`
 }
 
 /** Formats an estimate in its largest unit that gives at least 2, such as `40 minutes`. */

@@ -233,7 +233,7 @@ $ tsctl lease timetolive 32695410dcc0ca06 --keys
 * An expired lease prints "already expired", and the exit code is 0.
 
 # lease list
-Prints the IDs of all leases.
+Prints the IDs of all leases. On a terminal, -w table adds the remaining time and the first keys.
 - list all leases
 $ tsctl lease list
 - show the TTL that each lease was granted, and its keys

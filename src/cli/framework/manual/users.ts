@@ -125,10 +125,12 @@ Prints the roles of a user.
 $ tsctl user get ann --detail
 
 # user list
-Prints the names of all users.
+Prints the names of all users. On a terminal, -w table adds their roles.
 - list all users
 < tsctl user add ann:secret
 $ tsctl user list
+- include their roles
+$ tsctl user list --columns user,roles -w jsonl
 
 # user passwd
 Changes a user's password. It prompts for the password or, with --interactive=false, reads it from

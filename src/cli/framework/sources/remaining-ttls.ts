@@ -1,6 +1,6 @@
 // This module implements the column `ttl` of keys, which is the time that a key's lease has left.
 import type { Connection } from '../../../connection/connection.js'
-import { fetchLeases } from '../../../connection/lease/lease-lookup.js'
+import { fetchEach } from '../../../connection/fetch-each.js'
 import type { Column } from '../../output/columns/column.js'
 import { type Batches, filterBatches } from '../../output/row-list.js'
 import type { RowSelection } from '../../output/selection/select-rows.js'
@@ -54,7 +54,9 @@ export class RemainingTtls {
         const part = rows.slice(start, start + batchRowsMax)
         const leases = new Set(part.map(({ lease }) => lease))
         const ids = [...leases].filter((id) => id !== 0n && !this.#secondsByLease.has(id))
-        for (const [id, { TTL }] of await fetchLeases(connection, ids.map(String), { call })) {
+        const fetchLease = (ID: string) =>
+          connection.lease.leaseTimeToLive({ ID, keys: false }, call)
+        for (const [id, { TTL }] of await fetchEach(ids.map(String), fetchLease)) {
           // The TTL is -1 if the lease has ended since its key was read.
           this.#secondsByLease.set(BigInt(id), Math.max(0, Number(TTL)))
         }

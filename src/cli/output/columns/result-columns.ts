@@ -3,6 +3,7 @@
 // The tables for `member list`, the endpoint commands, `snapshot status` and `snapshot hashkv`
 // match those of etcdctl. etcdctl rejects `-w table` for the other commands, but tsctl provides a
 // table wherever one makes sense.
+import { formatShortDuration } from '../../../platform/time/durations.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import type { Permission } from '../../../protocol/etcd/gen/auth.js'
 import type {
@@ -179,9 +180,12 @@ const definitions: {
     rows: ({ response }) => [response],
   }),
   leaseList: table({
-    columns: () => leaseListColumns,
-    rows: ({ response, details }) =>
-      response.leases.map(({ ID }) => ({ ID, detail: details?.get(ID) })),
+    columns: (result) => leaseListColumns(result),
+    rows({ response, details, isTerminalTable }) {
+      const rows = response.leases.map(({ ID }) => ({ ID, detail: details?.get(ID) }))
+      // etcd sorts by expiry, which changes with every renewal.
+      return isTerminalTable ? rows.sort((a, b) => Number(BigInt(a.ID) - BigInt(b.ID))) : rows
+    },
     withRows: (result, leases) => withResponse(result, { leases }),
   }),
   alarm: table({
@@ -199,7 +203,13 @@ const definitions: {
     rows: ({ role, response }) => permissionRows(role, response),
   }),
   userList: table({
-    columns: () => [textColumn('user', (user: string) => user)],
+    columns: ({ roles, showsRoles }) => [
+      textColumn('user', (user: string) => user),
+      {
+        ...columnOfPart(rolesColumn, (user: string) => roles?.get(user)),
+        isNamedOnly: !showsRoles,
+      },
+    ],
     rows: ({ response }) => response.users,
     withRows: (result, users) => withResponse(result, { users }),
   }),
@@ -317,13 +327,40 @@ interface LeaseRow {
   detail: LeaseTimeToLiveResponse | undefined
 }
 
-const leaseListColumns: readonly Column<LeaseRow>[] = [
-  leaseIdColumn,
-  ...[...timeToLiveColumns.slice(1), keysColumn].map((column) => ({
-    ...columnOfPart(column, ({ detail }: LeaseRow) => detail),
-    isNamedOnly: true,
-  })),
-]
+function leaseListColumns({
+  showsDetails,
+  isTerminalTable,
+}: Partial<ResultOf<'leaseList'>>): readonly Column<LeaseRow>[] {
+  const times = timeToLiveColumns.slice(1)
+  const columns = isTerminalTable
+    ? [...times.map(withTimeUnits), sortedKeysColumn(showsDetails ? leaseKeysMax : Infinity)]
+    : [...times, keysColumn]
+  return [
+    leaseIdColumn,
+    ...columns.map((column) => ({
+      ...columnOfPart(column, ({ detail }: LeaseRow) => detail),
+      isNamedOnly: !showsDetails || column.name === 'grantedTtl',
+    })),
+  ]
+}
+
+const withTimeUnits = (column: Column<LeaseTimeToLiveResponse>): typeof column => ({
+  ...column,
+  cell: (lease) =>
+    isExpired(lease) ? column.cell?.(lease) : formatShortDuration(Number(column.value(lease))),
+})
+
+/** Kubernetes attaches up to a thousand keys to a lease, which would push the others off screen. */
+const leaseKeysMax = 5
+
+/** etcd returns the keys in random order. */
+const sortedKeysColumn = (countMax: number): typeof keysColumn => ({
+  ...keysColumn,
+  cell({ keys }) {
+    const first = keys.toSorted(Buffer.compare).slice(0, countMax)
+    return keys.length > countMax ? [...first, `and ${keys.length - countMax} more`] : first
+  },
+})
 
 const alarmColumns: readonly Column<AlarmMember>[] = [
   { name: 'memberId', kind: idKind, value: ({ memberID }) => hexId(memberID) },
@@ -370,13 +407,15 @@ type UserRoleRow = PermissionRow & { user: string }
 const permissionRows = (role: string, response: AuthRoleGetResponse): readonly PermissionRow[] =>
   rolePermissions(role, response).map((permission) => ({ role, permission }))
 
+const rolesColumn: Column<readonly string[]> = {
+  name: 'roles',
+  kind: listKind,
+  isLeftAligned: true,
+  value: (roles) => roles,
+  cell: (roles) => roles.map((role) => displayText(Buffer.from(role))),
+}
+
 const userColumns: readonly Column<{ user: string; roles: readonly string[] }>[] = [
   textColumn('user', ({ user }) => user),
-  {
-    name: 'roles',
-    kind: listKind,
-    isLeftAligned: true,
-    value: ({ roles }) => roles,
-    cell: ({ roles }) => roles.map((role) => displayText(Buffer.from(role))),
-  },
+  columnOfPart(rolesColumn, ({ roles }) => roles),
 ]
