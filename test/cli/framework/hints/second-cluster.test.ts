@@ -16,7 +16,7 @@ test.each(['copy /a /b --to', 'make-mirror'])(
     await using full = await startServer({ limits: { quotaBytes: 1 } })
     await tsctl(source, 'put', '/a/k', 'v')
     const stderr = await tsctl(source, ...line.split(' '), full.endpoint)
-    expect(stderr).toContain(`tsctl --endpoints ${full.endpoint} compaction`)
+    expect(stderr).toContain(`tsctl --endpoints ${full.endpoint} defrag --cluster --compact`)
     expect(stderr).not.toContain(source.endpoint)
   },
 )
