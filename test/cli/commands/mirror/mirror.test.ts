@@ -157,7 +157,7 @@ test('the advice for a full destination does not change the source', async () =>
   const { source, destination, mirror } = await startMirroredServers({ quotaBackendBytes: 1 })
   await source.put('/app/a')
   const output = await mirror('reset /app')
-  expect(output).toContain(`tsctl --endpoints ${destination.url} compaction`)
+  expect(output).toContain(`tsctl --endpoints ${destination.url} defrag --cluster --compact`)
   expect(output).not.toContain(source.url)
 })
 
