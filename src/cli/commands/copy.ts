@@ -103,6 +103,7 @@ export const copyCommand = defineCommand({
   },
   formats: planFormats,
   outcome: planRows,
+  effect: 'prune',
   async run(ctx, options) {
     if (options.move) return moveKeys(ctx, options)
     const { onlyNew, prune, leases, force } = options

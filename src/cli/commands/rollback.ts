@@ -100,6 +100,7 @@ export const rollbackCommand = defineCommand({
   },
   formats: (options) => (options.to === undefined ? 'any' : planFormats(options)),
   outcome: planRows,
+  effect: 'prune',
   async run(ctx, options) {
     const { directory, to, leases } = options
     if (to === undefined) return refuseWithoutMoment(ctx, directory.prefix)

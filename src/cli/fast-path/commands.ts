@@ -59,8 +59,8 @@ export async function parseFastCommand(
   const isEmptySetting = (name: string): boolean =>
     name.includes('CTL_') && environment.env[name] === ''
   if (variable === 'all' && Object.keys(environment.env).some(isEmptySetting)) return undefined
-  // A key that begins with a typographic dash may be a pasted flag.
-  if (/^[\u2010-\u2212\uff0d]/.test(parsed.positionals[1] ?? '')) return undefined
+  // An argument that begins with a typographic dash or space may be a pasted flag.
+  if (args.some((arg) => /^[\u00a0\u2010-\u2212\u3000\uff0d]/.test(arg))) return undefined
   // `put KEY @FILE` must fail before it writes.
   if (isStrict && parsed.positionals[2]?.startsWith('@')) return undefined
   const target = await findTarget({ ...parsed, isRead: call.isRead, isStrict }, environment)

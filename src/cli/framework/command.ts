@@ -338,7 +338,7 @@ export type DeclaredRows = (
   readonly isSimpleText?: boolean
 }
 
-type KeyEffect = 'read' | 'store' | 'delete' | 'grant' | 'acquire'
+type KeyEffect = 'read' | 'store' | 'delete' | 'prune' | 'grant' | 'acquire'
 
 const countFlagHelp = {
   'count-only': 'print only the number of rows',

@@ -57,6 +57,9 @@ export function createSelection(ctx: CommandContext, { where = [], ...patterns }
 }
 
 function createKeyMatcher({ name, regex }: Selectors): (kv: KeyValueView) => boolean {
+  // `^$prefix` and `old|$name` match every key if their variable is unset.
+  if (regex !== undefined && /^[$()^]*$|^\^?\||(?<!\\)\|[$^]?$/.test(regex))
+    throw new UsageError(describeEmpty('--regex or one of its alternatives'))
   try {
     const patterns = {
       name: name ? parseGlob(name) : undefined,

@@ -227,7 +227,13 @@ export const strictFlag: GlobalFlag = {
     false,
     'exit with code 1 at a likely mistake; --strict=all also refuses dangerous lines',
   ),
-  parse: (text) => (text.toLowerCase() === 'all' ? 'all' : parseBool(text)),
+  parse(text) {
+    try {
+      return text.toLowerCase() === 'all' ? 'all' : parseBool(text)
+    } catch {
+      throw new ValueError('must be true, false or all')
+    }
+  },
 }
 
 export const globalFlags: readonly GlobalFlag[] = [

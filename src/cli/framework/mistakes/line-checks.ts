@@ -63,8 +63,11 @@ export function rangeOf(line: CheckedLine) {
   return { key, end, hasRangeFlag: line.values.prefix === true || line.values.fromKey === true }
 }
 
-/** Matches a flag whose hyphens a word processor, a web page or an input method has replaced. */
-const pastedFlagPattern = /^[\u2010-\u2015\u2212\uff0d][^=]*/
+/**
+ * Matches a flag whose hyphens, or the space before which, a word processor, a web page or an input
+ * method has replaced.
+ */
+const pastedFlagPattern = /^([\u2010-\u2015\u2212\uff0d]|[\u00a0\u3000]-)[^=]*/
 const dashPattern = /[\u2010-\u2015\u2212\uff0d]/g
 
 function findPastedFlag(line: CheckedLine): LineMistake | undefined {
@@ -72,12 +75,12 @@ function findPastedFlag(line: CheckedLine): LineMistake | undefined {
   for (const [index, arg] of line.positionals.slice(0, line.positionalsBeforeSeparator).entries()) {
     const typed = pastedFlagPattern.exec(arg)?.[0]
     const argument = line.declaredArgs[index]
-    if (typed === undefined || argument === undefined || kindOf(argument) !== 'key') continue
-    const name = typed.replace(dashPattern, '-').replace(/^-+/, '')
+    if (typed === undefined || argument === undefined || index === childIndex(line)) continue
+    const name = typed.trimStart().replace(dashPattern, '-').replace(/^-+/, '')
     const flag = line.flags.find((it) => it.name === name || it.short === name)
     if (flag === undefined) continue
-    const problem = `${typed} begins with a typographic dash, so it is read as a key`
-    const text = `${problem}; type --${flag.name}, or put \`--\` before such a key`
+    const problem = `${typed} begins with a typographic dash or space, so it is no flag`
+    const text = `${problem}; type --${flag.name}, or put \`--\` before such an argument`
     // Such an end sorts after every ASCII key.
     if (index === rangeEndIndex(line)) throw new UsageError(text)
     return { text, level: 'all', shown: 'onTerminal' }
@@ -134,7 +137,12 @@ function findEmptySubject(line: CheckedLine): LineMistake | undefined {
   const { effect, positionals, values } = line
   if (effect === 'acquire' && positionals[0] === '')
     return { text: describeEmpty('the name'), shown: 'ifRefused' }
-  if ((effect !== 'delete' && effect !== 'grant') || values.dryRun) return undefined
+  if (values.dryRun) return undefined
+  if (effect === 'prune' && values.prune && positionals[0] === '') {
+    const acceptedBy = line.flags.some(({ name }) => name === 'force') ? 'force' : undefined
+    return { text: describeEmpty('the prefix'), level: 'all', shown: 'ifRefused', acceptedBy }
+  }
+  if (effect !== 'delete' && effect !== 'grant') return undefined
   const { key, end, hasRangeFlag } = rangeOf(line)
   if (key !== '' || !(hasRangeFlag || end)) return undefined
   const text = describeEmpty(end || values.fromKey ? 'the start of the range' : 'the prefix')

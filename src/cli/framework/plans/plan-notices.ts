@@ -118,8 +118,8 @@ export async function reportSkipped(
 async function isExpectedSkip(plan: PlanSides, reason: SkipReason): Promise<boolean> {
   const { isRollback = false, destination } = plan
   if (reason !== 'leasedWrite') return reason === 'leasedDeletion' && isRollback
-  const connection = isRollback ? destination.connection : plan.source?.liveCluster?.connection
-  if (connection === undefined) return false
+  // The lease of a key in a file can be alive only in the destination.
+  const { connection } = plan.source?.liveCluster ?? destination
   const { LiveLeases } = await import('../../../data/keyspace/plans/kept-leases.js')
   const liveLeases = new LiveLeases({ connection, call: destination.call })
   for await (const batch of plan.changes()) {

@@ -48,6 +48,13 @@ function createExclusion<Row>(
   if (wantsEqual) return undefined
   const text = `${bytes}`
   const readings = otherReadings(`${argument}`, { column, columns }, undefined)
+  // A space alone separates no items, because `not done` does not mean `done`.
+  const items = text
+    .split(/[\n\t,;|()[\]{}"']/)
+    .map((it) => it.trim())
+    .filter(Boolean)
+  const isMeant = (actual: string): boolean =>
+    items.includes(actual) || isMistyped(actual, text) || matchesAsPattern({ text, actual })
   let hasEqualRow = false
   let sameWord: string | undefined
   /** Unlike `sameWord`, this counts as another word if some row has the exact text. */
@@ -63,9 +70,8 @@ function createExclusion<Row>(
       const texts = (itemsOf(value, column) ?? [value]).map((it) => `${fieldText(it)}`)
       sameWord ??= texts.find((actual) => isSameWord(actual, text))
       if (hasEqualRow) return
-      similarWord ??= readings.some((it) => !it.holds(row))
-        ? texts.join()
-        : texts.find((actual) => isMistyped(actual, text) || matchesAsPattern({ text, actual }))
+      similarWord ??=
+        texts.find(isMeant) ?? (readings.some((it) => !it.holds(row)) ? texts[0] : undefined)
     },
     describeProblem(): string | undefined {
       const field = fields.spellingOf(column.name)

@@ -9,9 +9,12 @@ const normalize = (text: string): string =>
   text
     .normalize('NFC')
     .toLowerCase()
-    .replace(/\s|(?<=\D)[_-]/g, '')
+    .replace(/\s|(?<=\D)[_-]|(?<=^-?\d+)\.0+$/g, '')
 
-/** Returns whether two texts differ at most in letter case, spacing or Unicode form. */
+/**
+ * Returns whether two texts differ at most in letter case, spacing, Unicode form or a number's
+ * `.0`.
+ */
 export const isSameWord = (first: string, second: string): boolean =>
   normalize(first) === normalize(second)
 
@@ -22,6 +25,8 @@ export function isMistyped(first: string, second: string): boolean {
   if (long.length < mistypedLengthMin || !/^\p{LC}+$/u.test(short + long)) return false
   let at = 0
   while (short[at] === long[at]) at++
+  // Few people mistype the first letter, and it separates words such as `locked` and `blocked`.
+  if (at === 0) return false
   if (short.slice(at) === long.slice(at + 1)) return true
   if (short.slice(at) === `${long[at + 1]}${long[at]}${long.slice(at + 2)}`) return true
   // A last letter may number the items of a series, as in `workerA`.

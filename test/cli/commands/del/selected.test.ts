@@ -93,6 +93,7 @@ const jobs = [{ state: 'done' }, { state: 'running' }, { state: 'Queued' }, { st
 
 test.each([
   ['--name [01]', '/j/2 /j/3'],
+  ['--regex (|x)0$', '/j/1 /j/2 /j/3'],
   ['--name /j/3', '/j/0 /j/1 /j/2'],
   ['--regex [012]$ --where value.state!=running', '/j/1 /j/3'],
   ['--where value.state!=queued --where value.state!=Queued', '/j/2 /j/3'],
@@ -107,16 +108,26 @@ test.each([
 })
 
 test.each([
-  ...['Running', 'runing', '"running"', 'run*', 'running,done', 'queued'].map((text) => [
-    `--where value.state!=${text}`,
-    /^4 .*also selects/,
-  ]),
+  ...[
+    'Running',
+    'runing',
+    '"running"',
+    'run*',
+    'running,done',
+    'running\ndone',
+    '["running"]',
+    'queued',
+  ].map((text) => [`--where value.state!=${text}`, /^4 .*also selects/]),
   ['--where value.stat!=running', /^4 .*one has "state"/],
   ['--where state=done', /^4 /],
-  ...['--where value.state=', '--where value.state!=', '--name=', '--regex='].map((it) => [
-    it,
-    /^128 .*is empty/,
-  ]),
+  ...[
+    '--where value.state=',
+    '--where value.state!=',
+    '--name=',
+    '--regex=',
+    '--regex ^',
+    '--regex old|',
+  ].map((it) => [it, /^128 .*is empty/]),
   ['--regex (', /^128 /],
   ['--regex 0 --regex .', /only one pattern/],
   ['--name * --prev-kv', /^128 /],

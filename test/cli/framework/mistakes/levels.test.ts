@@ -68,6 +68,8 @@ type Case = [line: string, notice: string, options?: RunOptions]
 
 const silent: Case[] = [
   ["del '' --prefix", 'shell variable'],
+  ["rollback '' --from 1 --prune --yes", 'shell variable'],
+  ["copy '' --from DIR/s.db --prune --yes", 'shell variable'],
   ["del '' --from-key", 'shell variable'],
   [`txn --then 'del "" --prefix'`, 'shell variable'],
   ["role grant-permission app read '' --prefix", 'shell variable'],
@@ -91,6 +93,7 @@ const warnedOnTerminal: Case[] = [
   ['get /app/ --snapshot DIR/s.db', 'is below /app/'],
   ['history /app/*', 'not a wildcard'],
   ['diff /app/* /other/*', 'not a wildcard'],
+  ['put /app/a –if-absent', 'typographic dash'],
   ['copy /app –dry-run', 'typographic dash'],
   ['import DIR/none.jsonl', 'has no keys'],
 ]
@@ -189,6 +192,15 @@ test('a rollback that would omit a key whose lease is alive is still refused', a
   expect(lastLine(await tsctl('1', `rollback /held --from ${revision}`))).toContain('--leases skip')
 })
 
+test('an import skips a key whose lease has ended', async () => {
+  const lease = await outputOf('', 'lease grant 6000 --columns id')
+  await outputOf('', `put /app/leased 1 --lease ${lease}`)
+  const stdin = await outputOf('', 'export /app')
+  await outputOf('', `lease revoke ${lease}`)
+  await outputOf('', 'del /app/a')
+  expect(await outputOf('all', 'import -', { stdin })).toBe('1 written, 0 deleted\n')
+})
+
 describe('without --strict, except under the name etcdctl', () => {
   const asEtcdctl = () => ({ program: 'etcdctl', env: { ETCDCTL_ENDPOINTS: server.endpoint } })
 
@@ -196,6 +208,7 @@ describe('without --strict, except under the name etcdctl', () => {
     ['status admin --timeout 30s', '--context NAME'],
     ['del /app/ –prefix --range', 'type --prefix'],
     ['get /app/ —from‑key', 'type --from-key'],
+    ["get /app/ '\u00a0--prefix'", 'type --prefix'],
     ['get /app/ –w json', 'type --write-out'],
     ['role grant-permission app read /app/ ––prefix=true', 'type --prefix'],
     ["txn --then 'get /app/ –prefix'", 'type --prefix'],
