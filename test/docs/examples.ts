@@ -46,3 +46,27 @@ function inputLinesOf(block: string): string[] {
   }
   return lines
 }
+
+/**
+ * Grants the lease with the fixed ID that the examples use, because the ID from `lease grant` is
+ * unpredictable.
+ */
+export async function grantExampleLease(endpoint: string): Promise<void> {
+  const body = JSON.stringify({ ID: String(0x32695410dcc0ca06n), TTL: 3600 })
+  await fetch(`http://${endpoint}/v3/lease/grant`, { method: 'POST', body })
+}
+
+/**
+ * Joins the lines that form one command: continuations after a backslash, and a here-document up to
+ * the line END.
+ */
+export function joinCommandLines(lines: readonly string[]): string[] {
+  const commands: string[] = []
+  let isOpen = false
+  for (const line of lines) {
+    if (isOpen) commands.push(`${commands.pop()}\n${line}`)
+    else commands.push(line)
+    isOpen = line.endsWith('\\') || (line !== 'END' && /<<END/.test(commands.at(-1) ?? ''))
+  }
+  return commands
+}

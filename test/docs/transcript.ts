@@ -2,6 +2,7 @@
 // Each page gets its own server and an empty directory, so that its examples are reproducible. A
 // line that is a single tsctl command runs in this process, which is much faster; other lines run
 // in a shell.
+
 import { spawn } from 'node:child_process'
 import { mkdtemp, rm, symlink } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -9,6 +10,7 @@ import path from 'node:path'
 import { run } from '../cli/framework/run.js'
 import { programFile } from '../support/programs/program.js'
 import { startEmbedded } from '../support/servers/embedded.js'
+import { grantExampleLease, joinCommandLines } from './examples.js'
 
 /**
  * Matches a tsctl command that needs no shell expansion and has no child command after ` -- `,
@@ -29,7 +31,7 @@ export async function recordTranscripts(
   await using server = await startEmbedded({
     config: { listenPeerUrls: ['http://127.0.0.1:0'], unsafeNoFsync: true },
   })
-  await grantLease(server.endpoint)
+  await grantExampleLease(server.endpoint)
   const originalDir = process.cwd()
   const dir = await mkdtemp(path.join(tmpdir(), 'manual-'))
   try {
@@ -59,30 +61,6 @@ export async function recordTranscripts(
     process.chdir(originalDir)
     await rm(dir, { recursive: true, force: true })
   }
-}
-
-/**
- * Grants the lease with the fixed ID that the examples use, because the ID from `lease grant` is
- * unpredictable.
- */
-async function grantLease(endpoint: string): Promise<void> {
-  const body = JSON.stringify({ ID: String(0x32695410dcc0ca06n), TTL: 3600 })
-  await fetch(`http://${endpoint}/v3/lease/grant`, { method: 'POST', body })
-}
-
-/**
- * Joins the lines that form one command: continuations after a backslash, and a here-document up to
- * the line END.
- */
-function joinCommandLines(lines: readonly string[]): string[] {
-  const commands: string[] = []
-  let isOpen = false
-  for (const line of lines) {
-    if (isOpen) commands.push(`${commands.pop()}\n${line}`)
-    else commands.push(line)
-    isOpen = line.endsWith('\\') || (line !== 'END' && /<<END/.test(commands.at(-1) ?? ''))
-  }
-  return commands
 }
 
 const withFinalNewline = (text: string): string =>

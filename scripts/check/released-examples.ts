@@ -1,0 +1,91 @@
+// This script runs the examples in the last release's manual and help with that release and with
+// this build, with and without TSCTL_STRICT=1. It exits with 1 if a line succeeds only there.
+import '../../test/support/s3/aws-isolation.mjs'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtemp, readdir, readFile, rm, symlink } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { findLastRelease } from '../../bench/harness/last-release.js'
+import type { ManualPage } from '../../src/cli/framework/manual/page.js'
+import { findExamples, grantExampleLease, joinCommandLines } from '../../test/docs/examples.js'
+import { isolatedEnvironment } from '../../test/support/runner/isolated-environment.mjs'
+import { startEmbedded } from '../../test/support/servers/embedded.js'
+
+/** Returns the commands of each page. */
+async function readExamples(checkout: string): Promise<string[][]> {
+  const help = pathToFileURL(path.join(checkout, 'src/cli/framework/manual/pages.ts'))
+  const pages: Record<string, ManualPage> = (await import(help.href)).pages
+  const scripts = Object.values(pages).map(({ examples = [] }) =>
+    examples.flatMap((it) => (it.skipReason ? [] : [...it.setupCommands, ...it.commands])),
+  )
+  const docs = path.join(checkout, 'docs')
+  for (const name of ['../README.md', ...(await readdir(docs, { recursive: true }))]) {
+    // The reference of the commands repeats the help.
+    if (!name.endsWith('.md') || path.basename(name) === 'commands.md') continue
+    const examples = findExamples(await readFile(path.join(docs, name), 'utf8'))
+    scripts.push(examples.flatMap(({ input }) => input))
+  }
+  return scripts.filter((lines) => lines.length > 0).map(joinCommandLines)
+}
+
+/** The addresses of the examples become closed ports of this machine. */
+const toLoopback = (command: string): string =>
+  command.replace(/10\.0\.0\.(\d):\d+/g, '127.0.0.1:$1')
+
+/** Returns the exit code of each command. The context `prod` names a second server. */
+async function runExamples(
+  commands: readonly string[],
+  { checkout, strict }: { checkout: string; strict: string },
+) {
+  const config = { listenPeerUrls: ['http://127.0.0.1:0'], unsafeNoFsync: true }
+  await using server = await startEmbedded({ config })
+  await using prod = await startEmbedded({ config: { ...config, initialClusterToken: 'prod' } })
+  await grantExampleLease(server.endpoint)
+  const home = await mkdtemp(path.join(tmpdir(), 'examples-'))
+  try {
+    await symlink(path.join(checkout, 'dist/bin/tsctl'), path.join(home, 'tsctl'))
+    const env = {
+      ...isolatedEnvironment({ home, inherit: ['AWS_EC2_METADATA_DISABLED', 'AWS_ENDPOINT_URL'] }),
+      PATH: `${home}:${process.env.PATH}`,
+      ETCDCTL_ENDPOINTS: server.endpoint,
+      TSCTL_STRICT: strict,
+    }
+    const script = [
+      'tsctl context set staging',
+      'ETCDCTL_ENDPOINTS= tsctl context use staging',
+      `tsctl context set prod --endpoints ${prod.endpoint}`,
+      ...commands.map((command) => `${toLoopback(command)}\necho $? >> ~/.codes`),
+    ].join('\n')
+    await once(spawn('bash', ['-c', script], { env, cwd: home, stdio: 'ignore' }), 'exit')
+    return (await readFile(path.join(home, '.codes'), 'utf8')).trim().split('\n')
+  } finally {
+    await rm(home, { recursive: true, force: true })
+  }
+}
+
+const release = findLastRelease()
+if (release === undefined) throw new Error('this clone lacks the last release')
+let successCount = 0
+let regressionCount = 0
+for (const commands of await readExamples(release.folder)) {
+  for (const strict of ['', '1']) {
+    const [before = [], after = []] = await Promise.all(
+      [release.folder, path.join(import.meta.dirname, '../..')].map((checkout) =>
+        runExamples(commands, { checkout, strict }),
+      ),
+    )
+    for (const [index, command] of commands.entries()) {
+      if (before[index] !== '0') continue
+      successCount++
+      if (after[index] === '0') continue
+      regressionCount++
+      console.log(`exit code ${after[index]}: TSCTL_STRICT=${strict} ${command}`)
+    }
+  }
+}
+console.log(
+  `${successCount} lines succeed in ${release.name}; ${regressionCount} of them fail here`,
+)
+process.exitCode = regressionCount > 0 || successCount === 0 ? 1 : 0
