@@ -12,9 +12,9 @@ import {
   listEndpoints,
   withEndpoint,
 } from '../framework/cluster/endpoints.js'
+import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
 import {
   type CommandContext,
-  CommandError,
   CommandExit,
   defineCommand,
   UsageError,
@@ -96,30 +96,34 @@ async function runRolling(ctx: CommandContext, options: DefragOptions): Promise<
   const { requireHealthyMembers, runRollingDefrag } = await import('./defrag/rolling.js')
   // A compaction cannot be undone, so a run that will be refused must not begin with one.
   if (options.compact !== undefined) await requireHealthyMembers(ctx)
-  await runRollingDefrag(ctx, await compactIfRequested(ctx, options))
+  const threshold = await compactIfRequested(ctx, options)
+  await runRollingDefrag(ctx, threshold).catch(explainActiveAlarm(ctx, options))
   if (options.disarm) await (await import('./defrag/disarm.js')).disarmNoSpace(ctx)
 }
 
 async function runOnEndpoints(ctx: CommandContext, options: DefragOptions): Promise<void> {
-  if (options.disarm)
-    await (await import('../framework/cluster/single-cluster.js')).requireSingleCluster(ctx)
+  if (options.disarm) await requireSingleCluster(ctx, { ignoresCommandTimeout: true })
   const members = options.cluster ? await import('./defrag/reachable.js') : undefined
   const reachable = options.skipUnreachable && (await members?.listReachableEndpoints(ctx))
   const endpoints = reachable || (await listEndpoints(ctx, options))
   if (endpoints.some(({ target }) => !target)) await members?.refuseUnlistedMembers(ctx)
-  const failureCount = await defragmentEach(ctx, endpoints, await compactIfRequested(ctx, options))
-  if (failureCount > 0) {
-    if (!options.disarm) throw new CommandExit(ExitCode.failure)
-    throw new CommandError(
-      'no alarm was disarmed: not every member was defragmented; ' +
-        'if those that failed are not full, use `alarm disarm`',
-    )
-  }
+  const threshold = await compactIfRequested(ctx, options)
+  await defragmentEach(ctx, endpoints, threshold).catch(explainActiveAlarm(ctx, options))
   if (!options.disarm) return
   const { disarmNoSpace } = await import('./defrag/disarm.js')
   const ids = new Set(endpoints.map(({ target }) => target?.member.ID))
   await disarmNoSpace(ctx, ({ member }) => !ids.has(member.ID))
 }
+
+const explainActiveAlarm =
+  (ctx: CommandContext, { disarm }: DefragOptions) =>
+  (error: unknown): never => {
+    const advice =
+      'promote or remove a learner, which etcd cannot defragment, ' +
+      'and use --skip-unreachable without --rolling for a member that is down'
+    if (disarm) ctx.warning(`no alarm was disarmed, because a member has failed; ${advice}`)
+    throw error
+  }
 
 /** Returns the threshold of --min-free, which depends on the outcome. */
 async function compactIfRequested(
@@ -132,12 +136,12 @@ async function compactIfRequested(
   return minFree && { minFree, isAfterCompaction }
 }
 
-/** Returns the number of endpoints that have failed. */
+/** Continues after an endpoint has failed, and throws at the end. */
 async function defragmentEach(
   ctx: CommandContext,
   endpoints: readonly EndpointTarget[],
   threshold: Threshold | undefined,
-): Promise<number> {
+): Promise<void> {
   let failureCount = 0
   for (const target of endpoints) {
     if (threshold && !(await shouldDefragmentEndpoint(ctx, target, threshold))) continue
@@ -164,5 +168,5 @@ async function defragmentEach(
       ctx.writeStderr(`Failed to defragment etcd member[${endpoint}]. ${took}. (${reason})\n`)
     }
   }
-  return failureCount
+  if (failureCount > 0) throw new CommandExit(ExitCode.failure)
 }

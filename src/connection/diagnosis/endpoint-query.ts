@@ -179,7 +179,7 @@ async function fetchStatusAsUser(
   }
 }
 
-const isRefusedByLearner = (error: unknown): boolean =>
+export const isRefusedByLearner = (error: unknown): boolean =>
   isEtcdError(error instanceof ConnectionError ? error.cause : error, 'notSupportedForLearner')
 
 const anonymous = { user: undefined, token: undefined }

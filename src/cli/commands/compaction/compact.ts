@@ -24,7 +24,7 @@ export async function compact(
   { revision: requestedRevision, keep, physical, yes }: CompactionOptions,
   callOptions: CallOptions,
 ): Promise<bigint | undefined> {
-  await requireSingleCluster(ctx)
+  await requireSingleCluster(ctx, { ignoresCommandTimeout: physical })
   const connection = await ctx.connect()
   const { kv } = connection
   const revision =

@@ -74,7 +74,7 @@ export function shouldDefragment(
     return true
   }
   const mayBeStale = status?.version.startsWith('3.4.')
-  if (mayBeStale && isAfterCompaction) {
+  if (mayBeStale && isAfterCompaction && ('percent' in minFree || sizeBytes >= minFree.bytes)) {
     warnUnmeasured(ctx, name, 'etcd 3.4 does not report yet what the compaction has freed')
     return true
   }

@@ -8,14 +8,13 @@
 // defragment. If --min-free has skipped all others, the pause is unknown, and the leader transfers.
 
 import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
-import { hasNoId } from '../../../connection/diagnosis/endpoint-query.js'
+import { hasNoId, isRefusedByLearner } from '../../../connection/diagnosis/endpoint-query.js'
 import type { AssessedMember, ClusterHealth } from '../../../health/cluster-health.js'
 import { targetOf } from '../../../health/cluster-view.js'
 import { isVoter, nameOrId } from '../../../health/member-status.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { pause } from '../../../platform/time/pause.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
-import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { connectToMember } from '../../framework/cluster/member-endpoints.js'
 import { surveyHealth } from '../../framework/cluster/member-survey.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
@@ -70,8 +69,7 @@ export async function runRollingDefrag(ctx: CommandContext, threshold?: Threshol
       views = await waitForCatchUp(ctx, next)
       await ctx.write(formatMemberResult(next, views, tookMs))
     } catch (error) {
-      const isLearner = isEtcdError(error, 'notSupportedForLearner')
-      if (!isLearner) throw stoppedError(error, views, pendingIds)
+      if (!isRefusedByLearner(error)) throw stoppedError(error, views, pendingIds)
       skipped.push(memberName(next))
     }
     pendingIds.delete(next.member.ID)

@@ -17,12 +17,13 @@ export const probeTimeout: MemberTimeout = { timeoutMs: 1000 }
  */
 export async function requireSingleCluster(
   ctx: CommandContext,
+  timeout?: Pick<MemberTimeout, 'ignoresCommandTimeout'>,
 ): Promise<readonly EndpointIdentity[]> {
   const endpoints = await ctx.endpoints()
   if (endpoints.length < 2) return []
   const { identifyEndpoint } = await import('../../../connection/diagnosis/endpoint-query.js')
   const { createQueryDeps } = await import('./member-timeout.js')
-  const probeDeps = createQueryDeps(ctx, probeTimeout)
+  const probeDeps = createQueryDeps(ctx, { ...probeTimeout, ...timeout })
   const probes = await Promise.all(endpoints.map((it) => identifyEndpoint(it, probeDeps)))
   const problem = await describeMixedClusters(probes)
   if (problem !== undefined) throw new CommandError(`nothing was changed: ${problem}`)

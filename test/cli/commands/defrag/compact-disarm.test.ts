@@ -1,6 +1,8 @@
 // Tests the order of the steps of `defrag --compact --disarm`, and when it leaves the alarm active.
+
 import { describe, expect, test } from 'vitest'
 import type { CallOptions } from '../../../../src/connection/calls.js'
+import { ConnectionError } from '../../../../src/connection/errors.js'
 import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
 import {
   AlarmRequest_AlarmAction as Action,
@@ -36,10 +38,19 @@ function skippingClock(): Clock {
 /** Runs `defrag --cluster` on three fake members at revision 50. A fault names a member's ID. */
 async function runDefrag(
   flags: string,
-  { down = '', dying = '', failing = '', full = '', version = '3.7.0', mayCompact = true } = {},
+  {
+    down = '',
+    dying = '',
+    failing = '',
+    full = '',
+    learner = '',
+    version = '3.7.0',
+    mayCompact = true,
+  } = {},
 ) {
   const events: string[] = []
   const deadlines: unknown[] = []
+  const statusDeadlines: number[] = []
   const alarms = [
     { memberID: '1', alarm: AlarmType.NOSPACE },
     { memberID: '2', alarm: AlarmType.CORRUPT },
@@ -57,7 +68,8 @@ async function runDefrag(
       },
     },
     maintenance: {
-      async status() {
+      async status({ deadlineMs }: CallOptions) {
+        statusDeadlines.push(deadlineMs)
         if (ID === down) throw new Error('it is gone')
         const sizes = {
           dbSize: '999',
@@ -73,6 +85,8 @@ async function runDefrag(
       },
       async defragment() {
         if (ID === failing) throw new Error('disk error')
+        if (ID === learner)
+          throw new ConnectionError('no login', { cause: new EtcdError('notSupportedForLearner') })
         if (ID === dying) down = ID
         events.push(`defragment ${ID}`)
       },
@@ -88,7 +102,7 @@ async function runDefrag(
     connection: ({ endpoints }) => memberStub(endpoints[0]?.at(-1) ?? ''),
   })
   const eventsOf = (step: string) => events.filter((event) => event.startsWith(step))
-  return { code, stderr, events, eventsOf, deadlines }
+  return { code, stderr, events, eventsOf, deadlines, statusDeadlines }
 }
 
 const defragmentations = ['defragment 1', 'defragment 2', 'defragment 3']
@@ -115,7 +129,7 @@ describe.each(['--rolling=false', '--rolling'])('%s', (mode) => {
   })
 
   test.each([
-    [{ failing: '2' }, /disk error/],
+    [{ failing: '2' }, /(?=.*disk error).*no alarm was disarmed/s],
     [{ dying: '2' }, /m2 (is not healthy|cannot be read)/],
     [{ full: '2' }, /m2 is still over its quota/],
   ])('disarms nothing with %j', async (fault, message) => {
@@ -140,6 +154,23 @@ test('--rolling compacts nothing if a member is down', async () => {
     code: 1,
     events: [],
   })
+})
+
+test('--rolling continues after a learner that refuses the login, and names the remedy', async () => {
+  const { code, events, stderr } = await runDefrag('--rolling --disarm', { learner: '2' })
+  expect([code, events]).toEqual([1, ['defragment 1', 'defragment 3']])
+  expect(stderr).toContain('promote or remove a learner')
+})
+
+test('a member that hangs does not get the long timeout of the defragmentation', async () => {
+  const flags = '--endpoints=http://127.0.0.1:2 --command-timeout=10m --skip-unreachable'
+  const { code, statusDeadlines } = await runDefrag(`${flags} --compact 0 --disarm`)
+  expect([code, statusDeadlines.filter((ms) => ms > 60_000)]).toEqual([0, []])
+})
+
+test('a file below the size of --min-free is skipped on etcd 3.4 too', async () => {
+  const { code, eventsOf } = await runDefrag('--compact 0 --min-free 1MB', { version: '3.4.23' })
+  expect([code, eventsOf('defragment')]).toEqual([0, []])
 })
 
 test('a skipped member does not keep the alarm active, but is warned of', async () => {

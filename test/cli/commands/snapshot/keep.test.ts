@@ -1,5 +1,6 @@
 // Tests the command line of `snapshot save --keep`, and how it treats members.
 // test/simulation/rotation/ checks which files it removes.
+
 import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -7,6 +8,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { ContextError } from '../../../../src/platform/abort/context-error.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
 import { type DeepPartial, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
+import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
 import { blobsOf, database, record, snapshotOf } from '../../../data/snapshot/snapshot-files.js'
 import { createManualClock } from '../../../support/clocks/manual-clock.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
@@ -161,4 +163,9 @@ test('exits with 1 if an old file cannot be removed', async () => {
   const result = await save({}, { files: { ...systemFiles, remove } })
   expect(result.code).toBe(1)
   expect(lastLine(result)).toContain(`was saved, but ${oldName} could not be removed`)
+})
+
+test('a denied read names the role root, and no permission for a key', async () => {
+  const range = () => Promise.reject(new EtcdError('permissionDenied'))
+  await expectNothingSaved(save({ kv: { range } }), 'needs the role root')
 })

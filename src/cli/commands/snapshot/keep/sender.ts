@@ -7,6 +7,7 @@ import { SnapshotError } from '../../../../data/snapshot/errors.js'
 import { receiveToFile, type SaveProgress } from '../../../../data/snapshot/file/save.js'
 import { LinkedAbortController } from '../../../../platform/abort/linked-abort.js'
 import { hexId } from '../../../../protocol/etcd/ids.js'
+import { isEtcdError } from '../../../../protocol/etcd/rpc-errors.js'
 import type { CommandContext } from '../../../framework/command.js'
 import { withSpinner } from '../../../framework/terminal/progress-line.js'
 import { chooseHealthyEndpoint, findStatusProblem } from '../choose-endpoint.js'
@@ -23,7 +24,14 @@ export async function openSender(ctx: CommandContext): Promise<SnapshotSender> {
     throw new SnapshotError(`the member is not healthy (${problem}); to use it anyway, omit --keep`)
   }
   // The read is linearizable, because the revision of a member that lags would look like a restore.
-  const { header } = await connection.kv.range({ key: probeKey }, ctx.commandTimeout())
+  const { header } = await connection.kv
+    .range({ key: probeKey }, ctx.commandTimeout())
+    .catch((error: unknown) => {
+      // The usual hint would suggest a permission for the key of this read.
+      throw isEtcdError(error, 'permissionDenied')
+        ? new SnapshotError('permission denied: a snapshot needs the role root')
+        : error
+    })
   if (header === undefined) throw new SnapshotError('the server did not report its revision')
   return {
     origin: { clusterId: hexId(header.cluster_id), revision: BigInt(header.revision) },
