@@ -235,7 +235,7 @@ test('every library that the manual lists ships with its license and copyright n
   const read = (file: string) => readFile(path.join(project, 'node_modules/tsctl', file), 'utf8')
   const [, ...licenses] = (await read('dist/LICENSES.txt')).split(/^(?=\S+ \d\S*: \S)/m)
   const licensedLibraries = licenses.map((text) => text.replace(/ .*/s, ''))
-  const page = await read('docs/internals/architecture.md')
+  const page = await read('docs/internals/libraries.md')
   const libraries = [...page.matchAll(/^- \[(\S+)\]\(https:\S+\) /gm)].map(([, name]) => name)
   expect(libraries).toContain('yaml')
   expect(licensedLibraries).toEqual(expect.arrayContaining(libraries))

@@ -29,7 +29,7 @@ export function formatFullVersion({
   isTerminal: boolean
 }): string {
   const commit = isTerminal && typeof BUILT_COMMIT === 'string' ? BUILT_COMMIT : ''
-  const commitLine = commit === '' ? '' : `tsctl commit: ${commit}\n`
+  const commitLine = commit === '' ? '' : `Git commit: ${commit}\n`
   return `${formatEtcdVersion(program)}tsctl version: ${tsctlVersion}\n${commitLine}`
 }
 

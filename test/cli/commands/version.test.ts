@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { run } from '../framework/run.js'
 
 test.each([
-  ['1234abcd (2026-01-02)', 'tsctl commit: 1234abcd (2026-01-02)\n'],
+  ['1234abcd (2026-01-02)', 'Git commit: 1234abcd (2026-01-02)\n'],
   ['', ''],
 ])('only a terminal gets the commit "%s" of the build', async (commit, line) => {
   vi.stubGlobal('BUILT_COMMIT', commit)

@@ -1,3 +1,4 @@
+// This module finds the keys that --where, --name and --regex of `del` select.
 import { createMatcher } from '../../../data/keyspace/search/search-filter.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'

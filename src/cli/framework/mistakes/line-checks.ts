@@ -111,7 +111,9 @@ function findExtraArgs(line: CheckedLine): LineMistake | undefined {
     return { text: `${problem}; ${advice}`, level, shown: 'onTerminal' }
   }
   const advice = 'select a cluster or a member with --context NAME or --endpoints URL'
-  if (!line.isTsctlOnly) return { text: `${problem}; ${advice}` }
+  // Scripts get etcdctl's standard error, unless the command may act on the wrong member.
+  const shown = line.flags.some(({ name }) => name === 'cluster') ? 'always' : 'onTerminal'
+  if (!line.isTsctlOnly) return { text: `${problem}; ${advice}`, shown }
   if (positionals.every((arg) => namesOwnCluster(arg, line.settings()))) return undefined
   throw new UsageError(`this command takes no arguments; ${advice}`)
 }
