@@ -1,9 +1,11 @@
 // This module reports a command that has nothing to work on, because its prefix selects no key.
+
 import { childPrefix, type KeyDirectory } from '../../../data/keyspace/key-directory.js'
 import { describeEmptySource } from '../../../data/keyspace/plans/plan-checks.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
 import { formatCount } from '../../../platform/plural.js'
 import { prefixRange } from '../../../protocol/etcd/key-range.js'
+import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { displayText } from '../../output/text/display-text.js'
 import type { CommandContext } from '../command.js'
 import { suggestSeparator } from '../hints/suggested-command.js'
@@ -21,7 +23,11 @@ export async function checkHasKeys(
 ): Promise<string | undefined> {
   const problems = new Set<string>()
   for (const { source, directory } of sides) {
-    const problem = await describeEmptySource(source, directory)
+    const problem = await describeEmptySource(source, directory).catch((error: unknown) => {
+      // The command may have read only the part of the directory that an export covers.
+      if (isEtcdError(error, 'permissionDenied')) return undefined
+      throw error
+    })
     if (problem === undefined) return undefined
     problems.add(problem)
   }

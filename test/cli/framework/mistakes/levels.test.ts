@@ -201,6 +201,18 @@ test('an import skips a key whose lease has ended', async () => {
   expect(await outputOf('all', 'import -', { stdin })).toBe('1 written, 0 deleted\n')
 })
 
+test('a user who may read only the keys of an export can compare it', async () => {
+  await using secured = await startEmbedded({ storage: 'memory' })
+  const at = `--endpoints ${secured.endpoint}`
+  for (const line of [
+    ...['put /app/a 1', 'user add root:pw', 'user add ann:pw', 'role add app'],
+    ...['user grant-role ann app', 'role grant-permission app read /app/ --prefix', 'auth enable'],
+  ])
+    await outputOf('', `${at} ${line}`)
+  const stdin = await outputOf('', `${at} --user ann:pw export /app/`)
+  expect(await outputOf('all', `${at} --user ann:pw diff --from - --exit-code`, { stdin })).toBe('')
+})
+
 describe('without --strict, except under the name etcdctl', () => {
   const asEtcdctl = () => ({ program: 'etcdctl', env: { ETCDCTL_ENDPOINTS: server.endpoint } })
 
