@@ -13,11 +13,11 @@ import { involvesLease } from '../../../data/keyspace/plans/plan.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
 import { bytesToArg } from '../../framework/arguments/argument.js'
 import type { CommandContext } from '../../framework/command.js'
+import { commandArgs } from '../../framework/hints/command-args.js'
 import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
 import { keepLeasesArgs } from '../../framework/plans/undo.js'
 import { withSource } from '../../framework/sources/sources.js'
 import { displayText } from '../../output/text/display-text.js'
-import { commandArgs } from '../../ui/model/equivalent-command.js'
 
 /** Prints one hint about the previous value of `key`, or none if `key` is only a prefix. */
 export function suggestPreviousValue(ctx: CommandContext, key: Buffer): Promise<void> {

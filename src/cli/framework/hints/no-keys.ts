@@ -8,6 +8,7 @@ import { argToBytes, bytesToArg, type CommandContext, type MistakeOptions } from
 import type { KeyArgs } from '../flags/range-flags.js'
 import { describeEmptyRange, isReversedRange, looksLikePrefix } from '../mistakes/line-checks.js'
 import { withSource } from '../sources/sources.js'
+import { commandArgs } from './command-args.js'
 import { describeKeysBelow } from './keys-below.js'
 import { showsHints } from './shows-hints.js'
 import { formatSuggestedCommand } from './suggested-command.js'
@@ -59,8 +60,8 @@ export async function explainNoKeys(ctx: CommandContext, options: NoKeysOptions)
   }
   // The prefix ends with the separator, because `del /dir --prefix` would also delete /dir2.
   const prefix = bytesToArg(childPrefix(directory))
-  const args = prefix.startsWith('-') ? ['--prefix', '--', prefix] : [prefix, '--prefix']
-  report(`${problem}; to delete everything there`, formatSuggestedCommand(['del', ...args], ctx))
+  const args = commandArgs(['del'], [prefix], ['--prefix'])
+  report(`${problem}; to delete everything there`, formatSuggestedCommand(args, ctx))
 }
 
 async function mayExist(ctx: CommandContext, { key, hasRangeFlag, from }: NoKeysOptions) {

@@ -20,6 +20,7 @@ import { bytesToArg } from '../arguments/argument.js'
 import { ValueError } from '../arguments/flag-values.js'
 import type { CommandContext } from '../command.js'
 import { stateDirectory } from '../contexts/location.js'
+import { commandArgs } from '../hints/command-args.js'
 import { formatSuggestedCommand } from '../hints/suggested-command.js'
 
 /** Collects the old values of the keys that a command changes. */
@@ -130,7 +131,7 @@ export function createUndoRecorder(
   }
 }
 
-function moveBackArgs({ from, to }: Move, flags: readonly string[]): string[] {
+function moveBackArgs({ from, to }: Move, flags: readonly string[]): readonly string[] {
   const prefix = bytesToArg(to.prefix)
   const separator = bytesToArg(to.separator)
   const allFlags = [
@@ -138,7 +139,7 @@ function moveBackArgs({ from, to }: Move, flags: readonly string[]): string[] {
     ...(separator === '/' ? [] : ['--separator', separator]),
     ...flags,
   ]
-  return prefix.startsWith('-') ? [...allFlags, '--', prefix] : [prefix, ...allFlags]
+  return commandArgs([], [prefix], allFlags)
 }
 
 /** The arguments with which an undo includes leased keys, and puts them back on their leases. */

@@ -1,6 +1,7 @@
 // This module builds the tsctl command that prints what a UI currently shows. Users can copy it
 // into a terminal, a script or a message, and learn the CLI that way. The module is pure and uses
 // no Node APIs, because the web UI also runs it in the browser.
+import { commandArgs } from '../../framework/hints/command-args.js'
 import { type Shell, shellQuote } from '../../framework/hints/shell-quote.js'
 import type { Row } from './protocol.js'
 
@@ -111,16 +112,3 @@ function searchVariants({ at, matches = [] }: ViewLocation): string[][] {
  */
 const formatSourceAt = (moment: string, from = ''): string =>
   from === '' && /^\d+$/.test(moment) ? moment : `${from}@${moment}`
-
-/**
- * Assembles the arguments of a command. If an operand starts with a dash, the operands follow `--`
- * so that they are not parsed as flags.
- */
-export const commandArgs = (
-  command: readonly string[],
-  operands: readonly string[],
-  flags: readonly string[] = [],
-): readonly string[] =>
-  operands.some((operand) => operand.startsWith('-'))
-    ? [...command, ...flags, '--', ...operands]
-    : [...command, ...operands, ...flags]
