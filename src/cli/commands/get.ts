@@ -24,7 +24,12 @@ import {
   parseDecodeOptions,
 } from '../framework/flags/decode-flags.js'
 import { consistency, etcdctlChoice } from '../framework/flags/etcdctl-choice.js'
-import { checkRangeFlags, keyRangeFromArgs, toKeyArgs } from '../framework/flags/range-flags.js'
+import {
+  allKeysHint,
+  checkRangeFlags,
+  keyRangeFromArgs,
+  toKeyArgs,
+} from '../framework/flags/range-flags.js'
 import { fromFlag } from '../framework/flags/source-flag.js'
 import { hasColumns, tabSeparated } from '../output/result.js'
 import { type HintOptions, withHints } from './get/hints.js'
@@ -216,7 +221,7 @@ export function parseGetOptions(flags: GetFlags, args: readonly string[]) {
   const [key, end] = args
   if (key === undefined) {
     const message = 'get command needs one argument as key and an optional argument as range_end'
-    throw new UsageError(message)
+    throw new UsageError(message, 'invalidArguments', flags.prefix ? allKeysHint : undefined)
   }
   checkRangeFlags(flags)
   parseDecodeOptions(flags) // This only validates; the output format applies these flags.

@@ -11,6 +11,7 @@ import {
   ValueError,
   withKind,
 } from '../framework/arguments/flag-values.js'
+import { suggestTtlFlag } from '../framework/arguments/ttl-argument.js'
 import {
   argToBytes,
   type CommandContext,
@@ -94,6 +95,11 @@ async function putPlain(ctx: CommandContext, options: PutArgs): Promise<void> {
   await ctx.print({ kind: 'put', response })
 }
 
+function parseLeaseFlag(text: string): bigint {
+  const hint = /^(\d+[hms])+$/.test(text) ? suggestTtlFlag(text) : undefined
+  return parseLeaseId(text, 'bad lease ID', hint)
+}
+
 /** Parses --ttl and rounds it up, because lease TTLs are whole seconds. */
 function parseTtlSeconds(text: string): number {
   const seconds = Math.ceil(parseShortDurationMs(text) / 1000)
@@ -122,7 +128,7 @@ export function parsePutOptions(
   if (flags.ignoreValue && value !== undefined) {
     throw new UsageError("put command needs only 1 argument when 'ignore-value' is set")
   }
-  const leaseId = parseLeaseId(lease, 'bad lease ID')
+  const leaseId = parseLeaseFlag(lease)
   if (ttlSeconds !== undefined && (leaseId !== 0n || flags.ignoreLease)) {
     throw new UsageError('--ttl creates its own lease, so it cannot be used with --lease')
   }

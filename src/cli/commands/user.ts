@@ -84,10 +84,15 @@ async function readPassword(
 }
 
 async function promptWithConfirmation(ctx: CommandContext, user: string): Promise<Secret> {
+  // A pipe usually has the password once, and the second prompt then reads nothing.
+  const hint = ctx.stdin.isTTY
+    ? undefined
+    : 'standard input is not a terminal; to read the password from it, add --interactive=false'
   const first = await ctx.promptPassword(`Password of ${user}: `)
-  if (first === '') throw new UsageError('empty password')
+  if (first === '') throw new UsageError('empty password', 'invalidArguments', hint)
   const confirmation = await ctx.promptPassword(`Type password of ${user} again for confirmation: `)
-  if (confirmation !== first) throw new UsageError('given passwords are different')
+  if (confirmation !== first)
+    throw new UsageError('given passwords are different', 'invalidArguments', hint)
   return toPassword(first)
 }
 

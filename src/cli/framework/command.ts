@@ -489,11 +489,15 @@ export const refuseArgs =
  * Parses a lease ID, a signed 64-bit hexadecimal number. `errorPrefix` starts the error message,
  * which differs between etcdctl's commands.
  */
-export function parseLeaseId(text: string, errorPrefix = 'bad lease ID arg'): bigint {
+export function parseLeaseId(
+  text: string,
+  errorPrefix = 'bad lease ID arg',
+  hint?: string,
+): bigint {
   const parseError = describeHexParseError(text, 'signed')
   if (parseError === undefined) return parseHex(text)
   const message = `${errorPrefix} (${parseError}), expecting ID in Hex`
-  throw new UsageError(message, 'invalidArguments', describeHexForm(text))
+  throw new UsageError(message, 'invalidArguments', hint ?? describeHexForm(text))
 }
 
 /** Returns a hint with the form in which an ID is accepted, if it is decimal or begins with 0x. */

@@ -328,6 +328,41 @@ test.each([
   expect(lastLine(result)).toBe(`Error: ${message}`)
 })
 
+const pair = 'a=http://10.0.0.1:1,b=http://10.0.0.2:1'
+
+test.each([
+  [
+    ['--name=b'],
+    'in --initial-cluster: b=http://localhost:2380',
+    '--initial-cluster=b=http://localhost:2380',
+  ],
+  [
+    ['--name=b', `--initial-cluster=${pair}`],
+    'add --initial-advertise-peer-urls http://10.0.0.2:1',
+    '--initial-advertise-peer-urls=http://10.0.0.2:1',
+  ],
+  [
+    [`--initial-cluster=${pair}`, '--initial-advertise-peer-urls=http://10.0.0.2:1'],
+    'add --name,',
+    '--name=b',
+  ],
+])('restore with only %j names the flag that is missing', async (flags, hint, missing) => {
+  const argv = [recordedFile, `--data-dir=${path.join(dir, 'data')}`, ...flags]
+  expect((await restore(...argv)).stderr).toContain(hint)
+  expect((await restore(...argv, missing)).code).toBe(0)
+})
+
+test.each(['a member', 'only lost+found'])(
+  'restore into a directory with %s suggests --replace',
+  async (content) => {
+    const argv = [recordedFile, `--data-dir=${path.join(dir, 'data')}`]
+    if (content === 'a member') await restore(...argv)
+    else await mkdir(path.join(dir, 'data', 'lost+found'), { recursive: true })
+    expect((await restore(...argv)).stderr).toMatch(/add --replace\nError: data-dir/)
+    expect((await restore(...argv, '--replace')).code).toBe(0)
+  },
+)
+
 test('restore accepts every flag and prints nothing', async () => {
   const [dataDir, walDir] = [path.join(dir, 'data'), path.join(dir, 'wal')]
   const result = await restore(

@@ -66,6 +66,8 @@ const ignoredLinePatterns = [
   /^--(sort-by|order|consistency|load) is /,
   /^to print the number, add --columns count/,
   /; the hexadecimal form of this one is /,
+  /; to read the password from it, add --interactive=false$/,
+  /^choose a new --data-dir, /,
   /^$/,
 ]
 

@@ -15,7 +15,7 @@ import {
   goQuote,
   UsageError,
 } from '../../framework/command.js'
-import type { KeyArgs } from '../../framework/flags/range-flags.js'
+import { allKeysHint, type KeyArgs } from '../../framework/flags/range-flags.js'
 import { loadValueComparer } from '../../output/changes/load-comparer.js'
 import type { EventFilter } from './rows.js'
 
@@ -73,6 +73,8 @@ export function parseWatchOptions(
   if (key === undefined) {
     throw new (countBeforeSeparator === undefined ? UsageError : WatchRangeError)(
       'bad number of arguments',
+      'invalidArguments',
+      prefix ? allKeysHint : undefined,
     )
   }
   // Two arguments form a range. With more than two, etcdctl uses only the first.

@@ -12,3 +12,7 @@ export function durationToSeconds(text: string): string {
   // A fraction such as 1.1h is not exact in binary, which must not add a second.
   return String(Math.ceil(Math.max(1, Math.round(parsed.ms)) / 1000))
 }
+
+/** Returns the hint for a duration that was given to `put --lease`. */
+export const suggestTtlFlag = (duration: string): string =>
+  `--lease takes the ID of a lease; for a key that expires after a time, use --ttl ${duration}`

@@ -58,3 +58,7 @@ export function keyRangeFromArgs(
   if (fromKey) return fromKeyRange(argToBytes(key))
   return { key: argToBytes(key), range_end: argToBytes(end ?? '') }
 }
+
+/** The hint for --prefix without a key. Commands that delete or grant must not give it. */
+export const allKeysHint =
+  'to select all keys, pass an empty key: "" --prefix; `ls` lists the names'

@@ -184,8 +184,30 @@ export function parseInitialMembers(options: RestoreOptions): MemberRecord[] {
     return initialMembers({ ...options, initialClusterToken: clusterTokenOf(options) })
   } catch (error) {
     if (!(error instanceof InitialClusterError)) throw error
-    throw new SnapshotError(error.message, { cause: error })
+    const isInvalidUrl = error.cause !== undefined
+    const hint = isInvalidUrl ? undefined : adviseMemberFlags(options)
+    throw new SnapshotError(error.message, { cause: error, hint })
   }
+}
+
+/** The three flags that describe the member must agree, but each has its own default. */
+function adviseMemberFlags(options: RestoreOptions): string | undefined {
+  const { name, initialCluster, initialAdvertisePeerUrls: urls } = options
+  if (initialCluster === restoreDefaults.initialCluster) {
+    const entries = urls.split(',').map((url) => `${name}=${url}`)
+    return `list this member and all others, if any, in --initial-cluster: ${entries.join(',')}`
+  }
+  const entries = initialCluster.split(',').map((entry) => entry.split('='))
+  const ownUrls = entries.flatMap(([it, url]) => (it === name ? (url ?? []) : []))
+  if (ownUrls.length === 0 && name === restoreDefaults.name)
+    return 'add --name, with the name that this member has in --initial-cluster'
+  if (
+    ownUrls.length > 0 &&
+    !ownUrls.includes(urls) &&
+    urls === restoreDefaults.initialAdvertisePeerUrls
+  )
+    return `add --initial-advertise-peer-urls ${ownUrls.join(',')}`
+  return undefined
 }
 
 export const dataDirOf = ({ dataDir, name }: RestoreOptions): string => dataDir || `${name}.etcd`
@@ -194,8 +216,12 @@ async function resolveTargetPaths(options: RestoreOptions, files: Files): Promis
   const dataDir = dataDirOf(options)
   const walDir = options.walDir || path.join(dataDir, 'member', 'wal')
   const names = await listIfExists(dataDir, files)
-  if (names?.some((name) => !isClaimEntry(name)))
-    throw new SnapshotError(dataDirNotEmptyMessage(dataDir))
+  if (names?.some((name) => !isClaimEntry(name))) {
+    const hint =
+      'choose a new --data-dir, or, to restore into this one and keep its old files, ' +
+      'stop its member and add --replace'
+    throw new SnapshotError(dataDirNotEmptyMessage(dataDir), { hint })
+  }
   if (options.walDir && (await files.exists(walDir))) {
     throw new SnapshotError(`wal-dir "${walDir}" exists`)
   }
