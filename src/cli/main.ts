@@ -180,8 +180,10 @@ async function runCommandLine(
     const isExplainable =
       error instanceof Error && !(error instanceof UsageError) && !output.strictError
     if (isExplainable && !output.writer.isReaderGone() && interruptSignal === undefined) {
-      const { explainFailure } = await import('./framework/hints/explain-error.js')
+      const { explainFailure, printRemedy } = await import('./framework/hints/explain-error.js')
       output.explanation = await explainFailure(error, ctx, argv)
+      const failed = { name: resolved.path.join(' '), args: positionals, values }
+      if (output.explanation === '') await printRemedy(error, ctx, failed)
     }
     throw error
   } finally {

@@ -166,14 +166,20 @@ const failures: [string, number, string, string, string][] = [
     'MEMBER',
   ],
   ['member promote e1', 1, 'the members are default (MEMBER)\n', 'move-leader default', 'MEMBER'],
-  [
-    'get /old --rev 5',
-    1,
-    'replace --rev with --from 5\nError: etcdserver: mvcc',
-    'get /old --from 5',
-    'second',
-  ],
+  ['put /t 1 --lease 60s', 128, 'use --ttl 60s\nError: bad lease', 'put /t 1 --ttl 1h', 'OK'],
+  ['get --prefix', 128, '"" --prefix; `ls` lists', "get '' --prefix --keys-only", '/app/a'],
+  ['watch --prefix', 128, '"" --prefix', "watch '' --prefix --initial --count 1", '/app/a'],
 ]
+
+test("a compacted --rev names the context's backup, which has the revision", async () => {
+  const { stderr } = await tsctl('get /old --rev 5', { terminal })
+  expect(stderr).toMatch(/that is left is 6; .* replace --rev with --from 5\n/)
+  expect(`${(await tsctl('get /old --from 5')).stdout}`).toContain('second')
+})
+
+test('`del --prefix` without a key does not suggest all keys', async () => {
+  expect((await tsctl('del --prefix', { terminal })).stderr).not.toContain('""')
+})
 
 test.each(failures)('`%s` keeps its exit code with --strict', async (mistake, code, advice) => {
   const stderr = await expectStrictFailure(mistake.replace('0xLEASE', `0x${names.LEASE}`), code)

@@ -9,15 +9,16 @@ import {
   routeAdvice,
 } from '../../connection/reach-member.js'
 import { isLeaderStatus } from '../../protocol/etcd/leader-status.js'
-import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { EtcdError, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { withEndpoint } from '../framework/cluster/endpoints.js'
 import { connectToMember, listMemberEndpoints } from '../framework/cluster/member-endpoints.js'
 import {
   type CommandContext,
+  CommandError,
   defineCommand,
   requireOneArg,
-  UsageError,
 } from '../framework/command.js'
+import { showsRemedies } from '../framework/hints/shows-hints.js'
 import { type MemberRef, parseMemberRef, resolveMemberId } from './member/member-ref.js'
 
 export const moveLeaderCommand = defineCommand({
@@ -37,7 +38,9 @@ export const moveLeaderCommand = defineCommand({
       const response = await maintenance.moveLeader({ targetID: toId }, callOptions)
       await ctx.print({ kind: 'moveLeader', response, fromId: leaderId, toId })
     }
-    let failure: unknown = new UsageError(`no leader endpoint given at [${endpoints.join(' ')}]`)
+    const message = `no leader endpoint given at [${endpoints.join(' ')}]`
+    const cause = new EtcdError('notLeader')
+    let failure: unknown = new CommandError(message, { code: 'invalidArguments', cause })
     try {
       for (const endpoint of endpoints) {
         const isDone = await withEndpoint(ctx, { endpoint }, async (connection) => {
@@ -84,7 +87,7 @@ async function reachLeaderBehindBalancer(
         return connectToMember(ctx, { ...target, endpoints })
     }
   }
-  ctx.hint(`only the leader accepts this request; ${routeAdvice}`)
+  if (!showsRemedies(ctx)) ctx.hint(`only the leader accepts this request; ${routeAdvice}`)
   return undefined
 }
 

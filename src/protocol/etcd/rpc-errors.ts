@@ -17,7 +17,7 @@ const messagePrefix = 'etcdserver: '
  * DeadlineExceeded, 5 NotFound, 7 PermissionDenied, 8 ResourceExhausted, 9 FailedPrecondition, 11
  * OutOfRange, 12 Unimplemented, 14 Unavailable, 15 DataLoss and 16 Unauthenticated.
  */
-const errorTable = {
+export const errorTable = {
   emptyKey: [3, 'key is not provided'],
   keyNotFound: [3, 'key not found'],
   valueProvided: [3, 'value is provided'],

@@ -1,8 +1,6 @@
-// This module explains a `get` that found no keys or unreadable values, or that has failed.
+// This module explains a `get` that found no keys or unreadable values.
 import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
-import { errorMessage } from '../../../platform/error-message.js'
-import { hasErrorCode } from '../../../platform/operating-error.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
+import type { CommandContext } from '../../framework/command.js'
 import type { KeyArgs } from '../../framework/flags/range-flags.js'
 import { showsHints } from '../../framework/hints/shows-hints.js'
 import { looksLikePrefix } from '../../framework/mistakes/line-checks.js'
@@ -35,7 +33,7 @@ export async function withHints(
   const hasMatch = await get((response, sent) => {
     isEmpty &&= !hasKeys(response, sent)
     needsDecoding ||= values?.hasKubernetesValue(response) === true
-  }).catch((error: unknown) => Promise.reject(withBackupHint(ctx, options, error)))
+  })
   if (needsDecoding) ctx.hint('add --decode to print Kubernetes objects in a readable form')
   // With --exit-code or a revision filter, an empty result is expected.
   const isShown = isForPeople && !options.exitCode && !options.hasRevisionFilter
@@ -64,11 +62,3 @@ async function explainEmptyResult(
 const printsEncodedValues = (ctx: CommandContext, { request, decode }: HintOptions): boolean =>
   (ctx.outputFormat === 'simple' || ctx.globals.columns.length === 0) &&
   !(decode || ctx.globals.hex || request.keys_only || request.count_only)
-
-/** Adds a hint to the error for a compacted --rev, if the context has a backup. */
-function withBackupHint(ctx: CommandContext, { request }: ReadOptions, error: unknown): unknown {
-  if (!hasErrorCode(error, 'compacted') || request.revision === '0') return error
-  if (ctx.settings.context?.backupLocation === undefined) return error
-  const hint = `to read the context's backup, replace --rev with --from ${request.revision}`
-  return new CommandError(errorMessage(error), { cause: error, hint })
-}

@@ -1,6 +1,5 @@
 // This module explains a watch that stays silent, or that the server has canceled.
 
-import { isAccessRefused } from '../../../connection/auth/login.js'
 import { withFailedCall } from '../../../connection/errors.js'
 import { WatchCreateRequest, type WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
@@ -31,6 +30,6 @@ export async function followWithHints(
 export function canceledError({ createRequest }: FollowOptions, cancellation: Error | undefined) {
   const request = WatchCreateRequest.encode(WatchCreateRequest.fromPartial(createRequest)).finish()
   const call = { path: '/etcdserverpb.Watch/Watch', request }
-  const cause = isAccessRefused(cancellation) ? withFailedCall(call, cancellation) : undefined
+  const cause = withFailedCall(call, cancellation)
   return new CommandError('watch is canceled by the server', { code: 'interrupted', cause })
 }

@@ -32,8 +32,10 @@ import { type CommandContext, CommandExit } from '../command.js'
 import { describeOrigin, originOf } from '../flags/settings.js'
 import { rootCommand, withGrantCommands } from './grant-commands.js'
 import { readOnlyPrecondition } from './maintenance-commands.js'
+import type { FailedCommand } from './remedies/remedy.js'
 import { withRouteNotes } from './route-notes.js'
 import { explainForSecondCluster } from './second-cluster.js'
+import { showsRemedies } from './shows-hints.js'
 import { withStreamNote } from './stream-note.js'
 import {
   type ClusterSettings,
@@ -366,4 +368,12 @@ export async function explainFailure(error: Error, ctx: CommandContext, argv: re
   }
   // A failure here must not hide the original error.
   return (await explainError(error, ctx).catch(() => '')) + describeOutcome(error)
+}
+
+/** Prints the remedy for an error that has no explanation, if a person reads it. */
+export async function printRemedy(error: Error, ctx: CommandContext, command: FailedCommand) {
+  if (!showsRemedies(ctx)) return
+  const { findRemedy } = await import('./remedies/find-remedy.js')
+  const remedy = await findRemedy(error, ctx, command).catch(() => undefined)
+  if (remedy !== undefined) ctx.hint(remedy.text, remedy.command)
 }

@@ -1,4 +1,4 @@
-// This module decides whether a command adds hints to a successful result.
+// This module decides whether a command adds hints to its result, and a remedy to its error.
 import type { CommandContext } from '../command.js'
 
 /**
@@ -11,3 +11,7 @@ export const showsHints = (ctx: CommandContext): boolean =>
 /** Returns whether to look for the mistakes that only a hint would otherwise name. */
 export const looksForMistakes = (ctx: CommandContext): boolean =>
   ctx.wouldRefuse() || showsHints(ctx)
+
+/** Returns whether a person reads the errors, even if a program reads the result. */
+export const showsRemedies = (ctx: CommandContext): boolean =>
+  ctx.program === 'tsctl' && ctx.stderr.isTTY === true

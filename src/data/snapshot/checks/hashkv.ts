@@ -6,6 +6,7 @@
 // exists at the hashed revision (see `findSurvivors` for one exception). A first pass finds those
 // records, using 17 to 26 bytes of memory per key.
 
+import { CompactedError } from '../../../connection/errors.js'
 import type { Files } from '../../../platform/files/files.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { crc32c } from '../../../storage/crc32c.js'
@@ -40,7 +41,8 @@ export async function snapshotHashKv(
   await using database = await openSnapshot(file, options)
   const requestedRevision = options.revision ?? 0
   const compactRevision = await readCompactRevision(database)
-  if (requestedRevision > 0 && requestedRevision < compactRevision) throw new EtcdError('compacted')
+  if (requestedRevision > 0 && requestedRevision < compactRevision)
+    throw new CompactedError(compactRevision)
   const range = {
     compactRevision,
     maxRevision: requestedRevision > 0 ? requestedRevision : Number.POSITIVE_INFINITY,

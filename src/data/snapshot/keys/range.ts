@@ -3,6 +3,7 @@
 // limit. In key order, the response is streamed in chunks and needs memory for only one of them.
 // Any other order has to read all keys first.
 
+import { CompactedError } from '../../../connection/errors.js'
 import type { Files } from '../../../platform/files/files.js'
 import type { KeyValue } from '../../../protocol/etcd/gen/kv.js'
 import { type DeepPartial, RangeRequest, RangeResponse } from '../../../protocol/etcd/gen/rpc.js'
@@ -65,7 +66,7 @@ export async function* serveRangeFromRecords(
   try {
     const { compactRevision, lastRevision } = records
     const revision = Number(request.revision)
-    if (revision > 0 && revision < compactRevision) throw new EtcdError('compacted')
+    if (revision > 0 && revision < compactRevision) throw new CompactedError(compactRevision)
     if (revision > lastRevision) throw new EtcdError('futureRevision')
     const reader = new KeyReader(records, revision > 0 ? revision : lastRevision)
     yield* serveRange(reader, request, lastRevision)
