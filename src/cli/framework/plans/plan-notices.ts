@@ -116,8 +116,13 @@ export async function reportSkipped(
  * rollback leaves the key to the program that holds it now.
  */
 async function isExpectedSkip(plan: PlanSides, reason: SkipReason): Promise<boolean> {
-  const { isRollback = false, destination } = plan
+  const { isRollback = false } = plan
   if (reason !== 'leasedWrite') return reason === 'leasedDeletion' && isRollback
+  return haveSkippedLeasesEnded(plan, { ignoresHeldKeys: isRollback })
+}
+
+async function haveSkippedLeasesEnded(plan: PlanSides, { ignoresHeldKeys = false } = {}) {
+  const { destination } = plan
   // The lease of a key in a file can be alive only in the destination.
   const { connection } = plan.source?.liveCluster ?? destination
   const { LiveLeases } = await import('../../../data/keyspace/plans/kept-leases.js')
@@ -125,7 +130,7 @@ async function isExpectedSkip(plan: PlanSides, reason: SkipReason): Promise<bool
   for await (const batch of plan.changes()) {
     const leases = batch
       .flatMap((item) => (isSkipped(item) && item.leases) || [])
-      .filter(({ source, target }) => !isRollback || source === 0n || target === 0n)
+      .filter(({ source, target }) => !ignoresHeldKeys || source === 0n || target === 0n)
       .map(({ source }) => source)
     // kine cannot look up a lease.
     const ended = await liveLeases.findEnded(leases).catch(() => undefined)
@@ -144,15 +149,20 @@ export const pruneDoubts = (ctx: CommandContext): Pick<PrunedPrefix, 'onDoubt'> 
     }),
 })
 
-/** Suggests only the rules that would be accepted. */
-async function suggestLeaseRules({ source, destination, lacksTtls }: PlanSides): Promise<string> {
-  if (lacksTtls) return 'to write such keys without a lease, use --leases drop'
+/** Suggests only the rules that would be accepted, and would write a key. */
+async function suggestLeaseRules(plan: PlanSides): Promise<string> {
+  const { source, destination, lacksTtls } = plan
+  const onlyDrop = 'to write such keys without a lease, use --leases drop'
+  if (lacksTtls) return onlyDrop
   const { isSameCluster } = await import('../../../data/keyspace/plans/kept-leases.js')
   const canKeep =
     source !== undefined &&
     (await isSameCluster(source, destination).catch(() => false)) &&
     (await destination.connection.abilities.has('leases', destination.call))
-  const keep = canKeep ? '--leases keep (same lease), ' : ''
+  const haveEnded = canKeep && (await haveSkippedLeasesEnded(plan))
+  // Unlike a backup, a cluster no longer knows the TTL of a lease that has ended.
+  if (haveEnded && source.liveCluster !== undefined) return onlyDrop
+  const keep = canKeep && !haveEnded ? '--leases keep (same lease), ' : ''
   return `to write such keys, use ${keep}--leases renew (new lease) or --leases drop (no lease)`
 }
 

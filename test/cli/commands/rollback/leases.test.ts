@@ -53,6 +53,18 @@ test.each([
   expect(await leaseOf(`${prefix}live`)).toBe(live)
 })
 
+test('a rollback suggests only the rules that write the key', async () => {
+  const lease = await putLeased('/advice/k')
+  const { header } = await cluster.connection.kv.range({ key: Buffer.from('/advice/k') })
+  await cluster.delete('/advice/k')
+  const line = `rollback /advice/ --from ${header?.revision}`
+  expect((await cli(line)).stderr).toContain('--leases keep')
+  await revoke(lease)
+  expect((await cli(line)).stderr.match(/--leases \w+/g)).toEqual(['--leases drop'])
+  expect((await cli(`${line} --leases drop`)).code).toBe(0)
+  expect(await leaseOf('/advice/k')).toBe('0')
+})
+
 test('--deleted does not count an expired key as another deletion', async () => {
   await revoke(await putLeased('/deleted/expired'))
   const lease = await putLeased('/deleted/live')
