@@ -6,6 +6,7 @@ import type { X509Certificate } from 'node:crypto'
 import { OperatingError } from '../../platform/operating-error.js'
 import { ExitCode } from '../../platform/process/exit-codes.js'
 import {
+  AuthUserAddRequest,
   DeleteRangeRequest,
   PutRequest,
   RangeRequest,
@@ -14,7 +15,12 @@ import {
   WatchCreateRequest,
 } from '../../protocol/etcd/gen/rpc.js'
 import { openEnd } from '../../protocol/etcd/key-order.js'
-import { EtcdError, type EtcdErrorCode, etcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
+import {
+  EtcdError,
+  type EtcdErrorCode,
+  etcdErrorCode,
+  isEtcdError,
+} from '../../protocol/etcd/rpc-errors.js'
 import {
   type Address,
   type DialDiagnosis,
@@ -356,10 +362,18 @@ const symptomsByErrorCode: Readonly<Partial<Record<EtcdErrorCode, Symptom>>> = {
 /** Returns what an error and its causes reveal without any probing. The result may be empty. */
 export function diagnoseError(error: unknown, facts: Observation['facts']): readonly Observation[] {
   for (let next = error; next instanceof Error; next = next.cause) {
+    if (addsNamelessUser(next)) break
     const observations = diagnoseSingleError(next, facts)
     if (observations.length > 0) return observations
   }
   return []
+}
+
+/** etcd rejects this call with the error that otherwise means that the client has not logged in. */
+function addsNamelessUser(error: Error): boolean {
+  const call = failedCallOf(error)
+  if (!isEtcdError(error, 'userEmpty') || !call?.path.endsWith('/UserAdd')) return false
+  return AuthUserAddRequest.decode(call.request).name === ''
 }
 
 function diagnoseSingleError(error: Error, facts: Observation['facts']): readonly Observation[] {

@@ -473,7 +473,6 @@ class ClusterSource implements Source {
     const { connection, call } = this.#deps
     const response = await this.#probe((request) => connection.rangeRaw(request, call))
     const newest = summarizeRange(response).metadata.header
-    const problem = futureRevisionMessage(this.name, revision, Number(newest?.revision))
-    return new SourceError(problem, { cause: error })
+    return new SourceError(futureRevisionMessage(this.name, revision, Number(newest?.revision)))
   }
 }

@@ -106,7 +106,8 @@ export const errorRemedies: Readonly<Record<EtcdErrorCode, Entry>> = {
     text: 'the user is unchanged; `user passwd` sets a new password',
     refine: access.suggestPasswd,
   },
-  userEmpty: diagnosed,
+  // A missing login has the same error, which `explainError` diagnoses first.
+  userEmpty: { text: `a user needs a name; ${unsetVariable}` },
   userNotFound: {
     text: 'check the name, or create the user with `user add`; to see all users',
     args: ['user', 'list'],
@@ -161,7 +162,7 @@ export const errorRemedies: Readonly<Record<EtcdErrorCode, Entry>> = {
   corrupt: diagnosed,
   notSupportedForLearner: diagnosed,
   badLeaderTransferee: {
-    text: 'the new leader must be a voting member, not a learner; to see the members',
+    text: 'the new leader must be one of the voting members; to see them',
     args: ['member', 'list'],
   },
   wrongDowngradeVersionFormat: { text: 'give the version as MAJOR.MINOR, such as 3.6' },

@@ -70,7 +70,9 @@ export const findOwnerOfUrl: Refinement = async (failure) => {
 }
 
 export const findUnstartedMember: Refinement = async (failure) => {
-  const member = (await listMembers(failure)).find((it) => !it.isLearner && !hasStarted(it))
+  const voters = (await listMembers(failure)).filter(({ isLearner }) => !isLearner)
+  if (voters.length === 1) return { text: 'the only voting member cannot be removed' }
+  const member = voters.find((it) => !hasStarted(it))
   return member && startOrRemove(member, failure)
 }
 

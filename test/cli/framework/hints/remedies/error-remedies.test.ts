@@ -23,7 +23,7 @@ test.each(codes)('%s has a remedy, or a reason why it needs none', async (code) 
   const entry = errorRemedies[code]
   const error = new EtcdError(code)
   const errorLine = `Error: ${error.message}\n`
-  if ('isDiagnosed' in entry) {
+  if ('isDiagnosed' in entry || code === 'userEmpty') {
     const cause = new RpcError(error.status, error.message)
     expect(diagnoseError(new EtcdError(code, { cause }), {})).toHaveLength(1)
     return

@@ -40,9 +40,17 @@ for (const [name, start, options] of servers)
       ["txn --then 'put a 1' --then 'put a 2'", 'must not be put again'],
       ['put k v --lease 60', 'use --ttl 60s\n'],
       ['put k v --lease 60 --if-absent', 'use --ttl 60s\n'],
+      ["user add '' --no-password", 'a user needs a name'],
+      ["role add ''", 'a role needs a name'],
+      ['member promote default', 'already votes'],
+      ['member remove default --yes', 'the only voting member'],
       ['lease grant 9000000001', 'at most 9000000000'],
     ])('`%s` names its remedy', async (line, remedy) => {
       expect(await tsctl.fail(line)).toContain(remedy)
+    })
+
+    test('an error that names the newest revision gets no second sentence', async () => {
+      expect(await tsctl.fail('ls /app --from 99')).toMatch(/^Error: .* the newest is 5\n$/)
     })
 
     test('the revisions and the TTL that a remedy names can be used', async () => {
