@@ -2,6 +2,7 @@
 // authentication is enabled. It also normalizes a role's permissions for comparison.
 
 import { type Permission, Permission_Type } from '../../protocol/etcd/gen/auth.js'
+import { openEnd } from '../../protocol/etcd/key-order.js'
 import type { KeyRange } from '../../protocol/etcd/key-range.js'
 
 /** The name of the user and of the role that etcd gives full access. */
@@ -34,6 +35,20 @@ export const toGrants = (permissions: readonly Permission[]): Grant[] =>
     const access = accessTypes.find((type) => permissionTypes[type] === permType)
     return access === undefined ? [] : [{ access, key, range_end }]
   })
+
+/**
+ * Returns what each role allows, given the stored permissions and the roles of the users. etcd
+ * recognizes the role root by its name: it gives full access whatever is stored for it, and can be
+ * granted without having been added.
+ */
+export function effectiveRoles(
+  stored: ReadonlyMap<string, readonly Permission[]>,
+  grantedRoles: readonly string[],
+): ReadonlyMap<string, readonly Permission[]> {
+  if (!stored.has(root) && !grantedRoles.includes(root)) return stored
+  const allKeys = { key: openEnd, range_end: openEnd }
+  return new Map(stored).set(root, [{ permType: Permission_Type.READWRITE, ...allKeys }])
+}
 
 export const rangeId = ({ key, range_end: end }: KeyRange): string =>
   `${key.toString('hex')}-${end.toString('hex')}`

@@ -2,16 +2,13 @@
 // that provide it. It reads all roles, which requires the root role.
 
 import { isAuthEnabled } from '../../../connection/auth/auth-status.js'
+import { effectiveRoles } from '../../../data/access/access-state.js'
 import { type Permission, Permission_Type } from '../../../protocol/etcd/gen/auth.js'
 import { keyAfter, openEnd } from '../../../protocol/etcd/key-order.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import { type CommandContext, defineCommand } from '../../framework/command.js'
 import type { Column } from '../../output/columns/column.js'
-import {
-  isPrefixPermission,
-  permissionName,
-  rolePermissions,
-} from '../../output/formats/response-text.js'
+import { isPrefixPermission, permissionName } from '../../output/formats/response-text.js'
 import { displayText } from '../../output/text/display-text.js'
 import {
   createPermissionQueryParser,
@@ -44,9 +41,15 @@ async function findAccessRows(ctx: CommandContext, { operation, range }: Permiss
   const requiredType = Permission_Type[operation === 'read' ? 'READ' : 'WRITE']
   if ((await isAuthEnabled(auth, budget())) === false)
     ctx.mistake('authentication is disabled, so every client has access, not only those listed')
+  const stored = new Map<string, readonly Permission[]>()
+  for (const role of (await auth.roleList(budget())).roles)
+    stored.set(role, (await auth.roleGet({ role }, budget())).perm)
+  const users = new Map<string, readonly string[]>()
+  for (const name of (await auth.userList(budget())).users)
+    users.set(name, (await auth.userGet({ name }, budget())).roles)
+  const assignedRoles = new Set([...users.values()].flat())
   const grants = new Map<string, readonly Grant[]>()
-  for (const role of (await auth.roleList(budget())).roles) {
-    const permissions = rolePermissions(role, await auth.roleGet({ role }, budget()))
+  for (const [role, permissions] of effectiveRoles(stored, [...assignedRoles])) {
     const matchingPermissions = permissions.filter(({ permType }) => {
       return permType === requiredType || permType === Permission_Type.READWRITE
     })
@@ -56,10 +59,7 @@ async function findAccessRows(ctx: CommandContext, { operation, range }: Permiss
     )
   }
   const rows: AccessRow[] = []
-  const assignedRoles = new Set<string>()
-  for (const name of (await auth.userList(budget())).users) {
-    const { roles } = await auth.userGet({ name }, budget())
-    for (const role of roles) assignedRoles.add(role)
+  for (const [name, roles] of users) {
     const coveringGrants = findCoveringGrants(
       range,
       roles.flatMap((role) => grants.get(role) ?? []),

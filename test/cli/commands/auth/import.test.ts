@@ -240,6 +240,18 @@ function declareTests(
     )
   })
 
+  test('the role root survives export and import although it was never added', async () => {
+    await admin.auth.userAdd({ name: 'ann', options: { no_password: true } })
+    await admin.auth.userGrantRole({ user: 'ann', role: 'root' })
+    const exported = await auth(['export'])
+    const file = exported.slice('0\n'.length)
+    expect(parse(file).users).toEqual({ ann: { roles: ['root'] } })
+    expect(await importText(file, '--dry-run', '--exit-code')).toMatch(/^0\n/)
+    await admin.auth.userRevokeRole({ name: 'ann', role: 'root' })
+    expect(await importText(file, '--yes')).toMatch(/^0\n/)
+    expect(await auth(['export'])).toBe(exported)
+  })
+
   test('generated users and grants survive export, import and export', async () => {
     const name = fc.oneof(
       fc.constantFrom('root', 'null', '1.10', '7', '<<', '__proto__', 'a: b', ' #', 'x\ny', 'yes'),

@@ -1,7 +1,10 @@
 // Tests `auth who-can`: it lists exactly the users and roles that have a permission, with the
 // grants that provide it.
 import { expect, test } from 'vitest'
+import { loadAccessOverview } from '../../../../src/cli/ui/model/cluster/access.js'
+import { connected } from '../../../connection/connecting.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
+import { liveTsctl } from '../../framework/live-tsctl.js'
 import { run } from '../../framework/run.js'
 
 test('lists the users and roles that have a permission, with their grants', async () => {
@@ -53,6 +56,26 @@ test('lists the users and roles that have a permission, with their grants', asyn
   )
   expect(await whoCan('read  --prefix')).toBe(`0 ${root}`)
   expect(await runAs('ann', 'auth who-can read /app/a')).toMatch(/^1 .*permission denied$/s)
+})
+
+test('the role root gives full access, whether it is missing or has a narrow permission', async () => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  await using connection = await connected(server.endpoint)
+  const tsctl = liveTsctl(() => server)
+  const expectFullAccess = async (): Promise<void> => {
+    expect(await tsctl('auth', 'who-can', 'write', '/app/key')).toContain(
+      'user admin, role root: readwrite of all keys',
+    )
+    expect((await loadAccessOverview(connection, {})).roles).toMatchObject([
+      { name: 'root', grants: [{ canRead: true, canWrite: true, range: '' }] },
+    ])
+  }
+  await tsctl('user', 'add', 'admin:pw')
+  await tsctl('user', 'grant-role', 'admin', 'root')
+  await expectFullAccess()
+  await tsctl('role', 'add', 'root')
+  await tsctl('role', 'grant-permission', 'root', 'read', '/other')
+  await expectFullAccess()
 })
 
 test.each([

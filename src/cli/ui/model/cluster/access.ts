@@ -3,13 +3,14 @@
 
 import type { CallOptions } from '../../../../connection/calls.js'
 import type { Connection } from '../../../../connection/connect.js'
+import { effectiveRoles } from '../../../../data/access/access-state.js'
 import { errorMessage } from '../../../../platform/error-message.js'
 import { type Permission, Permission_Type } from '../../../../protocol/etcd/gen/auth.js'
 import { hexId } from '../../../../protocol/etcd/ids.js'
 import { isOpenEnd } from '../../../../protocol/etcd/key-order.js'
 import { isEtcdError } from '../../../../protocol/etcd/rpc-errors.js'
 import { bytesToArg } from '../../../framework/arguments/argument.js'
-import { isPrefixPermission, rolePermissions } from '../../../output/formats/response-text.js'
+import { isPrefixPermission } from '../../../output/formats/response-text.js'
 import type { AccessOverview, Grant, LeaseSummary } from '../protocol.js'
 
 /** The maximum number of users, of roles and of leases to load. Each one takes a separate RPC. */
@@ -29,14 +30,6 @@ export async function loadAccessOverview(
     loadLeases(connection, callOptions),
   ])
   return { ...authOverview, ...leases, isTruncated: authOverview.isTruncated || leases.isTruncated }
-}
-
-/**
- * The `root` role has every permission. A user can have it even though RoleList does not return it.
- */
-const rootRole = {
-  name: 'root',
-  grants: [{ canRead: true, canWrite: true, range: '', key: '', end: '\0' }],
 }
 
 type AuthOverview = Omit<AccessOverview, 'leases'>
@@ -61,22 +54,20 @@ async function loadAuthOverview(
     const rolesOfUsers = await Promise.all(
       listedUsers.map((name) => auth.userGet({ name }, callOptions)),
     )
-    const grants = await Promise.all(
-      roles.slice(0, maxItems).map(async (role) => {
-        return rolePermissions(role, await auth.roleGet({ role }, callOptions)).map(toGrant)
-      }),
+    const stored = await Promise.all(
+      roles
+        .slice(0, maxItems)
+        .map(async (role) => [role, (await auth.roleGet({ role }, callOptions)).perm] as const),
     )
-    const listedRoles = grants.map((roleGrants, index) => ({
-      name: roles[index] ?? '',
-      grants: roleGrants,
-    }))
-    const isRootUnlisted =
-      !roles.includes('root') && rolesOfUsers.some((user) => user.roles.includes('root'))
+    const grantedRoles = rolesOfUsers.flatMap((user) => user.roles)
     return {
       isEnabled: status?.enabled,
       problem: undefined,
       users: listedUsers.map((name, index) => ({ name, roles: rolesOfUsers[index]?.roles ?? [] })),
-      roles: isRootUnlisted ? [...listedRoles, rootRole] : listedRoles,
+      roles: Array.from(effectiveRoles(new Map(stored), grantedRoles), ([name, permissions]) => ({
+        name,
+        grants: permissions.map(toGrant),
+      })),
       isTruncated: users.length > maxItems || roles.length > maxItems,
     }
   } catch (error) {
