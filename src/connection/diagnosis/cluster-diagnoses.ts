@@ -143,11 +143,18 @@ export const clusterDiagnoses = {
   }),
   ...atStep('permissions', {
     permissionDenied: permanent('{caller} has no {what}', 'to grant access {whom}, run:{grant}'),
+    rangeTooWide: variant(
+      'permissionDenied',
+      permanent(
+        'this request covers keys that {caller} may not {action}',
+        'limit the command to what this user may {action}: {permitted}',
+      ),
+    ),
     noRole: variant(
       'permissionDenied',
       permanent(
         '{caller} has no role, and so no {what}',
-        `grant access through a role of the same name; ${repeatable}:{grant}`,
+        `grant access through a role for this user alone{scope}; ${repeatable}:{grant}`,
       ),
     ),
     noSuchUser: variant(

@@ -488,17 +488,12 @@ function diagnosePermissionDenied(error: Error, facts: Observation['facts']): Ob
 function permissionFacts({ path, request }: FailedCall): Observation['facts'] {
   const permission = permissionsByMethod[path.slice(path.lastIndexOf('/') + 1)]?.(request)
   if (permission === undefined) return {}
-  const { range_end: endBytes = new Uint8Array() } = permission
-  const isOpenEnded = openEnd.equals(endBytes)
-  const [key, end] = [permission.key, isOpenEnded ? new Uint8Array() : endBytes].map(printableText)
+  const [key, end] = [permission.key, permission.range_end ?? new Uint8Array()].map((bytes) =>
+    openEnd.equals(bytes) ? '\0' : printableText(bytes),
+  )
   // Omit the key if it is not printable text, because it cannot be shown in the suggested command.
   if (key === undefined || end === undefined) return {}
-  return {
-    kind: permission.kind,
-    key,
-    ...(end !== '' && { end }),
-    ...(isOpenEnded && { end: '\0' }),
-  }
+  return { kind: permission.kind, key, ...(end !== '' && { end }) }
 }
 
 function printableText(bytes: Uint8Array): string | undefined {
@@ -507,15 +502,18 @@ function printableText(bytes: Uint8Array): string | undefined {
 }
 
 /**
- * A transaction is rejected as a whole, so suggest read and write access to the keys of its first
- * operation. A lock or an election has a new key in every run, so it needs its whole queue.
+ * A transaction is rejected as a whole, so suggest access to the keys of its first operation, with
+ * write access only if any operation writes. A lock or an election has a new key in every run, so
+ * it needs its whole queue.
  */
 function txnPermission({ success, failure }: TxnRequest): RequiredPermission | undefined {
-  const [first] = [...success, ...failure].flatMap(
+  const operations = [...success, ...failure]
+  const [first] = operations.flatMap(
     ({ request_range: range, request_put: put, request_delete_range: deleted }: RequestOp) =>
       range ?? put ?? deleted ?? [],
   )
   const put = success[0]?.request_put
   const needed = (put && queueRangeOf(put)) ?? first
-  return needed && { ...needed, kind: 'readwrite' }
+  const isReadOnly = operations.every(({ request_range: range }) => range !== undefined)
+  return needed && { ...needed, kind: isReadOnly ? 'read' : 'readwrite' }
 }

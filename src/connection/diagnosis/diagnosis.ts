@@ -50,8 +50,8 @@ const placeholderDefaults: Readonly<Record<string, string>> = {
   keysHint: '`du` shows their size',
   what: 'permission for the keys that this request uses',
   scope: '',
-  whom: 'to a role of that user',
-  grant: ' {root} role grant-permission ROLE readwrite KEY',
+  whom: 'through a role that only this user has',
+  grant: '\n  {root} role grant-permission ROLE readwrite KEY',
 }
 
 /** The flags that set up a connection. Facts replace them for a command's second cluster. */

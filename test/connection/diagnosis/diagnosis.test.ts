@@ -99,6 +99,7 @@ describe('the diagnosis table', () => {
     // A request that a proxy does not forward is tested in test/conformance/routes/.
     // Silent members behind a tunnel are tested in hints/route-remedies.test.ts.
     // A cluster of which no member responds is tested in status.test.ts.
+    // A range that is only partly permitted is tested in hints/grant-commands.test.ts.
     // Those that come from metrics are tested in doctor/metrics.test.ts.
     const otherSteps: readonly string[] = ['backup', 'consistency', ...metricSteps]
     const clusterSigns = signs.filter((sign) => {
@@ -134,6 +135,7 @@ describe('the diagnosis table', () => {
       'loginTokenRejected',
       'loginTimeout',
       'slowLogin',
+      'rangeTooWide',
       'noSuchUser',
       'overlappingClusters',
       'memberCopies',

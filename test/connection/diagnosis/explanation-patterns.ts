@@ -10,8 +10,8 @@ export const explanationPattern = (sign: Symptom): RegExp => toPattern(templateO
 
 function templateOf(sign: Symptom): string {
   const { cause, remedy } = diagnosisTable[sign]
-  // These remedies always have several commands, each on a line of its own.
-  const hasLines = remedy.includes('\n') || sign === 'noRole' || sign === 'noSuchUser'
+  // The commands of a grant each have a line of their own.
+  const hasLines = remedy.includes('\n') || remedy.includes('{grant}')
   return `${cause}${hasLines ? '\n' : '; '}${remedy}`
 }
 

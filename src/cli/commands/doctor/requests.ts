@@ -79,13 +79,10 @@ async function checkCertificateUser(deps: ClusterCheckDeps): Promise<Finding[]> 
     return [accepted, ...permissions.filter(({ result }) => result !== 'ok')]
   } catch (error) {
     if (!isEtcdError(error, 'userNotFound')) return [accepted]
-    const grant = grantThroughOwnRole(ctx, { user, isMissing: true }, prefixPermission)
-    return [problemFinding({ symptom: 'noSuchUser', facts: { ...facts, grant, scope } })]
+    const grant = grantThroughOwnRole(ctx, { user, isMissing: true }, { type: 'readwrite' })
+    return [problemFinding({ symptom: 'noSuchUser', facts: { ...facts, ...grant } })]
   }
 }
-
-const prefixPermission = ['readwrite', '--prefix', { variable: 'PREFIX' }]
-const scope = ', with the prefix of its keys in the shell variable PREFIX'
 
 /** A login that takes longer than --dial-timeout makes every other command fail. */
 function assessLoginTime(
@@ -112,9 +109,8 @@ async function checkPermissions({ ctx, connection, facts }: ClusterCheckDeps, na
   const count = responses.reduce((sum, { perm }) => sum + perm.length, 0)
   if (count === 0) {
     const what = 'permission for any key'
-    const grant = grantThroughOwnRole(ctx, { user: name, isMissing: false }, prefixPermission)
-    const whom = `through a role of the same name${scope}`
-    return [problemFinding({ symptom: 'permissionDenied', facts: { ...facts, what, whom, grant } })]
+    const grant = grantThroughOwnRole(ctx, { user: name }, { type: 'readwrite' })
+    return [problemFinding({ symptom: 'permissionDenied', facts: { ...facts, what, ...grant } })]
   }
   const source = `${roles.length === 1 ? 'the role' : 'the roles'} ${roles.join(', ')}`
   return [okFinding('permissions', `${formatCount(count, 'permission')} through ${source}`)]

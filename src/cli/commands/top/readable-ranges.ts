@@ -5,8 +5,8 @@ import {
   directoryRanges,
   type KeyDirectory,
 } from '../../../data/keyspace/key-directory.js'
+import { fetchOwnRoles, permittedKeysOf } from '../../../data/keyspace/sources/permitted-ranges.js'
 import { type KeyRange, prefixRange } from '../../../protocol/etcd/key-range.js'
-import { buildPermittedKeys } from '../../../storage/auth/permission-range.js'
 import { loginNameOf } from '../../framework/cluster/connect-options.js'
 import type { CommandContext } from '../../framework/command.js'
 
@@ -16,7 +16,6 @@ export interface ReadableRanges {
   readonly isComplete: boolean
 }
 
-/** Every user may read their own roles, and the permissions of those roles. */
 export async function findReadableRanges(
   ctx: CommandContext,
   directory: KeyDirectory,
@@ -24,11 +23,8 @@ export async function findReadableRanges(
   const below = prefixRange(childPrefix(directory))
   try {
     const { auth } = await ctx.connect()
-    const callOptions = ctx.startCommandTimeout()
-    const name = loginNameOf(ctx.globals)
-    const { roles } = await auth.userGet({ name }, callOptions())
-    const grants = await Promise.all(roles.map((role) => auth.roleGet({ role }, callOptions())))
-    const { read } = buildPermittedKeys(grants.flatMap(({ perm }) => perm))
+    const roles = await fetchOwnRoles(auth, loginNameOf(ctx.globals), ctx.commandTimeout())
+    const { read } = permittedKeysOf(roles)
     return {
       ranges: directoryRanges(directory).flatMap(({ key, range_end }) =>
         read.partsOf(key, range_end),

@@ -352,7 +352,7 @@ export function withCommandFacts(observation: Observation, ctx: ClusterSettings)
     ...(precondition && { precondition }),
     root,
     anyone: formatSuggestedCommand([], settingsAsUser('', ctx)),
-    grant: ` ${root} role grant-permission ROLE readwrite KEY`,
+    grant: `\n  ${root} role grant-permission ROLE readwrite KEY`,
     tlsFiles: [ctx.settings.options.cacert, ctx.settings.options.cert].join(' '),
     ...observation.facts,
   }

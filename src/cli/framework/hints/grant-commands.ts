@@ -1,8 +1,15 @@
-// This module formats the commands that give a user access to keys. They can be repeated: a command
-// that adds an existing user or role fails, but the later ones do not depend on its success.
+// This module advises a user who was denied access to keys. Only root can see who else has a role,
+// so the advice never widens an existing role: it grants through a role for that user alone. It
+// never grants all keys either. The commands can be repeated: one that adds an existing user or
+// role fails, but the later ones do not depend on its success.
 
 import { formatCommandLines, type Observation } from '../../../connection/diagnosis/diagnosis.js'
+import { fetchOwnRoles, permittedKeysOf } from '../../../data/keyspace/sources/permitted-ranges.js'
+import type { Permission } from '../../../protocol/etcd/gen/auth.js'
+import { isOpenEnd, keyAfter, openEnd } from '../../../protocol/etcd/key-order.js'
+import { type KeyRange, prefixRange } from '../../../protocol/etcd/key-range.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { bytesToArg } from '../arguments/argument.js'
 import { findCaller, readCertificateUser } from '../cluster/caller.js'
 import type { CommandContext } from '../command.js'
 import {
@@ -16,76 +23,149 @@ import {
 export const rootCommand = (ctx: ClusterSettings, args: readonly SuggestedArg[] = []): string =>
   formatSuggestedCommand(args, settingsAsUser('root', ctx))
 
-/** Returns the commands that grant `permission` to a user through a role of the same name. */
+/** The options of a lookup that only improves a message. */
+export const lookupOptions = { deadlineMs: 1000 }
+
+interface SuggestedGrant {
+  readonly type: string
+  /** Without a range, the user names a prefix in a shell variable. */
+  readonly range?: KeyRange | undefined
+}
+
+const scopeOf = ({ range }: SuggestedGrant): string =>
+  range === undefined ? ', with the prefix of its keys in the shell variable PREFIX' : ''
+
+/** Returns the arguments of the `role grant-permission` command for a grant. */
+export function grantArgs(role: string, { type, range }: SuggestedGrant): SuggestedArg[] {
+  const command = ['role', 'grant-permission']
+  if (range === undefined) return [...command, role, type, '--prefix', { variable: 'PREFIX' }]
+  const { keys, flag } = toNotation(range)
+  const operands = [role, type, ...keys]
+  const flags = flag === undefined ? [] : [flag]
+  return operands.some((operand) => operand.startsWith('-'))
+    ? [...command, ...flags, '--', ...operands]
+    : [...command, ...operands, ...flags]
+}
+
+/** Returns a range as a user types it. An empty argument stands for the smallest key. */
+function toNotation({ key, range_end: end }: KeyRange) {
+  const start = isOpenEnd(key) ? '' : bytesToArg(key)
+  if (end.length === 0) return { keys: [start] }
+  if (isOpenEnd(end)) return { keys: [start], flag: '--from-key' }
+  const isPrefix = prefixRange(key).range_end.equals(end)
+  return isPrefix ? { keys: [start], flag: '--prefix' } : { keys: [start, bytesToArg(end)] }
+}
+
+/** Describes a range in a sentence, such as "the prefix /app/". */
+export function describeRange({ key, range_end: end }: KeyRange): string {
+  if (isOpenEnd(key) && isOpenEnd(end)) return 'all keys'
+  const isOneKey = end.length === 0 || end.equals(keyAfter(key))
+  const { keys, flag } = toNotation({ key, range_end: isOneKey ? Buffer.alloc(0) : end })
+  const noun = isOneKey ? 'key' : flag === '--prefix' ? 'prefix' : 'keys from'
+  return `the ${noun} ${keys.map(quoteForLocalShell).join(' to ')}`
+}
+
+type Roles = ReadonlyMap<string, readonly Permission[]>
+
+interface Grantee {
+  readonly user: string
+  readonly isMissing?: boolean
+  readonly roles?: Roles
+}
+
+/** Returns the facts of a remedy that grants access to one user and to no other. */
 export function grantThroughOwnRole(
   ctx: ClusterSettings,
-  { user, isMissing }: { user: string; isMissing: boolean },
-  permission: readonly SuggestedArg[],
-): string {
+  { user, isMissing, roles }: Grantee,
+  { type, range }: SuggestedGrant,
+): Observation['facts'] {
+  // A role with just the user's name often exists already, and belongs to a whole team.
+  const role = `user-${user}`
+  const held = roles?.get(role)
+  // A grant replaces the role's permission for the same keys, which must not be lost.
+  const replaces = held?.some(
+    ({ key, range_end: end }) => range?.key.equals(key) && range.range_end.equals(end),
+  )
   const commands = [
     // A login with a password fails earlier, so a missing user is always that of a certificate.
     ...(isMissing ? [['user', 'add', user, '--no-password']] : []),
-    ['role', 'add', user],
-    ['user', 'grant-role', user, user],
-    ['role', 'grant-permission', user, ...permission],
+    ...(held
+      ? []
+      : [
+          ['role', 'add', role],
+          ['user', 'grant-role', user, role],
+        ]),
+    grantArgs(role, { type: replaces ? 'readwrite' : type, range }),
   ]
-  return formatCommandLines(commands.map((args) => rootCommand(ctx, args)))
+  const scope = scopeOf({ type, range })
+  const grant = formatCommandLines(commands.map((args) => rootCommand(ctx, args)))
+  return { grant, scope, whom: `through a role for this user alone${scope}` }
 }
 
-/** Adds the commands that grant the missing permission to a "permission denied" symptom. */
+/**
+ * Adds the remedy to a "permission denied" symptom: the keys that the user may use if the request
+ * was wider than those, and otherwise the commands that grant the missing permission.
+ */
 export async function withGrantCommands(
   symptom: Observation,
   ctx: CommandContext,
 ): Promise<Observation> {
-  const { kind, key, end } = symptom.facts
-  if (symptom.symptom !== 'permissionDenied' || kind === undefined || key === undefined)
+  const { kind: type, key, end = '' } = symptom.facts
+  if (symptom.symptom !== 'permissionDenied' || type === undefined || key === undefined)
     return symptom
-  const isOpenEnded = end === '\0'
-  const bounds = [key, ...(end === undefined ? [] : [isOpenEnded ? '--from-key' : end])]
-  const keys = (isOpenEnded ? [key] : bounds).map(quoteForLocalShell).join(' to ')
+  const range = { key: Buffer.from(key), range_end: Buffer.from(end) }
   const user = findCaller(ctx, await readCertificateUser(ctx)) ?? ''
-  const what = `${kind} permission for ${end === undefined ? keys : `the keys from ${keys}`}`
-  const facts = { ...symptom.facts, user, what }
-  const grantTo = (role: string, type: string): string =>
-    ` ${rootCommand(ctx, ['role', 'grant-permission', role, type, ...bounds])}`
+  const keys = describeRange(range)
+  const facts = { ...symptom.facts, user, what: `${type} permission for ${keys}` }
+  const grant = { type, range: isWholeTree(range) ? undefined : range }
   const { cert, authJwtToken } = ctx.globals
   if (user === '' && cert && authJwtToken.isEmpty)
     return { symptom: 'certificateWithoutUser', facts }
-  if (user === '') return { ...symptom, facts: { ...facts, grant: grantTo('ROLE', kind) } }
-  const { role, isMissing = false, hasRange } = await fetchAccess(ctx, user, { key, end })
-  if (role !== undefined) {
-    // A grant replaces the role's permission for the same keys, which must not be lost.
-    const grant = grantTo(role, hasRange ? 'readwrite' : kind)
-    return { ...symptom, facts: { ...facts, whom: `to all users with the role ${role}`, grant } }
+  if (user === '') {
+    const whom = `through a role that only this user has${scopeOf(grant)}`
+    const command = rootCommand(ctx, grantArgs('ROLE', grant))
+    return { ...symptom, facts: { ...facts, whom, grant: formatCommandLines([command]) } }
   }
-  const grant = grantThroughOwnRole(ctx, { user, isMissing }, [kind, ...bounds])
-  return { symptom: isMissing ? 'noSuchUser' : 'noRole', facts: { ...facts, grant } }
+  const grantee = await fetchGrantee(ctx, user)
+  const { isMissing, roles = new Map() } = grantee
+  const parts = permittedParts(roles, type, grant.range ?? { key: openEnd, range_end: openEnd })
+  // The denial was then for other keys, such as those of a later operation or of a lease.
+  if (parts.some((part) => describeRange(part) === keys)) return symptom
+  if (parts.length > 0) {
+    const action = type === 'readwrite' ? 'read and write' : type
+    return { symptom: 'rangeTooWide', facts: { ...facts, action, permitted: listRanges(parts) } }
+  }
+  const cause = isMissing ? 'noSuchUser' : grantee.roles?.size === 0 ? 'noRole' : 'permissionDenied'
+  return { symptom: cause, facts: { ...facts, ...grantThroughOwnRole(ctx, grantee, grant) } }
 }
 
-interface Access {
-  readonly isMissing?: boolean
-  /** The user's first role. */
-  readonly role?: string
-  /** Whether that role has a permission for exactly the keys in question. */
-  readonly hasRange?: boolean
+/** Returns whether a range includes every key that begins with a slash, as most keys do. */
+function isWholeTree({ key, range_end: end }: KeyRange): boolean {
+  const tree = prefixRange(Buffer.from('/'))
+  return key.compare(tree.key) <= 0 && (isOpenEnd(end) || end.compare(tree.range_end) >= 0)
 }
 
-const callOptions = { deadlineMs: 1000 }
+/** Returns the parts of a range for which the roles give a type of permission. */
+function permittedParts(roles: Roles, type: string, { key, range_end: end }: KeyRange): KeyRange[] {
+  const { read, write } = permittedKeysOf(roles)
+  if (type === 'write') return write.partsOf(key, end)
+  const readable = read.partsOf(key, end)
+  return type === 'read' ? readable : readable.flatMap((it) => write.partsOf(it.key, it.range_end))
+}
 
-/** etcd lets every user read their own roles. */
-async function fetchAccess(
-  ctx: CommandContext,
-  name: string,
-  { key, end = '' }: { key: string; end: string | undefined },
-): Promise<Access> {
+/** A longer list would not fit a few lines. */
+const listedRangesMax = 8
+
+function listRanges(ranges: readonly KeyRange[]): string {
+  const listed = ranges.slice(0, listedRangesMax).map(describeRange).join(', ')
+  const omittedCount = ranges.length - listedRangesMax
+  return omittedCount > 0 ? `${listed}, and ${omittedCount} more` : listed
+}
+
+async function fetchGrantee(ctx: CommandContext, user: string): Promise<Grantee> {
   try {
-    const { auth } = await ctx.connect()
-    const [role] = (await auth.userGet({ name }, callOptions)).roles
-    if (role === undefined) return {}
-    const { perm } = await auth.roleGet({ role }, callOptions).catch(() => ({ perm: [] }))
-    const isSame = (bytes: Uint8Array, text: string): boolean => Buffer.from(text).equals(bytes)
-    return { role, hasRange: perm.some((it) => isSame(it.key, key) && isSame(it.range_end, end)) }
+    return { user, roles: await fetchOwnRoles((await ctx.connect()).auth, user, lookupOptions) }
   } catch (error) {
-    return { isMissing: isEtcdError(error, 'userNotFound') }
+    return { user, isMissing: isEtcdError(error, 'userNotFound') }
   }
 }

@@ -8,6 +8,7 @@ import type { PaneSize } from './layout.js'
 import { entryGroupAt } from './queries.js'
 import { fitKeys, fitToWidth, type StyledLine, truncateToWidth, widestText } from './spans.js'
 import { cachedResult, listedEntries, type State } from './state.js'
+import { renderProblem } from './value-pane.js'
 
 /** The width of a summary that is worth showing, such as `120 keys`. */
 const summaryWidthMin = 9
@@ -15,6 +16,8 @@ const summaryWidthMin = 9
 export function renderListPane(state: State, { columns, height }: PaneSize): StyledLine[] {
   const { search, cursor, list, prefix, focus, at } = state
   const entries = listedEntries(state).slice(cursor.top, cursor.top + height)
+  if (entries.length === 0 && search === undefined && list.problem !== undefined)
+    return renderProblem(list.problem, columns - 2).map((line) => [' ', ...line])
   if (entries.length === 0) return [[' ', ['faint', emptyMessage(state)]]]
   const nameOffset = search === undefined ? prefix.length : 0
   const names = entries.map(({ path }) => path.slice(nameOffset))
@@ -61,7 +64,6 @@ function emptyMessage({ search, list, sessionInfo, at, prefix }: State): string 
       ? `Not found in ${formatCount(scannedCount, 'key')}${scopeText}`
       : `Searched ${formatCount(scannedCount, 'key')}…`
   }
-  if (list.problem !== undefined) return list.problem
   if (!list.isLoaded) return 'Reading…'
   return sessionInfo.canWrite && at === undefined
     ? 'No keys here: press n to create one'

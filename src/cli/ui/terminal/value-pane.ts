@@ -36,7 +36,7 @@ export function renderValuePane(state: State, pane: PaneSize): StyledLine[] {
 /**
  * Wraps an error message instead of truncating it, because its end explains how to fix the problem.
  */
-const renderProblem = (problem: string, columns: number): StyledLine[] =>
+export const renderProblem = (problem: string, columns: number): StyledLine[] =>
   wrapWords(problem, columns).map((line) => [['bad', line]])
 
 function renderDirectory(

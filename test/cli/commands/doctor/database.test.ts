@@ -102,7 +102,7 @@ describeWithEtcd('etcd', () => {
     )
     expect(await remedyFor('client')).not.toContain('--user')
     expect((await runAs('server', ['get', 'k'])).stderr).toMatch(
-      /^user localhost has no role, .* user grant-role localhost localhost\n/s,
+      /^user localhost has no role, .* user grant-role localhost user-localhost\n/s,
     )
   })
 })

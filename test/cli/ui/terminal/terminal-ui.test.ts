@@ -354,7 +354,7 @@ test('a user restricted to one prefix sees its keys and the permission errors', 
     screen.type('\x1b')
     await screen.waitForScreen(/▸ k/)
     screen.type('\x7f')
-    await screen.waitForScreen(/denied|may not|permission/)
+    await screen.waitForScreen(/limit.+read:.+prefix.+\/app\//s)
   } finally {
     await run('auth', 'disable', '--user', 'root:r')
   }
