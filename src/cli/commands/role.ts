@@ -118,8 +118,13 @@ export const roleCommand = defineGroup({
       await requireSingleCluster(ctx)
       const { auth } = await ctx.connect()
       const request = { name: role, perm: { permType, ...range } }
+      // A script does not wait for the lookup.
+      const isWatched = ctx.program === 'tsctl' && ctx.stderr.isTTY === true
+      const hints = isWatched ? await import('./role/replaced-permission.js') : undefined
+      const loss = await hints?.describeLoss(ctx, role, request.perm)
       const response = await auth.roleGrantPermission(request, ctx.commandTimeout())
       await ctx.print({ kind: 'roleGrantPermission', role, response })
+      if (loss !== undefined) ctx.warning(loss.text, loss.command)
     },
   }),
   list: subcommand('Prints the names of all roles', {

@@ -86,8 +86,8 @@ $ tsctl auth can-i write /app/ --prefix
 
 # auth who-can
 Lists every user who may read or write a key or a whole range, with the roles and permissions that
-allow it. Matching roles that no user has are listed too. Write permission includes deletion. This
-command requires the root role.
+allow it. The role root allows everything, even if it was never added. Matching roles that no user
+has are listed too. Write permission includes deletion. This command requires the root role.
 - list the users who may change a key
 < tsctl user add ann:secret
 < tsctl role add app
@@ -190,7 +190,8 @@ $ tsctl role list
 
 # role grant-permission
 Grants a role permission to read, write or both (\`readwrite\`) on a single key, the range up to
-ENDKEY, or, with --prefix, all keys that begin with KEY.
+ENDKEY, or, with --prefix, all keys that begin with KEY. A grant replaces the role's permission for
+the same keys, so \`write\` after \`read\` removes \`read\`; a terminal gets a warning.
 - allow reading and writing everything under /app/
 < tsctl role add editor
 $ tsctl role grant-permission editor readwrite /app/ --prefix
