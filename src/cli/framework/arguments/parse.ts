@@ -46,6 +46,8 @@ export interface UnknownFlag {
   readonly name: string
   /** The text that would be its value, if it took one. It may be a secret. */
   readonly value: string | undefined
+  /** The number of positional arguments that precede it. */
+  readonly positionalsBefore: number
 }
 
 interface ParseErrorOptions extends ErrorOptions {
@@ -112,6 +114,7 @@ export function parseCommandLine(
     lastFlag = { name: flag.name, positionalsBefore: positionals.length }
   }
 
+  const state = { remainingArgs: rest, flags, positionals, setFlag: set }
   for (let arg = rest.pop(); arg !== undefined; arg = rest.pop()) {
     if (arg === '--') {
       const positionalsBeforeSeparator = positionals.length
@@ -123,11 +126,9 @@ export function parseCommandLine(
         lastFlag,
       }
     }
-    if (isServer && /^-[^-]./s.test(arg))
-      parseLongFlag(`-${arg}`, { remainingArgs: rest, flags, setFlag: set })
-    else if (arg.startsWith('--')) parseLongFlag(arg, { remainingArgs: rest, flags, setFlag: set })
-    else if (arg.startsWith('-') && arg.length > 1)
-      parseShortFlags(arg, { remainingArgs: rest, flags, setFlag: set })
+    if (isServer && /^-[^-]./s.test(arg)) parseLongFlag(`-${arg}`, state)
+    else if (arg.startsWith('--')) parseLongFlag(arg, state)
+    else if (arg.startsWith('-') && arg.length > 1) parseShortFlags(arg, state)
     else positionals.push(arg)
   }
   return { values, explicitFlags, positionals, positionalsBeforeSeparator: undefined, lastFlag }
@@ -136,10 +137,12 @@ export function parseCommandLine(
 interface ParserState {
   readonly remainingArgs: string[]
   readonly flags: readonly Flag[]
+  readonly positionals: readonly string[]
   setFlag(flag: Flag, text: string): void
 }
 
-function parseLongFlag(arg: string, { remainingArgs, flags, setFlag }: ParserState): void {
+function parseLongFlag(arg: string, state: ParserState): void {
+  const { remainingArgs, flags, positionals, setFlag } = state
   const equalsIndex = arg.indexOf('=')
   const name = arg.slice(2, equalsIndex < 0 ? undefined : equalsIndex)
   if (name === '' || name.startsWith('-'))
@@ -147,7 +150,8 @@ function parseLongFlag(arg: string, { remainingArgs, flags, setFlag }: ParserSta
   const flag = flags.find((candidate) => candidate.name === name)
   if (flag === undefined) {
     const value = equalsIndex >= 0 ? arg.slice(equalsIndex + 1) : remainingArgs.at(-1)
-    const options = { unknownFlag: { name, value }, isText: !/^[\w-]+$/.test(name) }
+    const unknownFlag = { name, value, positionalsBefore: positionals.length }
+    const options = { unknownFlag, isText: !/^[\w-]+$/.test(name) }
     throw new ParseError(`unknown flag: --${name}`, options)
   }
   const value =
@@ -160,12 +164,13 @@ function parseLongFlag(arg: string, { remainingArgs, flags, setFlag }: ParserSta
  * Parses combined shorthands such as `-hw json`. The first flag that takes a value consumes the
  * rest of the argument, or else the next one.
  */
-function parseShortFlags(arg: string, { remainingArgs, flags, setFlag }: ParserState): void {
+function parseShortFlags(arg: string, state: ParserState): void {
+  const { remainingArgs, flags, setFlag } = state
   let letters = arg.slice(1)
   while (letters !== '') {
     const [letter = ''] = letters
     const flag = flags.find((candidate) => candidate.short === letter)
-    if (flag === undefined) throw unknownShorthandError(letters, { remainingArgs, flags })
+    if (flag === undefined) throw unknownShorthandError(letters, state)
     const attached = letters.slice(letter.length)
     const hasEquals = attached.startsWith('=') && attached.length > 1
     if (flag.isBoolean && !hasEquals) {
@@ -184,7 +189,7 @@ function parseShortFlags(arg: string, { remainingArgs, flags, setFlag }: ParserS
 /** Returns the error for the first of `letters`. The others may be a password, as in `-pSECRET`. */
 function unknownShorthandError(
   letters: string,
-  { remainingArgs, flags }: Omit<ParserState, 'setFlag'>,
+  { remainingArgs, flags, positionals }: ParserState,
 ): ParseError {
   const [letter = ''] = letters
   const attached = letters.slice(letter.length)
@@ -194,7 +199,7 @@ function unknownShorthandError(
   const shown = isHarmless ? letters : `${letter}***`
   const value = attached.replace(/^=/, '') || remainingArgs.at(-1)
   return new ParseError(`unknown shorthand flag: '${letter}' in -${shown}`, {
-    unknownFlag: { name: longFlag?.name ?? letter, value },
+    unknownFlag: { name: longFlag?.name ?? letter, value, positionalsBefore: positionals.length },
     isText: !/[a-z]/i.test(letter),
   })
 }

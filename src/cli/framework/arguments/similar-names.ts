@@ -10,14 +10,18 @@ const foreignFlags: Readonly<Record<string, readonly string[]>> = {
   all: ['prefix'],
   ca: ['cacert'],
   'ca-file': ['cacert'],
+  cacert: ['trusted-ca-file'],
   cafile: ['cacert'],
+  cert: ['cert-file'],
   'cert-file': ['cert'],
   certfile: ['cert'],
+  count: ['count-only'],
   'dest-prefix': ['to-prefix'],
   'file-prefix': ['to-prefix'],
   force: ['yes'],
   format: ['write-out'],
   host: ['endpoints'],
+  key: ['key-file'],
   'key-file': ['key'],
   keyfile: ['key'],
   o: ['write-out'],
@@ -29,8 +33,7 @@ const foreignFlags: Readonly<Record<string, readonly string[]>> = {
   prefix: ['to-prefix'],
   r: ['prefix'],
   recursive: ['prefix'],
-  rev: ['from'],
-  revision: ['rev', 'from'],
+  revision: ['rev'],
   snapshot: ['from'],
   timeout: ['command-timeout'],
   'to-prefix': ['dest-prefix'],
@@ -50,13 +53,17 @@ export function similarCommands(input: string, names: readonly string[]): string
   )
 }
 
+/** Returns the flag among `names` that is declared to do the job of `input`. */
+export const equivalentFlag = (input: string, names: readonly string[]): string | undefined =>
+  ownValue(foreignFlags, input.toLowerCase())?.find((name) => names.includes(name))
+
 /**
  * Returns the flags among `names` that `input` may stand for. It is stricter than `similarCommands`
  * and returns only the closest matches, because there are many flags and most have short names.
  */
 export function similarFlags(input: string, names: readonly string[]): string[] {
   const lowercase = input.toLowerCase()
-  const equivalent = ownValue(foreignFlags, lowercase)?.find((name) => names.includes(name))
+  const equivalent = equivalentFlag(input, names)
   if (equivalent !== undefined) return [equivalent]
   const distances = names.map((name) => editDistance(lowercase, name))
   const minDistance = Math.min(...distances)

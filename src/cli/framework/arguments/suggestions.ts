@@ -5,15 +5,18 @@
 import { ownValue } from '../../../platform/own-value.js'
 import { formatNames } from '../../output/result.js'
 import { goQuote } from '../command.js'
+import { globalFlags } from '../flags/global-flags.js'
 import { formatUsage } from '../manual/help.js'
+import { kindOf } from './declaration.js'
 import type { ParseError, UnknownFlag } from './parse.js'
 import {
+  collectFlags,
   type Program,
   type ResolvedCommand,
   resolveCommand,
   UnknownCommandError,
 } from './resolve-command.js'
-import { similarCommands, similarFlags } from './similar-names.js'
+import { equivalentFlag, similarCommands, similarFlags } from './similar-names.js'
 
 /** Maps command names from other tools and from etcd 2 to the equivalent tsctl commands. */
 const foreignCommands: Readonly<Record<string, readonly string[]>> = {
@@ -77,12 +80,40 @@ const backupSuggestions = (input: string): readonly string[] =>
 
 const followFlags = (command: string) => ({ f: command, follow: command, watch: command })
 
-/** Maps the flags of other tools to the command that does their job, by command and flag. */
-const commandsForFlags: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  find: { ...followFlags('watch --prefix'), delete: 'del --prefix --name GLOB' },
+const revisionFlags = (counterpart: string) => ({ rev: counterpart, revision: counterpart })
+const pastState = revisionFlags('--from')
+
+/** --command-timeout limits a request, and does not end a command that runs until it is stopped. */
+const noTimeout = { timeout: '' }
+
+/**
+ * Maps the flags of other tools and commands to the flag or command that does their job, by command
+ * and flag. It precedes `equivalentFlag`, and an empty text means that nothing does the job.
+ */
+export const counterparts: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'backup follow': noTimeout,
+  browse: { ...pastState, ...noTimeout },
+  'check datascale': { all: '' },
+  'check perf': { all: '' },
+  copy: pastState,
+  diff: pastState,
+  du: pastState,
+  elect: noTimeout,
+  env: { ...pastState, ...noTimeout },
+  export: pastState,
+  find: { ...pastState, ...followFlags('watch --prefix'), delete: 'del --prefix --name GLOB' },
   get: followFlags('watch --initial'),
-  history: followFlags('watch --diff'),
-  ls: { ...followFlags('watch --prefix'), r: 'find', recursive: 'find' },
+  history: { ...revisionFlags('--since'), ...followFlags('watch --diff') },
+  'lease keep-alive': noTimeout,
+  'lease list': { keys: '--columns id,keys' },
+  lock: { timeout: '--wait' },
+  ls: { ...pastState, ...followFlags('watch --prefix'), r: 'find', recursive: 'find' },
+  'make-mirror': noTimeout,
+  'mirror follow': noTimeout,
+  rollback: pastState,
+  run: noTimeout,
+  top: { timeout: '--for' },
+  ui: { ...pastState, ...noTimeout },
 }
 
 /** Returns the complete text for standard error. */
@@ -111,15 +142,16 @@ export async function formatCommandLineError(
   if (!isTsctl) return `${errorLine}${formatUsage(resolved, registry)}\n`
   const { unknownFlag } = error
   const isBackupGroup = resolved.path.join() === 'backup'
-  const forFlag = unknownFlag === undefined ? [] : flagSuggestions(unknownFlag, resolved)
-  const suggestions = isBackupGroup ? backupSuggestions('') : forFlag
+  const forFlag = unknownFlag && (await flagSuggestions(unknownFlag, resolved, program))
+  const explanation = unknownFlag && explainFlag(unknownFlag, resolved, forFlag?.length !== 0)
+  const suggestions = isBackupGroup ? backupSuggestions('') : explanation ? [] : (forFlag ?? [])
   const usage =
     suggestions.length > 0 ? '' : `${formatUsage(resolved, registry).split('\n\n')[0]}\n\n`
   const command = [name, ...resolved.path].join(' ')
   const helpHint = `Run '${command} --help' for its flags.\n`
   const reason = unknownFlag?.name === 'where' ? `${whereRefusal}\n` : ''
-  const dashHint = explainDash(error, resolved, suggestions.length > 0)
-  return `${dashHint}${errorLine}${reason}${formatSuggestions(suggestions)}${usage}${helpHint}`
+  const hint = explanation ?? explainDash(error, resolved, suggestions.length > 0)
+  return `${hint}${errorLine}${reason}${formatSuggestions(suggestions)}${usage}${helpHint}`
 }
 
 const whereRefusal = '--where only selects rows to print, or the keys that `del` deletes.'
@@ -151,18 +183,77 @@ const formatSuggestions = (suggestions: readonly string[]): string =>
     : `\nDid you mean this?\n${suggestions.map((suggestion) => `\t${suggestion}\n`).join('')}\n`
 
 /** Returns the flags or commands to suggest for an unknown flag. */
-function flagSuggestions(
+async function flagSuggestions(
   { name, value = '' }: UnknownFlag,
   { path, flags }: ResolvedCommand,
-): readonly string[] {
-  const command = ownValue(commandsForFlags[path.join(' ')] ?? {}, name.toLowerCase())
-  if (command !== undefined) return [command]
+  program: Program,
+): Promise<readonly string[]> {
+  const counterpart = ownValue(counterparts[path.join(' ')] ?? {}, name.toLowerCase())
+  if (counterpart !== undefined) return counterpart === '' ? [] : [counterpart]
   const names = flags.map((flag) => flag.name)
   if (isFormatName(name) && names.includes('write-out'))
     return [names.includes('format') ? '--format' : `-w ${closestFormat(name)}`]
-  return similarFlags(name, names).map((it) =>
+  const similar = similarFlags(name, names)
+  // `-prefix` has the name of one of the command's own flags.
+  const isGuess = similar.length > 0 && !names.includes(name) && !equivalentFlag(name, names)
+  if (isGuess && (await isFlagOfAnyCommand(name, program))) return []
+  return similar.map((it) =>
     it === 'write-out' && isFormatName(value) ? `-w ${closestFormat(value)}` : `--${it}`,
   )
+}
+
+/** A real flag is no typo, so a flag with a similar name is not what the user has meant. */
+async function isFlagOfAnyCommand(name: string, { registry }: Program): Promise<boolean> {
+  if (globalFlags.some((flag) => flag.name === name)) return true
+  const nodes = await Promise.all(registry.map((entry) => entry.load()))
+  const subcommands = nodes.flatMap((node) =>
+    node.kind === 'group' ? Object.values(node.commands).map(({ command }) => command) : [],
+  )
+  return [...nodes, ...subcommands].some(({ declareArgs }) =>
+    collectFlags(declareArgs).some((flag) => flag.name === name),
+  )
+}
+
+/** Returns the line for a flag that is misplaced or needless, which no other flag can replace. */
+function explainFlag(
+  flag: UnknownFlag,
+  resolved: ResolvedCommand,
+  hasSuggestion: boolean,
+): string | undefined {
+  const command = `\`${resolved.path.join(' ')}\``
+  if (followsChildCommand(flag, resolved, hasSuggestion)) {
+    const advice = `put \`--\` before that command, and all flags of ${command} before the \`--\``
+    return `the flags of the command to run are read as flags of ${command}; ${advice}\n`
+  }
+  if (flag.name !== 'prefix') return undefined
+  const meaning = ownValue(prefixArguments, resolved.declaredArgs[0]?.name() ?? '')
+  return meaning && `${command} needs no --prefix: ${meaning}\n`
+}
+
+const directoryMeaning = 'its argument already is a prefix, so /app selects all keys under /app/'
+
+/** What a command's first argument selects, by the declared name of that argument. */
+const prefixArguments: Readonly<Record<string, string>> = {
+  prefix: directoryMeaning,
+  'key|prefix': directoryMeaning,
+  'key|prefix/': 'an argument that ends with a slash, such as /app/, selects all keys under it',
+}
+
+/** Returns whether the command for a child process has begun before `flag`, without a `--`. */
+function followsChildCommand(
+  { name, positionalsBefore }: UnknownFlag,
+  { declaredArgs, flags, remainingArgs }: ResolvedCommand,
+  hasSuggestion: boolean,
+): boolean {
+  const hasChildFlag = flags.some(
+    (flag) => flag.parse.kind === 'childCommand' && remainingArgs.includes(`--${flag.name}`),
+  )
+  if (hasChildFlag) return positionalsBefore > declaredArgs.length
+  const index = declaredArgs.findIndex((argument) => kindOf(argument) === 'childCommand')
+  if (index < 0) return false
+  // In `watch KEY sh -c`, the program takes the place of the optional end of the range.
+  const mayBeProgram = index > 1 && positionalsBefore === index
+  return positionalsBefore > index || (mayBeProgram && (name.length === 1 || !hasSuggestion))
 }
 
 const isFormatName = (text: string): boolean => formatNames.some((name) => name === text)

@@ -1,0 +1,72 @@
+// Tests what is suggested for an unknown flag.
+import { expect, test } from 'vitest'
+import { registry } from '../../../../src/cli/commands/registry.js'
+import { resolveCommand } from '../../../../src/cli/framework/arguments/resolve-command.js'
+import { counterparts } from '../../../../src/cli/framework/arguments/suggestions.js'
+import { run } from '../run.js'
+
+const stderrOf = async (line: string): Promise<string> => (await run(line.split(' '))).stderr
+
+test.each([
+  ['lock job --timeout 1s -- true', '--wait'],
+  ['lease list --keys', '--columns id,keys'],
+  ['history k --rev 5', '--since'],
+  ['top --timeout 5s', '--for'],
+  ['get k --timeout 5s', '--command-timeout'],
+  ['get k --count', '--count-only'],
+  ['server --cert a', '--cert-file'],
+  ['watch a b --prefx', '--prefix'],
+  ['elect e --timeout 1s', undefined],
+  ['doctor --rev 5', undefined],
+  ['get k --keys', undefined],
+  ['del k --from 5', undefined],
+  ['put k v --where a=b', undefined],
+  ['import f --for 1s', undefined],
+  ['lock job mkdir -p a', undefined],
+  ['diff a --prefix', undefined],
+])('%s suggests %s', async (line, suggestion) => {
+  expect(/Did you mean this\?\n\t(.*)/.exec(await stderrOf(line))?.[1]).toBe(suggestion)
+})
+
+test('a counterpart is declared for a flag that its command lacks, and names one that exists', async () => {
+  for (const [command, byFlag] of Object.entries(counterparts)) {
+    const { path, flags } = await resolveCommand(command.split(' '), registry)
+    const names = flags.map(({ name }) => name)
+    expect(path.join(' ')).toBe(command)
+    for (const [flag, counterpart] of Object.entries(byFlag)) {
+      expect(names, command).not.toContain(flag)
+      const [, name] = /^--(\S+)/.exec(counterpart) ?? []
+      if (name !== undefined) expect(names, command).toContain(name)
+    }
+  }
+})
+
+test.each([
+  ['ls', 'already is a prefix'],
+  ['export', 'already is a prefix'],
+  ['du', 'already is a prefix'],
+  ['history', 'ends with a slash'],
+])('%s --prefix says what the argument means', async (command, meaning) => {
+  expect(await stderrOf(`${command} /app --prefix`)).toMatch(
+    new RegExp(
+      `^\`${command}\` needs no --prefix: .*${meaning}.*\nError: unknown flag: --prefix\n`,
+    ),
+  )
+})
+
+test.each([
+  ['lock job sh -c true', true],
+  ['run npm test --watch', true],
+  ['env /app node -e 0', true],
+  ['watch k sh -c true', true],
+  ['watch a b ls --all', true],
+  ['put k v --while sh -c true', true],
+  ['lock job -c', false],
+  ['watch k -c', false],
+  ['put k v w -c', false],
+  ['get a b c -c', false],
+])('%s: whether the missing `--` is named', async (line, isNamed) => {
+  const stderr = await stderrOf(line)
+  expect(stderr.includes('put `--` before that command')).toBe(isNamed)
+  expect(stderr).toMatch(/--help' for its flags\.\n$/)
+})
