@@ -147,6 +147,7 @@ export const historyCommand = defineCommand({
 const authorColumn: Column<HistoryRow> = {
   name: 'who',
   isLeftAligned: true,
+  fit: { isRequested: true },
   value: ({ author }) => author,
 }
 

@@ -9,7 +9,7 @@ import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
 import { separatorFlag } from '../framework/flags/source-flag.js'
 import { fromFlag, parseSeparator, reportNoKeys, withSource } from '../framework/sources/sources.js'
 import { printRowsWithHeader } from '../framework/terminal/header-line.js'
-import type { Column } from '../output/columns/column.js'
+import { type Column, requestedColumn } from '../output/columns/column.js'
 import { displayText } from '../output/text/display-text.js'
 
 interface ListingRow extends DirectoryEntry {
@@ -89,7 +89,7 @@ const nameColumn: Column<ListingRow> = {
 const countColumn: Column<ListingRow> = { name: 'keys', value: ({ keyCount }) => keyCount }
 
 const listingColumns = (withCounts: boolean): readonly Column<ListingRow>[] =>
-  withCounts ? [nameColumn, countColumn] : [nameColumn]
+  withCounts ? [nameColumn, requestedColumn(countColumn)] : [nameColumn]
 
 async function withKeyCounts(
   source: Source,

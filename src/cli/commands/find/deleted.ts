@@ -18,7 +18,7 @@ import {
   type Since,
 } from '../../framework/flags/deleted-flags.js'
 import { printRowsWithHeader } from '../../framework/terminal/header-line.js'
-import { type Column, columnOfPart, idKind } from '../../output/columns/column.js'
+import { type Column, columnOfFlag, columnOfPart, idKind } from '../../output/columns/column.js'
 import { humanSize } from '../../output/text/numbers.js'
 import type { Listing } from './listing.js'
 
@@ -87,7 +87,7 @@ export const deletedColumns = (
     .filter(({ name }) => name !== leaseColumn.name)
     .map((column) => columnOfPart(column, ({ kv }: DeletedKey) => kv)),
   ...deletionColumns,
-  { ...leaseColumn, isNamedOnly: !includesLeased },
+  columnOfFlag(leaseColumn, includesLeased),
 ]
 
 const deletionColumns: readonly Column<DeletedKey>[] = [

@@ -2,7 +2,7 @@
 import type { FoundKey, SortOrder } from '../../../data/keyspace/search/sort-results.js'
 import type { KeyDirectory } from '../../../data/keyspace/sources/source.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
-import type { Column } from '../../output/columns/column.js'
+import { type Column, columnOfFlag } from '../../output/columns/column.js'
 import { leaseColumn, sizeColumn, valueColumn } from '../../output/columns/key-value-columns.js'
 import type { SimpleRowWriter } from '../../output/row-list.js'
 import type { ValueDecoder } from '../../output/text/decode.js'
@@ -31,7 +31,7 @@ export const foundColumns = ({
   { name: 'createRevision', value: ({ createRevision }) => createRevision || undefined },
   { name: 'modRevision', value: ({ modRevision }) => modRevision || undefined },
   { name: 'version', value: ({ version }) => version || undefined },
-  { ...sizeColumn, isNamedOnly: !isLong },
-  { ...valueColumn({ decode: decoder?.decode }), isNamedOnly: decoder === undefined },
+  columnOfFlag(sizeColumn, isLong),
+  columnOfFlag(valueColumn({ decode: decoder?.decode }), decoder !== undefined),
   { ...leaseColumn, isNamedOnly: true },
 ]

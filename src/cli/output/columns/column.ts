@@ -116,6 +116,8 @@ export interface ColumnFit {
   readonly minorRank?: number
   /** Whether the table is useless without the column, so that records are printed instead. */
   readonly isRequired?: boolean
+  /** Whether the user has asked for the column, so that it is not hidden even if minor or empty. */
+  readonly isRequested?: boolean
   /** The usual text of a cell. The column is hidden first if all cells have it or are empty. */
   readonly defaultCell?: string
   /**
@@ -124,6 +126,18 @@ export interface ColumnFit {
    */
   readonly narrowing?: 'middle' | 'end' | 'wrap' | 'none'
 }
+
+/** Marks a column that a flag has asked for, so that a narrow table never hides it. */
+export const requestedColumn = <Row>(column: Column<Row>): Column<Row> => ({
+  ...column,
+  fit: { ...column.fit, isRequested: true },
+})
+
+/** Returns a column that is printed only if a flag asks for it, or if --columns names it. */
+export const columnOfFlag = <Row>(column: Column<Row>, isSet = false): Column<Row> => ({
+  ...requestedColumn(column),
+  isNamedOnly: !isSet,
+})
 
 /** A column with the escaped text of all its cells. */
 export interface TextColumn {

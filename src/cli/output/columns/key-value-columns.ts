@@ -8,7 +8,7 @@ import type { ResultOf } from '../result.js'
 import { defaultColumns } from '../selection/select-rows.js'
 import { maxCellLength } from '../text/display-text.js'
 import { humanSize, zeroPaddedId } from '../text/numbers.js'
-import { type Column, columnOfPart, idKind, renderStoredValue } from './column.js'
+import { type Column, columnOfPart, idKind, renderStoredValue, requestedColumn } from './column.js'
 import { type Decode, parseInteger, type Value } from './value.js'
 
 /** The options that determine how stored values are printed. */
@@ -157,7 +157,7 @@ export function eventColumns({
     ...(withTime ? timeColumns : []),
   ]
   return withPrevious
-    ? [...columns, { ...previousColumn(settings), ...compare('before') }]
+    ? [...columns, requestedColumn({ ...previousColumn(settings), ...compare('before') })]
     : columns
 }
 
@@ -166,7 +166,7 @@ export const watchColumns = ({
   withTime,
   ...options
 }: EventColumnOptions): readonly Column<EventRow>[] => [
-  ...(withTime ? [receivedColumn] : []),
+  ...(withTime ? [requestedColumn(receivedColumn)] : []),
   ...eventColumns(options),
 ]
 

@@ -27,7 +27,7 @@ import {
   snapshotStatusColumns,
   statusColumnsOf,
 } from './cluster-columns.js'
-import { booleanKind, type Column, columnOfPart, idKind, listKind } from './column.js'
+import { booleanKind, type Column, columnOfFlag, columnOfPart, idKind, listKind } from './column.js'
 import {
   eventRows,
   type KeyValueSettings,
@@ -176,7 +176,7 @@ const definitions: {
   leaseGrant: table({ columns: () => grantColumns, rows: ({ response }) => [response] }),
   leaseKeepAlive: table({ columns: () => grantColumns, rows: ({ response }) => [response] }),
   leaseTimeToLive: table({
-    columns: ({ withKeys }) => [...timeToLiveColumns, { ...keysColumn, isNamedOnly: !withKeys }],
+    columns: ({ withKeys }) => [...timeToLiveColumns, columnOfFlag(keysColumn, withKeys)],
     rows: ({ response }) => [response],
   }),
   leaseList: table({
@@ -294,7 +294,7 @@ const leaseIdColumn: Column<{ ID: string }> = {
 
 const grantColumns: readonly Column<{ ID: string; TTL: string }>[] = [
   leaseIdColumn,
-  { name: 'ttl', value: ({ TTL }) => parseInteger(TTL) },
+  { name: 'ttl', fit: { isRequired: true }, value: ({ TTL }) => parseInteger(TTL) },
 ]
 
 const isExpired = ({ grantedTTL, TTL }: LeaseTimeToLiveResponse): boolean =>

@@ -31,6 +31,8 @@ export function singleRowColumns(
   return Object.entries(fields).map(([name, field]) => ({
     name,
     value: (result) => field(result, settings),
+    // A write cannot be repeated to see what a narrow table has hidden.
+    fit: { isRequired: true },
     ...columnTraits[name],
   }))
 }

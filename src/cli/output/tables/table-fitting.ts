@@ -49,7 +49,8 @@ export function fitTable(
   columns: readonly TextColumn[],
   { width, gap, isSelection = false, reservedWidth }: FitOptions,
 ): FittedTable | undefined {
-  const demands = columns.map((column, index) => {
+  const hideable = isSelection ? [] : columns.slice(1).filter(({ fit }) => !fit.isRequested)
+  const demands = columns.map((column) => {
     const { title, cells, fit } = column
     const isNarrowable = narrowingOf(column) !== 'none'
     const isRequired = fit.isRequired ?? (fit.minorRank === undefined && isNarrowable)
@@ -59,15 +60,15 @@ export function fitTable(
       name: column.name,
       width: Math.max(cellWidth, textWidth(title)),
       minWidth: isNarrowable ? minWidthOf(column, cellWidth) : undefined,
-      isRequired: isSelection || index === 0 || isRequired,
+      isRequired: isRequired || !hideable.includes(column),
     }
   })
   const fullWidth = demands.reduce((sum, demand) => sum + demand.width + gap, -gap)
-  const keepsUnused = isSelection || reservedWidth !== undefined || fullWidth <= width
-  const unused = keepsUnused ? [] : columns.slice(1).filter(isUnused)
+  const keepsUnused = reservedWidth !== undefined || fullWidth <= width
+  const unused = keepsUnused ? [] : hideable.filter(isUnused)
   const { shown, dropped, isTooNarrow } = fitColumns(
     demands.filter(({ column }) => !unused.includes(column)),
-    { width, gap, minorNames: isSelection ? [] : minorNamesOf(columns.slice(1)) },
+    { width, gap, minorNames: minorNamesOf(hideable) },
   )
   if (isTooNarrow) return undefined
   const narrowed = shown.map((demand) => narrowColumn(demand.column, demand.width))
