@@ -5,6 +5,7 @@ import { errorMessage } from '../platform/error-message.js'
 import { isRegularFile } from '../platform/files/small-file.js'
 import { causeChain, hasErrorCode, OperatingError } from '../platform/operating-error.js'
 import { ExitCode } from '../platform/process/exit-codes.js'
+import { terminalColumns } from '../platform/streams/terminal-size.js'
 import { formatFileError, originalError } from '../platform/system-error.js'
 import { setLocalZone } from '../platform/time/local-time.js'
 import { loadTimeZone } from '../platform/time/time-zone.js'
@@ -46,6 +47,7 @@ import {
   processIo,
 } from './host/process-io.js'
 import { interruptSignal } from './host/signals.js'
+import { wrapLine } from './output/notice.js'
 import { escapeForTerminal } from './output/text/display-text.js'
 
 export type { Io } from './framework/command-run/io.js'
@@ -80,7 +82,7 @@ export async function main(argv: readonly string[], io: ProcessIo): Promise<numb
     const message = await formatError(error, argv, program, { ...output, isInteractive })
     const variables = Object.entries(io.env).filter(([name]) => /^(ETCD|TSCTL)/.test(name))
     const text = hideSecretArguments(message, [...argv, ...variables.map(([, it]) => it ?? '')])
-    if (isInteractive) writeRawStderr(io, await colorizeError(escapeForTerminal(text), io, output))
+    if (isInteractive) writeRawStderr(io, await colorizeError(wrapError(text, io), io, output))
     else writeStderr(text)
     return exitCodeOf(error)
   }
@@ -241,6 +243,12 @@ async function formatError(
 /** Matches RPC and connection errors in the wording of the etcd server or Go's client. */
 const etcdctlErrorPattern =
   /^(etcd(server|client): |rpc error: |context (deadline|canceled)|tls: |x509: |open |KeyFile ).*$/
+
+/** Escapes an error for a terminal and wraps it. etcdctl's own line stays whole. */
+const wrapError = (text: string, { stderr }: ProcessIo): string =>
+  escapeForTerminal(text).replace(/^(?:Error: )?(.+)$/gm, (line, message: string) =>
+    etcdctlErrorPattern.test(message) ? line : wrapLine(line, terminalColumns(stderr)).join('\n'),
+  )
 
 /** Formats the stack traces of an error and all its causes, for --debug. */
 const formatCauseChain = (error: unknown): string =>

@@ -35,20 +35,35 @@ export function formatTerminalNotice({ kind, text, command }: Notice, width = In
   const body = text.replace(pipeLabelPattern, '')
   const fullText = command === undefined ? body : `${body}:\n${indent}${command}`
   const [sentence, ...details] = escapeForTerminal(fullText).split('\n')
-  return `${[...wrapSentence(`${labels[kind]} ${sentence}`, width), ...details].join('\n')}\n`
+  return `${[...wrapLine(`${labels[kind]} ${sentence}`, width), ...details].join('\n')}\n`
 }
 
-/** Matches a word. A command in backticks, a quoted key and a column's title are each one word. */
-const wordPattern = /(?:`[^`]*`|"(?:[^"\\]|\\.)*"|[A-Z]{2} (?=[A-Z]{2})|[^ ])+/g
+/** Matches text in backticks or in quotes. An apostrophe does not begin a quotation. */
+const quoted = /`[^`]*`|"(?:[^"\\]|\\.)*"|(?<!\w)'[^']*'/.source
 
-/** Wraps at spaces, with a hanging indent. A word that is wider than a line stays whole. */
-function wrapSentence(sentence: string, width: number): string[] {
-  const [first = '', ...words] = sentence.match(wordPattern) ?? []
+/** The programs besides tsctl with which a remedy's command may begin. */
+const remedyPrograms = 'sudo|nc|ss|openssl|umask|kubeadm|kubectl|etcdctl|etcdutl|mv'
+
+/** Matches a command in a sentence. It ends with its clause. */
+const inlineCommand =
+  `(?:(?<=^|: |run )tsctl |(?<![^ ])(?:tsctl|etcd) (?=--)|(?<=^|[:;] )\\(?(?:${remedyPrograms}) )` +
+  `(?:${quoted}|(?!; ).)*`
+
+/** Matches a word. A command, a quoted key and a column's title are each one word. */
+const wordPattern = new RegExp(`(?:${inlineCommand}|${quoted}|[A-Z]{2} (?=[A-Z]{2})|[^ ])+`, 'g')
+
+/**
+ * Wraps a line at spaces, with a hanging indent. A word that is wider than a line stays whole, and
+ * so does an indented line, which is a command or an item of a list.
+ */
+export function wrapLine(line: string, width = Infinity, hangingIndent = indent): string[] {
+  if (/^\s/.test(line) || maxTextWidth(line) <= width) return [line]
+  const [first = '', ...words] = line.match(wordPattern) ?? []
   const lines = [first]
   for (const word of words) {
     const joined = `${lines.at(-1)} ${word}`
     if (maxTextWidth(joined) <= width) lines.splice(-1, 1, joined)
-    else lines.push(indent + word)
+    else lines.push(hangingIndent + word)
   }
   return lines
 }

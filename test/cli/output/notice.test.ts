@@ -1,7 +1,17 @@
-// Tests how warnings and hints are printed on a terminal and in a pipe.
+// Tests how warnings, hints and errors are printed on a terminal and in a pipe.
 import stringWidth from 'string-width'
 import { describe, expect, test } from 'vitest'
-import { formatPlainNotice, formatTerminalNotice } from '../../../src/cli/output/notice.js'
+import {
+  formatPlainNotice,
+  formatTerminalNotice,
+  wrapLine,
+} from '../../../src/cli/output/notice.js'
+import {
+  diagnosisTable,
+  formatExplanation,
+  type Symptom,
+} from '../../../src/connection/diagnosis/diagnosis.js'
+import { run } from '../framework/run.js'
 
 describe('in a pipe', () => {
   test('a notice is its text on one line', () => {
@@ -42,6 +52,50 @@ describe('on a terminal', () => {
   test('a name cannot control the terminal', () => {
     expect(formatTerminalNotice({ kind: 'hint', text: 'no key \x1b[2J' })).toBe(
       'Hint: no key \\x1b[2J\n',
+    )
+  })
+})
+
+describe('wrapping', () => {
+  test.each([
+    "tsctl --context prod get 'a;  b' --prefix",
+    'tsctl context set NAME --backup FOLDER',
+    "mv '/my data/a' '/my data/b'",
+    '(umask 077 && openssl pkey -in a -out b)',
+  ])('keeps the command %s on one line', (command) => {
+    expect(wrapLine(`the user's remedy is this: ${command}; it is safe`, 20)).toEqual([
+      "the user's remedy is",
+      '  this:',
+      `  ${command};`,
+      '  it is safe',
+    ])
+  })
+
+  test('keeps every command of the diagnosis table on one line', () => {
+    const start = 'tsctl --context prod'
+    const facts = { tsctl: start, root: start, anyone: start, atLeader: start, defrag: start }
+    // A program is recognized by the flag or the placeholder that follows it.
+    const commandPattern =
+      /(?<=: )\(?[a-z]+ (?:[a-z_-]+ |\d+ && [a-z ]+)?-\w[^;\n]*|tsctl --[^;\n]*/g
+    const commands = (Object.keys(diagnosisTable) as Symptom[]).flatMap((symptom) => {
+      const text = formatExplanation({ symptom, facts })
+      const wrapped = text.split('\n').flatMap((line) => wrapLine(line, 10))
+      return (text.match(commandPattern) ?? []).map((command) => ({
+        command,
+        isWhole: wrapped.some((line) => line.includes(command)),
+      }))
+    })
+    expect(commands.length).toBeGreaterThan(20)
+    expect(commands.filter(({ isWhole }) => !isWhole)).toEqual([])
+  })
+
+  test('an error wraps only on a terminal of tsctl', async () => {
+    const terminal = { columns: 30 }
+    const line = 'Error: role add command requires role name as its argument\n'
+    expect((await run(['role', 'add'])).stderr).toBe(line)
+    expect((await run(['role', 'add'], { terminal, program: 'etcdctl' })).stderr).toBe(line)
+    expect((await run(['role', 'add'], { terminal, env: { NO_COLOR: '1' } })).stderr).toBe(
+      'Error: role add command\n  requires role name as its\n  argument\n',
     )
   })
 })

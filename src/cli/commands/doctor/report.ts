@@ -4,6 +4,7 @@ import { withoutScheme } from '../../../connection/reach-member.js'
 import { formatCount } from '../../../platform/plural.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import type { Column } from '../../output/columns/column.js'
+import { wrapLine } from '../../output/notice.js'
 import { condenseFindings, withConsistencyRow } from './brief-report.js'
 import type { FindingRow } from './finding.js'
 import { metricSteps } from './metrics.js'
@@ -82,25 +83,35 @@ const isFromMetrics = ({ step }: FindingRow): boolean => metricSteps.some((it) =
 const resultStyles = { ok: 'good', warning: 'changed', failure: 'bad', unknown: 'past' } as const
 const resultLabels = { ok: 'ok', warning: 'warning', failure: 'FAILURE', unknown: 'unknown' }
 
+/** Narrower text would have a word on each line. */
+const textWidthMin = 16
+
 async function printRows(
   ctx: CommandContext,
   rows: readonly FindingRow[],
   { isForReader, isOfCluster }: { isForReader: boolean; isOfCluster: boolean },
 ): Promise<void> {
+  const margin = ' '.repeat(24)
+  const width = Math.max(textWidthMin, (ctx.terminalWidth ?? Infinity) - margin.length)
+  const wrap = (text: string): string =>
+    text
+      .split('\n')
+      .flatMap((line) => wrapLine(line, width))
+      .join(`\n${margin}`)
   await ctx.printRows(findingColumns, [rows], (out, row) => {
     const { step, endpoint = '', seen, remedy } = row
     // Scripts depend on the labels in a pipe.
     const result = isForReader && row.isIncomplete ? 'unknown' : row.result
     const mentionsEndpoint = seen.includes(withoutScheme(endpoint))
-    const endpointPrefix = mentionsEndpoint ? '' : `${endpoint}: `
+    const finding = mentionsEndpoint ? seen : `${endpoint}: ${seen}`
     out
       .styled([[resultStyles[result], resultLabels[result].padEnd(8)]])
-      .text(` ${step.padEnd(14)} ${endpointPrefix}${seen}\n`)
+      .text(` ${step.padEnd(14)} ${isForReader ? wrap(finding) : finding}\n`)
     // Several members or files often have one remedy, which then follows the last of them.
     const isRepeated =
       (isForReader || !isOfCluster) && rows[rows.indexOf(row) + 1]?.remedy === remedy
     if (remedy === undefined || isRepeated) return
-    for (const line of remedy.split('\n')) out.text(`${' '.repeat(24)}${line}\n`)
+    out.text(`${margin}${wrap(remedy)}\n`)
   })
 }
 
@@ -116,8 +127,9 @@ async function printVerdict(
   const verdict = warningCount === 0 ? 'No problems' : formatNonZero(warningCount, 'warning')
   const passed = `${formatNonZero(examined.length - warningCount, 'check') || 'no check'} passed`
   const summary = `${verdict}; ${passed}${isBrief ? ' (--all lists them)' : ''}`
+  const omissions = `Not measured: ${listUnmeasured(unmeasured)}`
   await ctx.writeStyled([
-    unmeasured.length > 0 ? `Not measured: ${listUnmeasured(unmeasured)}\n` : '',
+    unmeasured.length > 0 ? `${wrapLine(omissions, ctx.terminalWidth).join('\n')}\n` : '',
     [warningCount === 0 ? 'good' : 'changed', summary],
     '\n',
   ])
