@@ -120,7 +120,9 @@ export const roleCommand = defineGroup({
       const request = { name: role, perm: { permType, ...range } }
       // A script does not wait for the lookup.
       const isWatched = ctx.program === 'tsctl' && ctx.stderr.isTTY === true
-      const hints = isWatched ? await import('./role/replaced-permission.js') : undefined
+      const hints = isWatched
+        ? await import('../framework/hints/replaced-permission.js')
+        : undefined
       const loss = await hints?.describeLoss(ctx, role, request.perm)
       const response = await auth.roleGrantPermission(request, ctx.commandTimeout())
       await ctx.print({ kind: 'roleGrantPermission', role, response })

@@ -29,6 +29,8 @@ function toPattern(template: string): RegExp {
  */
 export const explanationPatterns: readonly RegExp[] = Object.keys(diagnosisTable).flatMap((sign) =>
   templateOf(sign as Symptom)
+    .replace('{what}', '{kind}permission for {keys}')
+    .replace('{grant}', '\n  tsctl {flags}--user root {command}')
     .split('\n')
     .map(toPattern),
 )

@@ -4,12 +4,9 @@
 import { root } from '../../../data/access/access-state.js'
 import type { Permission } from '../../../protocol/etcd/gen/auth.js'
 import { buildPermittedKeys } from '../../../storage/auth/permission-range.js'
-import type { CommandContext } from '../../framework/command.js'
-import { describeRange, grantArgs, lookupOptions } from '../../framework/hints/grant-commands.js'
-import {
-  formatSuggestedCommand,
-  quoteForLocalShell,
-} from '../../framework/hints/suggested-command.js'
+import type { CommandContext } from '../command.js'
+import { describeRange, grantArgs, lookupOptions } from './grant-commands.js'
+import { formatSuggestedCommand, quoteForLocalShell } from './suggested-command.js'
 
 /** Returns the warning for a grant that has yet to be sent, or undefined if it removes nothing. */
 export async function describeLoss(ctx: CommandContext, role: string, granted: Permission) {
