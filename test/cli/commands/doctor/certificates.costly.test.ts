@@ -115,7 +115,7 @@ describe('with client certificates', () => {
     const { output } = await tsctl(cert, line)
     await paste(output)
     await paste(output)
-    expect(output).toContain(`role grant-permission ${name} read`)
+    expect(output).toContain(`role grant-permission user-${name} read`)
     expect((await tsctl(cert, line)).output).not.toMatch(/permission denied|has no/)
   })
 
