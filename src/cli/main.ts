@@ -247,7 +247,9 @@ const etcdctlErrorPattern =
 /** Escapes an error for a terminal and wraps it. etcdctl's own line stays whole. */
 const wrapError = (text: string, { stderr }: ProcessIo): string =>
   escapeForTerminal(text).replace(/^(?:Error: )?(.+)$/gm, (line, message: string) =>
-    etcdctlErrorPattern.test(message) ? line : wrapLine(line, terminalColumns(stderr)).join('\n'),
+    etcdctlErrorPattern.test(message) || message.includes('(etcdserver: ')
+      ? line
+      : wrapLine(line, terminalColumns(stderr)).join('\n'),
   )
 
 /** Formats the stack traces of an error and all its causes, for --debug. */

@@ -13,6 +13,7 @@ import {
   UsageError,
 } from '../framework/command.js'
 import { declareRangeArgs, type RangeFlags } from '../framework/flags/range-flags.js'
+import { showsRemedies } from '../framework/hints/shows-hints.js'
 
 export interface RoleOptions {
   role: string
@@ -119,8 +120,7 @@ export const roleCommand = defineGroup({
       const { auth } = await ctx.connect()
       const request = { name: role, perm: { permType, ...range } }
       // A script does not wait for the lookup.
-      const isWatched = ctx.program === 'tsctl' && ctx.stderr.isTTY === true
-      const hints = isWatched
+      const hints = showsRemedies(ctx)
         ? await import('../framework/hints/replaced-permission.js')
         : undefined
       const loss = await hints?.describeLoss(ctx, role, request.perm)

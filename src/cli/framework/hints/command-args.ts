@@ -7,7 +7,7 @@
  */
 export const commandArgs = (
   command: readonly string[],
-  operands: readonly string[],
+  operands: readonly string[] = [],
   flags: readonly string[] = [],
 ): readonly string[] =>
   operands.some((operand) => operand.startsWith('-'))

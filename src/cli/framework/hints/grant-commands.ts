@@ -6,16 +6,15 @@
 import { formatCommandLines, type Observation } from '../../../connection/diagnosis/diagnosis.js'
 import { fetchOwnRoles, permittedKeysOf } from '../../../data/keyspace/sources/permitted-ranges.js'
 import type { Permission } from '../../../protocol/etcd/gen/auth.js'
-import { isOpenEnd, keyAfter, openEnd } from '../../../protocol/etcd/key-order.js'
+import { isOpenEnd, openEnd } from '../../../protocol/etcd/key-order.js'
 import { type KeyRange, prefixRange } from '../../../protocol/etcd/key-range.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
-import { bytesToArg } from '../arguments/argument.js'
 import { findCaller, readCertificateUser } from '../cluster/caller.js'
 import type { CommandContext } from '../command.js'
+import { describeRange, rangeArgs } from './range-notation.js'
 import {
   type ClusterSettings,
   formatSuggestedCommand,
-  quoteForLocalShell,
   type SuggestedArg,
   settingsAsUser,
 } from './suggested-command.js'
@@ -36,33 +35,10 @@ const scopeOf = ({ range }: SuggestedGrant): string =>
   range === undefined ? ', with the prefix of its keys in the shell variable PREFIX' : ''
 
 /** Returns the arguments of the `role grant-permission` command for a grant. */
-export function grantArgs(role: string, { type, range }: SuggestedGrant): SuggestedArg[] {
+export function grantArgs(role: string, { type, range }: SuggestedGrant): readonly SuggestedArg[] {
   const command = ['role', 'grant-permission']
   if (range === undefined) return [...command, role, type, '--prefix', { variable: 'PREFIX' }]
-  const { keys, flag } = toNotation(range)
-  const operands = [role, type, ...keys]
-  const flags = flag === undefined ? [] : [flag]
-  return operands.some((operand) => operand.startsWith('-'))
-    ? [...command, ...flags, '--', ...operands]
-    : [...command, ...operands, ...flags]
-}
-
-/** Returns a range as a user types it. An empty argument stands for the smallest key. */
-function toNotation({ key, range_end: end }: KeyRange) {
-  const start = isOpenEnd(key) ? '' : bytesToArg(key)
-  if (end.length === 0) return { keys: [start] }
-  if (isOpenEnd(end)) return { keys: [start], flag: '--from-key' }
-  const isPrefix = prefixRange(key).range_end.equals(end)
-  return isPrefix ? { keys: [start], flag: '--prefix' } : { keys: [start, bytesToArg(end)] }
-}
-
-/** Describes a range in a sentence, such as "the prefix /app/". */
-export function describeRange({ key, range_end: end }: KeyRange): string {
-  if (isOpenEnd(key) && isOpenEnd(end)) return 'all keys'
-  const isOneKey = end.length === 0 || end.equals(keyAfter(key))
-  const { keys, flag } = toNotation({ key, range_end: isOneKey ? Buffer.alloc(0) : end })
-  const noun = isOneKey ? 'key' : flag === '--prefix' ? 'prefix' : 'keys from'
-  return `the ${noun} ${keys.map(quoteForLocalShell).join(' to ')}`
+  return rangeArgs(command, [role, type], range)
 }
 
 type Roles = ReadonlyMap<string, readonly Permission[]>

@@ -5,7 +5,8 @@ import { root } from '../../../data/access/access-state.js'
 import type { Permission } from '../../../protocol/etcd/gen/auth.js'
 import { buildPermittedKeys } from '../../../storage/auth/permission-range.js'
 import type { CommandContext } from '../command.js'
-import { describeRange, grantArgs, lookupOptions } from './grant-commands.js'
+import { grantArgs, lookupOptions } from './grant-commands.js'
+import { describeRange } from './range-notation.js'
 import { formatSuggestedCommand, quoteForLocalShell } from './suggested-command.js'
 
 /** Returns the warning for a grant that has yet to be sent, or undefined if it removes nothing. */

@@ -1,6 +1,5 @@
 // This module fits the remedies for errors about users and roles to the rejected request.
 
-import { toRangeNotation } from '../../../../data/access/access-document.js'
 import {
   AuthRoleAddRequest,
   AuthRoleGetRequest,
@@ -10,9 +9,7 @@ import {
   AuthUserGrantRoleRequest,
   AuthUserRevokeRoleRequest,
 } from '../../../../protocol/etcd/gen/rpc.js'
-import type { KeyRange } from '../../../../protocol/etcd/key-range.js'
-import { bytesToArg } from '../../arguments/argument.js'
-import { formatCommandLine } from '../suggested-command.js'
+import { describeRange, rangeArgs } from '../range-notation.js'
 import type { Failure, Refinement } from './remedy.js'
 
 export const suggestPasswd: Refinement = ({ call, format }) => {
@@ -81,22 +78,10 @@ export const findGrantedRange: Refinement = async ({ call, ctx, callOptions, for
     const text = 'a permission is revoked only as a whole, with the keys that it was granted for'
     return { text: `${text}; to see them`, command: format(['role', 'get'], [role]) }
   }
-  const { keys, flags = [] } = toRangeArgs(match)
-  const granted = formatCommandLine([...keys, ...flags])
   return {
-    text: `role ${role} has a permission for \`${granted}\` instead; to revoke that`,
-    command: format(['role', 'revoke-permission'], [role, ...keys], flags),
+    text: `role ${role} has a permission for ${describeRange(match)} instead; to revoke that`,
+    command: format(rangeArgs(['role', 'revoke-permission'], [role], match)),
   }
-}
-
-/** Returns the arguments that select `range`. */
-function toRangeArgs(range: KeyRange): { keys: string[]; flags?: string[] } {
-  const notation = toRangeNotation(range)
-  if (typeof notation === 'string') return { keys: [notation], flags: ['--prefix'] }
-  if ('prefix' in notation) return { keys: [bytesToArg(notation.prefix)], flags: ['--prefix'] }
-  if ('key' in notation) return { keys: [bytesToArg(notation.key)] }
-  if (notation.to === undefined) return { keys: [bytesToArg(notation.from)], flags: ['--from-key'] }
-  return { keys: [notation.from, notation.to].map((it) => bytesToArg(it)) }
 }
 
 export const explainInvalidRange: Refinement = ({ call }) =>
