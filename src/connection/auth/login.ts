@@ -35,11 +35,16 @@ import { classifyFailure, statusOf } from '../failure-rules.js'
 import { attemptTimeoutMs } from '../retry.js'
 import { unnamedErrorCode } from '../unnamed-errors.js'
 
-export interface User {
-  name: string
+export interface Passwords {
   password: Secret
+  /** Another reading of the same input, which is tried if `password` is rejected. */
+  fallbackPassword?: Secret
+}
+
+export interface User extends Passwords {
+  name: string
   /** Fetches the password again, after a login has failed with one that was valid before. */
-  refreshPassword?(): Promise<Secret>
+  refreshPassword?(): Promise<Passwords>
 }
 
 /**
@@ -233,8 +238,8 @@ export class Login {
   /** The last attempt whose token this connection has used or tried to use. */
   #lastAttempt: Attempt | undefined
   #failureCount = 0
-  /** The last password that was accepted, also if another connection logged in with it. */
-  #password: Secret | undefined
+  /** The passwords of the last successful login, also if another connection has made it. */
+  #passwords: Passwords | undefined
   /** Set by the first rejection of a refreshed password since the last login. */
   #passwordGraceUntilMs: number | undefined
   #isAfterDenial = false
@@ -307,7 +312,7 @@ export class Login {
         ? this.#deps.clock.now() + finalDenialMs
         : Number.NEGATIVE_INFINITY
       this.#isAfterDenial = false
-      this.#password ??= this.#deps.user.password
+      this.#passwords ??= this.#deps.user
       return token
     } catch (error) {
       if (gotNoResponse(error)) this.#failureCount++
@@ -347,9 +352,9 @@ export class Login {
   async #authenticateOrRefresh(options: AttemptOptions): Promise<Token> {
     const { user, clock } = this.#deps
     try {
-      return await this.#authenticate(this.#password ?? user.password, options)
+      return await this.#authenticate(this.#passwords ?? user, options)
     } catch (error) {
-      const mayBeRotated = isPasswordRejected(error) && this.#password !== undefined
+      const mayBeRotated = isPasswordRejected(error) && this.#passwords !== undefined
       if (!mayBeRotated || user.refreshPassword === undefined) throw error
     }
     try {
@@ -362,19 +367,22 @@ export class Login {
     }
   }
 
-  async #authenticate(password: Secret, options: AttemptOptions): Promise<Token> {
+  async #authenticate(passwords: Passwords, options: AttemptOptions): Promise<Token> {
+    const { password, fallbackPassword } = passwords
     const { user, send } = this.#deps
     // Commands without a user import this module too, and must not load the codecs.
     const codec = (await import('../codecs/auth.js')).authCodecs.authenticate
     const request = codec.request.encode({ name: user.name, password: password.reveal() }).finish()
     try {
       const response = await send('/etcdserverpb.Auth/Authenticate', request, options)
-      this.#password = password
+      this.#passwords = { password }
       return { text: new Secret(codec.response.decode(response).token) }
     } catch (error) {
       const code = error instanceof RpcError ? etcdErrorCode(error.details) : undefined
       // kine has no users, so it is like a cluster whose authentication is off.
       if (code === 'authNotEnabled' || error instanceof UnsupportedError) return { text: undefined }
+      if (fallbackPassword !== undefined && isPasswordRejected(error))
+        return this.#authenticate({ password: fallbackPassword }, options)
       throw error
     }
   }

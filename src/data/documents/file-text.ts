@@ -20,25 +20,37 @@ export const utf16EncodingOf = (content: Buffer): string | undefined =>
   utf16Encodings[content.toString('hex', 0, 2)]
 
 /**
+ * Converts text that starts with a byte-order mark, of UTF-8 or UTF-16, to UTF-8 without one. All
+ * other bytes, including invalid UTF-16, are returned unchanged. Every password passes through this
+ * function, whether it comes from standard input, a file or a command.
+ */
+export function convertMarkedText(content: Buffer): Buffer {
+  if (content.toString('hex', 0, 3) === 'efbbbf') return content.subarray(3)
+  const encoding = utf16EncodingOf(content)
+  if (encoding === undefined) return content
+  try {
+    // TextDecoder strips a leading byte-order mark.
+    return Buffer.from(new TextDecoder(encoding, { fatal: true }).decode(content))
+  } catch {
+    return content
+  }
+}
+
+/**
  * Decodes the content of a text file.
  * @throws InputError that names the file and its likely encoding
  */
 export function decodeTextFile(content: Buffer, file: string): string {
-  const encoding = utf16EncodingOf(content)
-  if (encoding === undefined && content.includes(0)) {
+  const isUtf16 = utf16EncodingOf(content) !== undefined
+  if (!isUtf16 && content.includes(0)) {
     const reason = 'it seems to be UTF-16 without a byte-order mark'
     throw new InputError(`${file} is not UTF-8 text: ${reason}; save it as UTF-8`)
   }
-  try {
-    // TextDecoder strips a leading byte-order mark.
-    return new TextDecoder(encoding ?? 'utf-8', { fatal: true }).decode(content)
-  } catch {
-    if (encoding !== undefined)
-      throw new InputError(`${file} is not valid UTF-16: it is truncated or damaged`)
-    const line = firstInvalidLine(content)
-    const reason = `it seems to use a legacy code page (see line ${line})`
-    throw new InputError(`${file} is not UTF-8 text: ${reason}; save it as UTF-8`)
-  }
+  const converted = convertMarkedText(content)
+  if (isUtf8(converted)) return converted.toString()
+  if (isUtf16) throw new InputError(`${file} is not valid UTF-16: it is truncated or damaged`)
+  const reason = `it seems to use a legacy code page (see line ${firstInvalidLine(content)})`
+  throw new InputError(`${file} is not UTF-8 text: ${reason}; save it as UTF-8`)
 }
 
 /** Returns the one-based number of the first line that is not valid UTF-8. */

@@ -5,8 +5,10 @@
 // nothing from the current context.
 
 import { spawn } from 'node:child_process'
+import type { Passwords, User } from '../../../connection/auth/login.js'
 import type { ConnectOptions } from '../../../connection/connect.js'
 import type { GuardRules } from '../../../connection/guard.js'
+import { convertMarkedText } from '../../../data/documents/file-text.js'
 import { noSecret, Secret } from '../../../platform/secret.js'
 import type { CommandContext, Environment, SecondCluster } from '../command.js'
 import { hasContextsFile, locateContextsFile } from '../contexts/location.js'
@@ -41,32 +43,37 @@ export async function contextConnectOptions(
   const authJwtToken = options.authJwtToken.isEmpty
     ? await findIssuedToken(settings, deps.env)
     : options.authJwtToken
-  const readPassword = passwordSource(settings, deps)
-  let isFromCommand = false
-  const password = (prompt: string): Promise<string> => {
-    isFromCommand = settings.passwordCommand !== undefined
-    return readPassword(prompt)
-  }
+  const { password, completeUser } = createPasswordSource(settings, deps)
   const resolved = await resolveConnectOptions({ ...options, authJwtToken }, { ...deps, password })
-  const { user } = resolved
-  const refreshPassword = async () => new Secret(await readPassword(''))
-  const baseOptions =
-    user && isFromCommand ? { ...resolved, user: { ...user, refreshPassword } } : resolved
+  const baseOptions = { ...resolved, user: completeUser(resolved.user) }
   return guard === undefined ? baseOptions : { ...baseOptions, guard }
 }
 
 type PasswordDeps = Pick<ConnectOptionsDeps, 'password'> & { env: Environment }
 
 /** Like `resolveCredentials`, but runs the password command of the context if there is one. */
-export const resolveContextCredentials = (settings: Settings, deps: PasswordDeps) =>
-  resolveCredentials(settings.options, { password: passwordSource(settings, deps) })
+export async function resolveContextCredentials(
+  settings: Settings,
+  deps: PasswordDeps,
+): Promise<User | undefined> {
+  const { password, completeUser } = createPasswordSource(settings, deps)
+  return completeUser(await resolveCredentials(settings.options, { password }))
+}
 
-const passwordSource =
-  ({ context, passwordCommand }: Settings, { env, password }: PasswordDeps) =>
-  (prompt: string): Promise<string> =>
-    passwordCommand === undefined
-      ? password(prompt)
-      : runPasswordCommand(passwordCommand, { context: context?.name ?? '', env })
+/** If `password` has run the password command, `completeUser` adds what only that provides. */
+function createPasswordSource({ context, passwordCommand }: Settings, deps: PasswordDeps) {
+  let fromCommand: Omit<User, 'name'> | undefined
+  return {
+    async password(prompt: string): Promise<string> {
+      if (passwordCommand === undefined) return deps.password(prompt)
+      const refreshPassword = () =>
+        runPasswordCommand(passwordCommand, { context: context?.name ?? '', env: deps.env })
+      fromCommand = { ...(await refreshPassword()), refreshPassword }
+      return fromCommand.password.reveal()
+    },
+    completeUser: (user: User | undefined) => user && { ...user, ...fromCommand },
+  }
+}
 
 /** Returns ETCDCTL_AUTH_JWT_TOKEN if `auth token` issued it for these settings. */
 async function findIssuedToken({ all, options }: Settings, env: Environment): Promise<Secret> {
@@ -168,7 +175,7 @@ const passwordCommandVariable = 'TSCTL_ASKS_PASSWORD'
 async function runPasswordCommand(
   command: string,
   { context, env }: { context: string; env: Environment },
-): Promise<string> {
+): Promise<Passwords> {
   const failure = (reason: string): Error =>
     new PasswordCommandError(`the passwordCommand of the context ${context} ${reason}`)
   if (env[passwordCommandVariable] !== undefined)
@@ -187,7 +194,15 @@ async function runPasswordCommand(
   const code = await exited
   if (code !== 0)
     throw failure(`failed with ${typeof code === 'number' ? `exit code ${code}` : code}`)
-  const [password = ''] = Buffer.concat(chunks).toString().split(/\r?\n/, 1)
+  const output = Buffer.concat(chunks)
+  const password = firstLineOf(convertMarkedText(output))
   if (password === '') throw failure('printed nothing')
-  return password
+  // A password may have been set with its byte-order mark, as by `user add "ann:$(cat file)"`.
+  const verbatim = firstLineOf(output)
+  return {
+    password: new Secret(password),
+    ...(verbatim !== password && { fallbackPassword: new Secret(verbatim) }),
+  }
 }
+
+const firstLineOf = (output: Buffer): string => output.toString().split(/\r?\n/, 1)[0] ?? ''

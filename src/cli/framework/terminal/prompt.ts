@@ -3,6 +3,7 @@
 // SIGTERM and Ctrl-C restore the terminal and end the command, with exit code 255 at a password
 // prompt (as in etcdctl) and 5 at a confirmation.
 
+import { convertMarkedText, utf16EncodingOf } from '../../../data/documents/file-text.js'
 import { ExitCode } from '../../../platform/process/exit-codes.js'
 import { bytesToArg } from '../arguments/argument.js'
 import { CommandExit } from '../command.js'
@@ -65,11 +66,14 @@ export async function promptYesNo(
   }
 }
 
+/** The byte-order mark of each stream in UTF-16. Only the first of its lines starts with it. */
+const utf16Marks = new WeakMap<PromptDeps['stdin'], readonly number[]>()
+
 /**
  * Reads one line byte by byte, so that the following input stays in the stream for the next reader.
  */
 function readLine(stdin: PromptDeps['stdin'], interrupted: AbortSignal): Promise<string> {
-  const line: number[] = []
+  const line = [...(utf16Marks.get(stdin) ?? [])]
   return new Promise((resolve, reject) => {
     const settle = (complete: () => void): void => {
       stdin.pause()
@@ -79,14 +83,16 @@ function readLine(stdin: PromptDeps['stdin'], interrupted: AbortSignal): Promise
       interrupted.removeEventListener('abort', onInterrupt)
       complete()
     }
-    const finishLine = (): void => settle(() => resolve(bytesToArg(Buffer.from(line))))
+    const finishLine = (): void =>
+      settle(() => resolve(bytesToArg(convertMarkedText(Buffer.from(line)))))
     const onEnd = finishLine
     const onError = (error: Error): void => settle(() => reject(error))
     const onInterrupt = (): void => settle(() => reject(new CommandExit(interruptedExitCode)))
     const onReadable = (): void => {
       for (let chunk = stdin.read(1); chunk !== null; chunk = stdin.read(1)) {
         const byte = Buffer.from(chunk)[0] ?? 0
-        const action = classifyByte(byte, stdin.isTTY === true)
+        const isUtf16 = utf16Marks.has(stdin)
+        const action = isUtf16 ? 'text' : classifyByte(byte, stdin.isTTY === true)
         const isFull = line.length >= lineBytesMax
         if (action === 'interrupt' || action === 'end' || isFull) {
           if (action === 'interrupt') onInterrupt()
@@ -95,6 +101,13 @@ function readLine(stdin: PromptDeps['stdin'], interrupted: AbortSignal): Promise
         }
         if (action === 'erase') line.pop()
         else line.push(byte)
+        if (line.length === 2 && !stdin.isTTY && utf16EncodingOf(Buffer.from(line)) !== undefined)
+          utf16Marks.set(stdin, [...line])
+        if (isUtf16 && endsWithUtf16Newline(line)) {
+          line.length -= 2
+          finishLine()
+          return
+        }
       }
     }
     // A stream that ended during an earlier prompt does not emit 'end' again.
@@ -107,6 +120,13 @@ function readLine(stdin: PromptDeps['stdin'], interrupted: AbortSignal): Promise
     stdin.on('error', onError)
     interrupted.addEventListener('abort', onInterrupt)
   })
+}
+
+/** `line` starts with a byte-order mark. The byte 0x0a is also a half of other characters. */
+function endsWithUtf16Newline(line: readonly number[]): boolean {
+  if (line.length % 2 !== 0) return false
+  const lastUnit = Buffer.from([...line.slice(0, 2), ...line.slice(-2)])
+  return convertMarkedText(lastUnit).toString() === '\n'
 }
 
 /** etcdctl's exit code for an interrupted password prompt. */
