@@ -72,9 +72,9 @@ export interface ConnectOptions {
   keepaliveTimeMs: number
   /** How long to wait for the response to a ping before the network connection counts as broken. */
   keepaliveTimeoutMs: number
-  /** The maximum size of a request. 0 selects the default of 2 MiB. */
+  /** The maximum size of a request. 0 or less selects the default of 2 MiB. */
   maxSendBytes: number
-  /** The maximum size of a response. 0 selects the default of 2,147,483,647 bytes. */
+  /** The maximum size of a response. 0 or less selects the default of 2,147,483,647 bytes. */
   maxReceiveBytes: number
   tls: TlsSettings
   /** The proxy that carries all connections, except those to Unix sockets. */

@@ -45,8 +45,8 @@ export async function createChannel(
   const { addresses, secure, problems } = parseEndpoints(options.endpoints, tls)
   // The TLS files are read even for an http:// endpoint, so that a bad file is reported either way.
   const files = await readTlsFiles(tls)
-  const sendMaxBytes = maxSendBytes || defaultMaxSendBytes
-  const receiveMaxBytes = maxReceiveBytes || defaultMaxReceiveBytes
+  const sendMaxBytes = maxSendBytes > 0 ? maxSendBytes : defaultMaxSendBytes
+  const receiveMaxBytes = maxReceiveBytes > 0 ? maxReceiveBytes : defaultMaxReceiveBytes
   if (maxSendBytes > 0 && maxReceiveBytes > 0 && sendMaxBytes > receiveMaxBytes) {
     const sendLimitText = `send limit (${sendMaxBytes} bytes)`
     throw new ConnectionError(

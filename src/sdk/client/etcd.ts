@@ -78,7 +78,10 @@ export interface EtcdOptions {
   proxyUrl?: string | undefined
   /** The timeout of each call that does not set its own. Default: 5 s. */
   timeout?: Duration
-  /** The size limit of a request. etcd has its own, --max-request-bytes. Default: 2 MiB. */
+  /**
+   * The size limit of a request. etcd has its own, --max-request-bytes. Default, also for 0 or a
+   * negative number: 2 MiB.
+   */
   maxRequestBytes?: number
   /** Called after every attempt of every call, for tracing, metrics and logging. */
   onCall?: (call: CallReport) => void
@@ -453,8 +456,8 @@ function createLink(options: EtcdOptions): ClientLink {
   checkEndpoints(list, settings)
   const { maxRequestBytes, proxyUrl } = options
   toProxy(proxyUrl) // An invalid URL is rejected now, and not by the first call.
-  if (maxRequestBytes !== undefined && !(Number.isInteger(maxRequestBytes) && maxRequestBytes > 0))
-    throw new TypeError(`maxRequestBytes must be a positive integer, not ${maxRequestBytes}`)
+  if (maxRequestBytes !== undefined && !Number.isInteger(maxRequestBytes))
+    throw new TypeError(`maxRequestBytes must be an integer, not ${maxRequestBytes}`)
   return new ClientLink(
     {
       endpoints: list,

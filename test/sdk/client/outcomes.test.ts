@@ -208,7 +208,8 @@ test('maxRequestBytes allows larger writes, and each limit names its setting', a
   expect(await failure(put(2_500_000))).toMatchObject(tooLarge(/maxRequestBytes/))
   expect(await put(2_500_000, raised)).toBe(true)
   expect(await failure(put(4_000_000, raised))).toMatchObject(tooLarge(/by default \(--max-req/))
-  expect(() => new Etcd({ maxRequestBytes: 0 })).toThrow(TypeError)
+  expect(await put(1, { maxRequestBytes: -1 })).toBe(true)
+  expect(() => new Etcd({ maxRequestBytes: Number.NaN })).toThrow(TypeError)
 })
 
 test('observe() ends when its client is closed, during its first read or later', async () => {

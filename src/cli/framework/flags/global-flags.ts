@@ -275,9 +275,9 @@ export const globalFlags: readonly GlobalFlag[] = [
     'max-request-bytes',
     'maxRequestBytes',
     sizeKind,
-    'maximum request size (0 means 2 MiB)',
+    'maximum request size (0 or less means 2 MiB)',
   ),
-  valueFlag('max-recv-bytes', 'maxRecvBytes', sizeKind, 'maximum response size (0 means 2 GiB)'),
+  valueFlag('max-recv-bytes', 'maxRecvBytes', sizeKind, 'maximum response size (0 or less means 2 GiB)'),
   booleanFlag(
     'insecure-transport',
     'insecureTransport',

@@ -94,7 +94,7 @@ export async function summarizePlan(
     losingLease: new KeySample(),
     guardError: undefined,
   }
-  const limit = requestedLimit || requestBytesMax
+  const limit = requestedLimit > 0 ? requestedLimit : requestBytesMax
   const leases = new Map<bigint, Buffer>()
   const onSkipped = ({ key, skipReason }: SkippedKey): void => {
     const keys = summary.skipped.get(skipReason) ?? new KeySample()

@@ -1,0 +1,25 @@
+// These tests check that a negative size limit means the default, as in etcdctl.
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { run } from '../run.js'
+
+let server: EmbeddedServer
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+})
+afterAll(() => server[Symbol.asyncDispose]())
+
+test.each<[string[], Record<string, string>]>([
+  [['--max-recv-bytes=-1'], {}],
+  [['--max-request-bytes=-1'], {}],
+  [[], { ETCDCTL_MAX_RECV_BYTES: '-5', ETCDCTL_MAX_REQUEST_BYTES: '-2' }],
+])('a write and a plan succeed with %j %j', async (flags, env) => {
+  const tsctl = (args: string[], stdin = '') =>
+    run(['--endpoints', server.endpoint, ...flags, ...args], { connection: 'real', env, stdin })
+  expect(await tsctl(['put', 'a/b', 'old'])).toMatchObject({ code: 0, shown: 'OK\n' })
+  expect(await tsctl(['import', '-', '--to-prefix=a', '--yes'], 'b: new')).toMatchObject({
+    code: 0,
+  })
+  const { stderr } = await tsctl(['put', 'large'], 'x'.repeat(2 ** 21))
+  expect(stderr).toContain('vs. 2097152')
+})
