@@ -21,6 +21,7 @@ import {
   toClientError,
   withUnknownOutcomeAdvice,
 } from './errors.js'
+import { warnAboutIgnoredCallOptions } from './ignored-options.js'
 import { type CallDeadline, KeyQueue } from './key-queue.js'
 import type { KeyRestorers } from './key-restorers.js'
 
@@ -161,9 +162,11 @@ export class ClientLink {
    */
   async call<T>(
     label: string | (() => string),
-    { timeout, signal: callerSignal }: CallSettings,
+    settings: CallSettings,
     run: (connection: Connection, options: CallDeadline) => Promise<T>,
   ): Promise<T> {
+    warnAboutIgnoredCallOptions(settings)
+    const { timeout, signal: callerSignal } = settings
     const signal = toCallSignal(callerSignal)
     if (signal !== undefined) prepareSignal(signal)
     const timeoutMs = this.resolveTimeoutMs(timeout)

@@ -14,6 +14,7 @@ import { keyAfter, openEnd } from '../../protocol/etcd/key-order.js'
 import { fromKeyRange, type KeyRange, prefixRange } from '../../protocol/etcd/key-range.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { type Data, Entry, type StoredKey, toBuffer, toStoredKey } from './entry.js'
+import { warnAboutIgnoredCallOptions } from './ignored-options.js'
 import type { CallSettings, ClientLink } from './link.js'
 
 /**
@@ -118,6 +119,7 @@ export async function* listEntries(
   keys: Keys,
   { hasTotalTimeout, ...settings }: ListSettings & { hasTotalTimeout: boolean },
 ): AsyncGenerator<Entry, void, undefined> {
+  warnAboutIgnoredCallOptions(settings)
   const { timeout, after, keysOnly } = settings
   const signal = toCallSignal(settings.signal)
   const timeoutMs = link.resolveTimeoutMs(timeout)

@@ -25,6 +25,7 @@ import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { type Duration, parseDurationMs } from './duration.js'
 import { type Data, toBuffer } from './entry.js'
 import { isTransient, TimeoutError } from './errors.js'
+import { warnAboutIgnoredCallOptions } from './ignored-options.js'
 import { type HeldSession, holdSession } from './lease.js'
 import type { CallSettings, ClientLink } from './link.js'
 import { createDisposer, releaseInBackground } from './releasing.js'
@@ -185,8 +186,10 @@ export async function campaign(
 async function acquire(
   link: ClientLink,
   claim: Claim,
-  { ttl = defaultTtl, timeout, signal: callerSignal }: LockSettings,
+  settings: LockSettings,
 ): Promise<AcquiredClaim> {
+  warnAboutIgnoredCallOptions(settings)
+  const { ttl = defaultTtl, timeout, signal: callerSignal } = settings
   const signal = toCallSignal(callerSignal)
   signal?.throwIfAborted()
   const timeoutMs = timeout === undefined ? undefined : parseDurationMs(timeout)

@@ -10,6 +10,7 @@ import { ifLease, ifModRevision } from '../../protocol/etcd/comparisons.js'
 import type { RangeResponse, TxnResponse } from '../../protocol/etcd/gen/rpc.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { type Data, type StoredKey, toBuffer, toStoredKey } from './entry.js'
+import { warnAboutIgnoredCallOptions } from './ignored-options.js'
 import { parseJson } from './json-values.js'
 import { type Lease, leaseIdToDecimal } from './lease.js'
 import { afterWrite, type ClientLink } from './link.js'
@@ -147,7 +148,9 @@ class TransactionAttempt implements Transacting {
     return text === undefined ? undefined : parseJson(key, text)
   }
 
-  put(key: Data, value: Data, { lease }: { lease?: Lease | string } = {}): void {
+  put(key: Data, value: Data, options: { lease?: Lease | string } = {}): void {
+    warnAboutIgnoredCallOptions(options)
+    const { lease } = options
     const id = lease === undefined ? undefined : leaseIdToDecimal(lease)
     this.#writes.set(this.#toMapKey(key), { value: toBuffer(value), lease: id })
   }

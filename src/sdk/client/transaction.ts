@@ -6,6 +6,7 @@ import type { Compare, DeepPartial, RequestOp, TxnResponse } from '../../protoco
 import { prefixRange } from '../../protocol/etcd/key-range.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { type Data, Entry, toBuffer, toStoredKey } from './entry.js'
+import { warnAboutIgnoredCallOptions } from './ignored-options.js'
 import { type Lease, leaseIdToDecimal } from './lease.js'
 import { afterWrite, type CallSettings, type ClientLink } from './link.js'
 
@@ -176,7 +177,9 @@ export class Transaction {
       return operations
     }
     const operations: Operations = {
-      put: (key, value, { lease } = {}) => {
+      put: (key, value, options = {}) => {
+        warnAboutIgnoredCallOptions(options)
+        const { lease } = options
         const leaseField = lease === undefined ? {} : { lease: leaseIdToDecimal(lease) }
         return add({
           request_put: { key: this.#fullKey(key), value: toBuffer(value), ...leaseField },

@@ -74,6 +74,33 @@ describe('the warnings of a client', () => {
     expect(warnings).toEqual([expect.stringContaining('`autoKeepAlive`')])
   })
 
+  test.each<[string, (etcd: Etcd, options: object) => unknown]>([
+    ['ignoreLease', (etcd, options) => etcd.put('a', '1', options)],
+    [
+      'ignore_lease',
+      (etcd, options) =>
+        etcd
+          .txn()
+          .else((t) => t.put('a', '1', options))
+          .commit(),
+    ],
+    ['prevKv', (etcd, options) => etcd.delete('a', options)],
+    ['minModRevision', (etcd, options) => etcd.getAll('a', options)],
+    ['max_create_revision', (etcd, options) => etcd.get('a', options)],
+    ['startRevision', (etcd, options) => etcd.watch('a', options).next()],
+    ['only', (etcd, options) => etcd.cache('a', options)],
+    ['deadline', (etcd, options) => etcd.lock('a', options)],
+  ])('name %s of a call, unless it is off', async (name, call) => {
+    const warnings = recordWarnings()
+    const etcd = new Etcd(url)
+    await etcd.close()
+    const callWith = async (value: unknown) => void (await call(etcd, { [name]: value }))
+    await Promise.allSettled([callWith(false), callWith(undefined)])
+    expect(warnings).toEqual([])
+    await Promise.allSettled([callWith(true), callWith(true)])
+    expect(warnings).toEqual([expect.stringContaining(`ignores the option \`${name}\`; `)])
+  })
+
   test('name auth even if a test server supplies its own user', async () => {
     const warnings = recordWarnings()
     const clients = new ClientSet()
