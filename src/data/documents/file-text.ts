@@ -59,6 +59,10 @@ export function firstInvalidLine(content: Buffer): number {
   return lines.findIndex((line) => !isUtf8(Buffer.from(line, 'latin1'))) + 1
 }
 
+/** Classic Mac OS files end their lines with CR alone. */
+export const normalizeLineEnds = (text: string): string =>
+  text.includes('\n') ? text : text.replaceAll('\r', '\n')
+
 /** Removes the final line ending that editors add: LF, or CRLF on Windows. */
 export function stripLineEnding(content: Buffer): Buffer {
   if (content.at(-1) !== 0x0a) return content

@@ -6,8 +6,9 @@ import {
   SyntaxProblem,
   WrittenProblem,
 } from './document.js'
-import { InputError } from './file-text.js'
+import { InputError, normalizeLineEnds } from './file-text.js'
 import { looksLikeJson, tryParseJson } from './json.js'
+import { codeFenceMessage } from './text-mistakes.js'
 
 /**
  * The size limit for JSON objects and YAML documents, in characters. The YAML parser needs about
@@ -35,11 +36,9 @@ export async function parseFileText<Parsed>(
   if (text.trim() === '') throw new InputError(`${file}: the input is empty`)
   if (markupStartPattern.test(text))
     throw new InputError(`${file}: the input is HTML or XML, such as an error page`)
-  // Classic Mac OS files end their lines with CR alone.
-  const normalizedText = text.includes('\n') ? text : text.replaceAll('\r', '\n')
+  const normalizedText = normalizeLineEnds(text)
   try {
-    if (/^\s*```/.test(normalizedText))
-      throw new WrittenProblem(1, 'remove the Markdown code fence (```)')
+    if (/^\s*```/.test(normalizedText)) throw new WrittenProblem(1, codeFenceMessage)
     return await parse(normalizedText)
   } catch (error) {
     if (!(error instanceof WrittenProblem)) throw error

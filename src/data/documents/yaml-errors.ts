@@ -4,6 +4,7 @@
 import * as yaml from 'yaml'
 import { conflictMessage, isConflictMarker } from './conflict-markers.js'
 import { tooDeepMessage, WrittenProblem } from './document.js'
+import { codeFenceMessage, isCodeFence } from './text-mistakes.js'
 
 export const tagMessage = 'this YAML tag is not supported; quote text that starts with !'
 export const unknownAliasMessage =
@@ -14,6 +15,7 @@ const tabMessage = 'the line is indented with a tab; indent with spaces'
 export const indentMessage = 'the indentation does not match the lines above'
 const specialSpaceMessage =
   'a no-break or other special space follows the colon; type an ordinary one'
+const loneCrMessage = 'the line has a CR without LF; end lines with LF or CRLF'
 const notAFieldMessage = 'expected a name, a colon and a space'
 
 /** Returns whether a line starts like `name:value`, and has no colon that YAML would recognize. */
@@ -68,6 +70,8 @@ export function describeYamlError(
   const lineStart = text.slice(0, offset).lastIndexOf('\n') + 1
   const [line = ''] = text.slice(lineStart).split(/\r?\n/, 1)
   if (isConflictMarker(line)) return problemAt(offset, conflictMessage)
+  if (isCodeFence(line)) return problemAt(offset, codeFenceMessage)
+  if (/\r./.test(line)) return problemAt(offset, loneCrMessage)
   const { scalar, flow } = nodesAt(document, offset)
   const scalarStart = scalar?.range?.[0] ?? offset
   const scalarText = text.slice(scalarStart, scalar?.range?.[1] ?? offset)

@@ -16,6 +16,8 @@
 // access.
 
 import { parseDocument } from 'yaml'
+import { normalizeLineEnds } from '../../../data/documents/file-text.js'
+import { findHiddenText } from '../../../data/documents/text-mistakes.js'
 import { findSyntaxError } from '../../../data/documents/yaml-errors.js'
 import { UsageError } from '../../framework/command.js'
 import { allSettings, type FlagLookup, type SettingDescription } from './setting.js'
@@ -67,7 +69,7 @@ export function parseConfigFile(content: string): {
       else unknownKeys.push(keyPath.join('.'))
     }
   }
-  readSection(parseYaml(content), [])
+  readSection(parseYaml(normalizeLineEnds(content)), [])
   return { flagLookup: (name) => valuesByFlag.get(name), unknownKeys }
 }
 
@@ -88,7 +90,7 @@ function parseYaml(content: string): unknown {
     new UsageError(`error converting YAML to JSON: ${problem}`, 'failure')
   // etcd parses YAML 1.1, in which `yes` and `off` are booleans.
   const document = parseDocument(content, { version: '1.1', uniqueKeys: true, intAsBigInt: true })
-  const problem = findSyntaxError(document, content)
+  const problem = findSyntaxError(document, content) ?? findHiddenText(content)
   if (problem !== undefined) throw invalid(`line ${problem.line}: ${problem.message}`)
   try {
     return document.toJS()

@@ -12,6 +12,7 @@ import {
   visit,
   type YAMLMap,
 } from 'yaml'
+import { findHiddenText } from '../../../data/documents/text-mistakes.js'
 import { describeYamlError, unknownAliasMessage } from '../../../data/documents/yaml-errors.js'
 import { UsageError } from '../command.js'
 import { type ContextsContent, createConfigError } from './content.js'
@@ -35,10 +36,9 @@ export function parseContextsDocument(text: string, file: string): ContextsDocum
   const yaml = parseDocument(text.replace(trailingSeparator, ''), { ...options, lineCounter })
   const lineAt = (offset: number): number => lineCounter.linePos(offset).line
   const [firstError] = [...yaml.errors, ...yaml.warnings]
-  if (firstError !== undefined) {
-    const { line, message } = describeYamlError(firstError, yaml, text)
-    throw createConfigError(file, line, message)
-  }
+  // Hidden text may be a guard such as `readOnly`, so it is an error too.
+  const problem = firstError ? describeYamlError(firstError, yaml, text) : findHiddenText(text)
+  if (problem !== undefined) throw createConfigError(file, problem.line, problem.message)
   const lineOf = (keys: readonly string[]): number => {
     let node: unknown = yaml.contents
     let offset = 0

@@ -16,7 +16,7 @@
 // an error, because they may come from a newer version, but a command that writes warns about them.
 
 import path from 'node:path'
-import { decodeTextFile, InputError } from '../../../data/documents/file-text.js'
+import { decodeTextFile, InputError, normalizeLineEnds } from '../../../data/documents/file-text.js'
 import { directoryRanges } from '../../../data/keyspace/key-directory.js'
 import { formatServerQuery, parseS3Location } from '../../../data/s3/location.js'
 import { absolutePath } from '../../../platform/files/absolute-path.js'
@@ -97,7 +97,7 @@ export const readContexts = async (location: ContextsLocation): Promise<Contexts
 export async function readContextsText(file: string | undefined): Promise<string | undefined> {
   if (file === undefined) return undefined
   try {
-    return decodeTextFile(await readSmallFile(file), file)
+    return normalizeLineEnds(decodeTextFile(await readSmallFile(file), file))
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
     if (code === 'ENOENT' || code === 'ENOTDIR') return undefined

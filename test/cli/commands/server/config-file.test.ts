@@ -139,3 +139,18 @@ describe('the encoding of the file', () => {
     expect(() => decodeTextFile(content, 'c.yml')).toThrow(expectedError)
   })
 })
+
+test('lines may end with CR alone, as in etcd', () => {
+  const { flagLookup } = parseConfigFile('# member\rname: m1\rdata-dir: /data\r')
+  expect([flagLookup('name'), flagLookup('data-dir')]).toEqual(['m1', '/data'])
+})
+
+test.each([
+  ['```yaml\nname: m1\n```\n', 'line 1: remove the Markdown code fence'],
+  ['# member\n~~~\nname: m1\n~~~\n', 'line 2: remove the Markdown code fence'],
+  ['name: m1\r\n```\r\n', 'line 2: remove the Markdown code fence'],
+  ['name: m1\rdata-dir: /data\n', 'line 1: the line has a CR without LF'],
+  ['# member\rname: m1\n', 'line 1: a comment has a CR without LF'],
+])('the error for %j names what an editor or a paste has left', (content, cause) => {
+  expect(() => parseConfigFile(content)).toThrow(cause)
+})

@@ -27,6 +27,7 @@ test.each<[string, string | Buffer]>([
   ['UTF-8', unixText],
   ['UTF-8, with a separator at its end', `${unixText}---\n`],
   ['UTF-8 with a BOM and CRLF', `\ufeff${windowsText}`],
+  ['UTF-8 with CR line ends', unixText.replaceAll('\n', '\r')],
   ['UTF-16, as Notepad once saved it', utf16],
   ['big-endian UTF-16', Buffer.from(utf16).swap16()],
 ])('reads and edits a file in %s', async (_what, content) => {
@@ -40,6 +41,16 @@ test.each<[string, string | Buffer]>([
   expect(set).toMatchObject({ code: 0, stderr: '' })
   expect(contexts.text()).toMatch(/^# ours\r?\ncurrent: prod *# the real one\r?\n/)
   expect(await connectOptionsFor(contexts)).toMatchObject({ endpoints: ['prod:2'] })
+})
+
+test.each([
+  [`\`\`\`yaml\n${unixText}\`\`\`\n`, /:1: remove the Markdown code fence/],
+  [`${unixText}\`\`\`\n`, /:8: remove the Markdown code fence/],
+  ['current: prod\rcontexts:\r  prod: {}\n', /:1: the line has a CR without LF/],
+  [`${unixText}    # careful\r    readOnly: true\n`, /:8: a comment has a CR without LF/],
+])('names what an editor or a paste has left in %j', async (content, cause) => {
+  using contexts = await withContexts(content)
+  expect((await connectOptionsFor(contexts)).error).toMatch(cause)
 })
 
 test('rejects a legacy code page and reports the line', async () => {
