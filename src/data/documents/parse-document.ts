@@ -7,6 +7,7 @@ import {
   WrittenProblem,
 } from './document.js'
 import { InputError, normalizeLineEnds } from './file-text.js'
+import type { FileDescription } from './foreign-formats.js'
 import { looksLikeJson, tryParseJson } from './json.js'
 import { codeFenceMessage } from './text-mistakes.js'
 
@@ -16,23 +17,16 @@ import { codeFenceMessage } from './text-mistakes.js'
  */
 export const nestedCharactersMax = 4 * 1024 * 1024
 
-interface FileDescription {
-  readonly file: string
-  /** The accepted formats, for an error message. */
-  readonly formats: string
-  /** False if the file is known to have another format with `name = value` lines. */
-  readonly mayBeToml?: boolean
-}
-
 /**
  * Calls `parse` with the text of a file, after the checks that all formats share.
  * @throws InputError naming the file, the line and the problem
  */
 export async function parseFileText<Parsed>(
   text: string,
-  { file, formats, mayBeToml = true }: FileDescription,
+  description: FileDescription,
   parse: (text: string) => Promise<Parsed>,
 ): Promise<Parsed> {
+  const { file } = description
   if (text.trim() === '') throw new InputError(`${file}: the input is empty`)
   if (markupStartPattern.test(text))
     throw new InputError(`${file}: the input is HTML or XML, such as an error page`)
@@ -42,8 +36,9 @@ export async function parseFileText<Parsed>(
     return await parse(normalizedText)
   } catch (error) {
     if (!(error instanceof WrittenProblem)) throw error
-    if (mayBeToml && looksLikeToml(normalizedText, file))
-      throw new InputError(`${file}: TOML and INI are not supported; use ${formats}`)
+    const { describeForeignFormat } = await import('./foreign-formats.js')
+    const foreignFormat = describeForeignFormat(normalizedText, description)
+    if (foreignFormat !== undefined) throw new InputError(`${file}: ${foreignFormat}`)
     const { line, message } = findConflictMarker(normalizedText) ?? error
     throw new InputError(`${file}, line ${line}: ${message}`)
   }
@@ -51,11 +46,6 @@ export async function parseFileText<Parsed>(
 
 /** `.properties` would accept any page, and YAML some. `<title>: x` is a field of YAML. */
 const markupStartPattern = /^\s*<(!doctype\s|!--|\?xml\s|(html|head|body|title|h1)(\s|>(?!:\s)))/i
-
-/** Detects TOML or INI by the file name, or by a `[section]` line and a `name = value` line. */
-const looksLikeToml = (text: string, file: string): boolean =>
-  /\.(toml|ini)$/i.test(file) ||
-  (/^\[\[?[A-Za-z_][\w."' -]*\]\]?[ \t]*(#.*)?$/m.test(text) && /^[\w.-]+[ \t]*=/m.test(text))
 
 export const tooLargeMessage =
   'a JSON or YAML document cannot exceed 4 MB; ' +

@@ -50,6 +50,7 @@ test.each<[string | Buffer, string]>([
   ['{}', 'line 1: expected one of the fields "enabled", "roles" or "users"'],
   [Buffer.from(clean, 'utf16le'), 'UTF-16 without a byte-order mark'],
   ['[users]\nann = 1\n', 'TOML and INI are not supported; use YAML or JSON'],
+  ['user,role\nann,admin\n', 'CSV or TSV, which is not supported; use YAML or JSON'],
   ['users: {}\nrolez:\n  a: []', 'line 2: unknown field "rolez" in the file'],
   ['users:\n  a: {}\n  a: {}', 'line 3: the name "a" appears twice'],
   ['users: [ann]', 'line 1: users must be a mapping'],

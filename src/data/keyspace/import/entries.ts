@@ -50,7 +50,7 @@ export function parseEntries(fileText: string, options: ParseOptions): Promise<P
   const { file, format = formatOfFileName(file), onMistake } = options
   const formats = 'JSON, YAML, .env or .properties'
   const mayBeToml = format !== 'env' && format !== 'properties'
-  return parseFileText(fileText, { file, formats, mayBeToml }, async (text) => {
+  return parseFileText(fileText, { file, formats, mayBeToml, holdsKeys: true }, async (text) => {
     const listedKeys = parseGetOutput(text, onMistake)
     if (listedKeys !== undefined) return keyList('get', listedKeys)
     for (const mistake of findTextMistakes(text, { isCrLineEnd: format === 'properties' }))

@@ -20,6 +20,14 @@ const deepBlocks = Array.from({ length: 2000 }, (_, depth) => `${' '.repeat(dept
 test.each<[string, string | Buffer, string]>([
   ['TOML', '[db]\nhost = "a"\n', 'TOML and INI are not supported'],
   ['TOML with a title', 'title = "x"\n\n[db]\nhost = "a"\n', 'TOML and INI are not supported'],
+  ['CSV', 'key,value\ndb/host,db:5432\n', 'looks like CSV'],
+  ['CSV of a spreadsheet', '\ufeffKey name;Value\r\nurl;"a: b"\r\n', 'looks like CSV'],
+  ['TSV without a header', 'a\t1\nb\t2\n', 'looks like CSV or TSV'],
+  ['keys and values in turn', 'app:name\nshop\napp:port\n80\n', 'plain output of `get`'],
+  ['YAML without spaces', 'a:1,2\nb:3,4\n', 'a space is missing after the colon'],
+  ['paths without spaces', '/a:1\n/b:2\n', 'a space is missing after the colon'],
+  ['YAML without its first colon', 'db/main\n  port: 1\n', 'line 1: '],
+  ['YAML after a title', 'Settings\nport: 1\n', 'line 1: '],
   ['deep YAML lists', `a: ${'['.repeat(5000)}${']'.repeat(5000)}`, 'nesting exceeds 500 levels'],
   ['deep YAML blocks', deepBlocks, 'nesting exceeds 500 levels'],
   ['JSON Lines with CR', `${row('a')}\r${row('b')}\r`, 'end with CR alone'],
@@ -43,6 +51,21 @@ test.each<[string, string | Buffer, string]>([
 ])('names the cause for %s', async (_name, input, cause) => {
   const result = await tsctl(['import', '-', '--to-prefix', '/copy'], input)
   expect([result.code, lastLine(result)]).toEqual([1, expect.stringContaining(cause)])
+})
+
+test.each([
+  ['simple', 'the plain output of `get`'],
+  ['csv', 'CSV'],
+  ['table', 'a table'],
+])('names the output of get -w %s, and one that it reads', async (format, name) => {
+  await tsctl(['put', '/shown/a', '{"url":"db:5432"}'])
+  await tsctl(['put', '/shown/b', 'two: lines\nof text'])
+  const importOutput = async (writeOut: string) => {
+    const { stdout } = await tsctl(['get', '/shown/', '--prefix', '-w', writeOut])
+    return tsctl(['import', '-', '--to-prefix', '/copy', '--dry-run'], stdout)
+  }
+  expect(lastLine(await importOutput(format))).toMatch(new RegExp(`${name}.*get -w json`))
+  expect((await importOutput('json')).shown).toBe('+ /copy/shown/a\n+ /copy/shown/b\n')
 })
 
 test.each([
