@@ -1,7 +1,8 @@
 // This module formats help and usage in the layout of etcdctl 3.7, from the same declarations that
 // the parser uses. Usage is the short form that follows an error. Help adds the command's manual
-// page: a description, examples and notes for scripts. The connection and output flags that all
-// commands share are not listed; the last line refers to `tsctl options` for them.
+// page: a description, examples and notes for scripts. Only the first paragraph of the description
+// precedes the examples, so that they start on the first screen. The connection and output flags
+// that all commands share are not listed; the last line refers to `tsctl options` for them.
 import { Command, type Option } from 'commander'
 import { Secret } from '../../../platform/secret.js'
 import { kindOf, shorthandOf } from '../arguments/declaration.js'
@@ -34,19 +35,22 @@ export async function formatHelp(
   const page = pages[resolved.path.join(' ')]
   const description =
     page?.description ?? (resolved.summary || programDescription(resolved.program))
-  const notes = (page?.scriptNotes ?? []).map((note) => `  ${wrapText(note, '  ')}\n`).join('')
+  const [introduction = '', ...paragraphs] = description.split('\n\n')
+  const details = paragraphs.map((paragraph) => formatLines(paragraph, '  ')).join('\n')
+  const notes = (page?.scriptNotes ?? []).map((note) => formatLines(note, '  ')).join('')
+  const sections = [
+    details === '' ? '' : `\nDetails:\n${details}`,
+    notes === '' ? '' : `\nFor scripts:\n${notes}`,
+  ].join('')
   const hasOptionsCommand = registry.some(({ name }) => name === 'options')
   const { program } = resolved
   const list = `a list of global command-line options (applies to all commands)`
   const etcdctlHint = `Use "${program} options" for ${list}.`
   const hint = program === 'tsctl' ? wrapText(etcdctlHint) : etcdctlHint
   return [
-    `${description
-      .split('\n')
-      .map((line) => wrapText(line))
-      .join('\n')}\n\n`,
+    `${formatLines(introduction)}\n`,
     formatUsage(resolved, registry, page?.examples),
-    notes === '' ? '' : `\nFor scripts:\n${notes}\n`,
+    sections === '' ? '' : `${sections}\n`,
     hasOptionsCommand ? `${hint}\n` : '',
   ].join('')
 }
@@ -66,6 +70,12 @@ function wrapText(text: string, indent = ''): string {
     })
     .join('')
 }
+
+const formatLines = (text: string, indent = ''): string =>
+  text
+    .split('\n')
+    .map((line) => `${indent}${wrapText(line, indent)}\n`)
+    .join('')
 
 const formatExample = ({ title, commands }: Example): string =>
   `  # ${title}\n${commands.map((line) => `  ${line}\n`).join('')}`

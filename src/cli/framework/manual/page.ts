@@ -3,7 +3,7 @@
 // real output of the examples. Pages are written in this plain-text format:
 //
 //     # member add      the name of the command
-//     Paragraphs.       what the command does and what to know before using it
+//     Paragraphs.       what the command does; help prints all but the first after the flags
 //     - list all keys   the title of an example
 //     < tsctl put a 1   a setup command, which is run for the docs but never shown
 //     $ tsctl get a     a shell command line, as typed
