@@ -20,6 +20,7 @@ const concurrentSyncsMax = 64
 
 export class FolderClaim extends Claim {
   #hasTemp = false
+  readonly #syncedFiles = new Set<string>()
 
   /** Throws ClaimError, or the system's error if nothing can be written there. */
   static async acquire(name: string, options: FolderClaimOptions): Promise<FolderClaim> {
@@ -55,11 +56,23 @@ export class FolderClaim extends Claim {
   }
 
   /**
+   * Like `writeFile`, but syncs the file while it is open, so that `commit` need not open it again.
+   * The file must not change afterwards. Run several calls at once, as each waits for the disk.
+   */
+  async writeFinalFile(name: string, content: Uint8Array): Promise<void> {
+    const file = path.join(this.tempPath, name)
+    await using handle = await this.files.open(file, 'create')
+    await handle.write([content], 0)
+    await handle.sync()
+    this.#syncedFiles.add(file)
+  }
+
+  /**
    * Syncs the temporary folder and moves its entries into the target, which must not have entries
    * of the same names. A caller that replaces entries passes `move`, which a signal does not stop.
    */
   async commit(move = (files: Files) => this.#moveAll(files)): Promise<void> {
-    await syncTree(this.tempPath, this.files)
+    await syncTree(this.tempPath, this.files, this.#syncedFiles)
     await this.uninterrupted(async () => {
       if (await this.isTakenOver()) throw this.takenOverError()
       await move(this.ownedFiles)
@@ -94,9 +107,10 @@ export class FolderClaim extends Claim {
   }
 }
 
-async function syncTree(root: string, files: Files): Promise<void> {
+async function syncTree(root: string, files: Files, synced: ReadonlySet<string>): Promise<void> {
   const pending = [root]
   async function sync(entry: string): Promise<void> {
+    if (synced.has(entry)) return
     if ((await files.stat(entry))?.isDirectory) {
       for (const name of await files.list(entry)) pending.push(path.join(entry, name))
       return files.syncDir(entry)

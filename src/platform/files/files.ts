@@ -8,9 +8,11 @@ import { GeneralError } from '../operating-error.js'
 import { rethrowWithPath } from '../system-error.js'
 import { systemClock } from '../time/clock.js'
 import { requireWorkingDirectory } from './absolute-path.js'
+import type { EntryStat } from './entries.js'
 import type { FileHandle, OpenMode } from './file-handle.js'
 import type { FileLocks } from './file-locks.js'
 
+export type { EntryStat } from './entries.js'
 export type { FileHandle, OpenMode } from './file-handle.js'
 
 export interface FileStat {
@@ -50,6 +52,10 @@ export interface Files {
   stat(file: string): Promise<FileStat | undefined>
   /** Like `stat`, for an open file. It is absent if the implementation has no descriptors. */
   statOpen?(descriptor: number): Promise<FileStat>
+  /** Like `stat`, but does not follow a link. It is absent if the implementation has no links. */
+  statEntry?(entry: string): Promise<EntryStat | undefined>
+  /** Returns whether `file` is no link, can be read, and holds exactly `content`. */
+  hasContent?(file: string, content: Uint8Array): Promise<boolean>
   /** Returns the path with all symbolic links resolved. */
   realPath(file: string): Promise<string>
   /**
@@ -116,6 +122,8 @@ export const systemFiles: Files = {
   },
   statOpen: async (descriptor) =>
     toFileStat(await (await import('./file-handle.js')).statDescriptor(descriptor)),
+  statEntry: async (entry) => (await loadEntries()).statEntry(entry),
+  hasContent: async (file, content) => (await loadEntries()).hasContent(file, content),
   async realPath(file) {
     requireWorkingDirectory(file)
     return fs.realpath(file)
@@ -183,6 +191,14 @@ function toFileStat(stats: BigIntStats): FileStat {
       },
     }),
   }
+}
+
+let entriesModule: Promise<typeof import('./entries.js')> | undefined
+
+/** Keeps the module, because an import costs more than a call of its functions. */
+function loadEntries() {
+  entriesModule ??= import('./entries.js')
+  return entriesModule
 }
 
 const loadLocks = async (): Promise<FileLocks> =>

@@ -2,8 +2,10 @@
 // compared and edited with ordinary tools.
 //
 // The files are written to the temporary folder of a claim, and replace any earlier export once
-// they are complete. The metadata file holds the header and details such as each key's lease.
+// they are complete. Files that would not change are left alone. The metadata file holds the header
+// and details such as each key's lease.
 
+import assert from 'node:assert'
 import path from 'node:path'
 import { FolderClaim } from '../../../data/claim/folder-claim.js'
 import type {
@@ -28,7 +30,8 @@ import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { startProgressBar } from '../../framework/terminal/progress-line.js'
 import { formatJson, type Value } from '../../output/columns/value.js'
-import { formatFileList, replaceOldExport } from './old-export.js'
+import { KeptFiles } from './kept-files.js'
+import { formatFileList, inBatches, readFileList, replaceOldExport } from './old-export.js'
 
 export interface FolderExportOptions {
   /** The file system directory to write to. */
@@ -55,7 +58,8 @@ export async function exportToFolder(
   const sources = await listSourcePaths(from, { target: folder, files: ctx.files })
   const claimOptions = { files: ctx.files, sources, tempName: stagingName }
   await using claim = await FolderClaim.acquire(folder, claimOptions)
-  const tree = new FileTreeWriter(claim)
+  const kept = await KeptFiles.open(claim, (await readFileList(claim.path, ctx.files)) ?? [])
+  const tree = new FileTreeWriter(claim, kept)
   const metadataLines: string[] = [toJsonLine({ ...header })]
   const progress = await startProgressBar(ctx, {
     title: 'Exporting',
@@ -68,13 +72,14 @@ export async function exportToFolder(
         const { key, value, lease, ttl } = row
         const { directory } = options
         const names = keyToFileNames(relativeKey(row, directory), directory.separator)
-        await tree.add(names, value)
+        await tree.add(names, row)
         const endsLine = value.at(-1) === 0x0a || undefined
         const entry: StoredExportListEntry = { key, lease, ttl, endsLine }
         if (lease !== undefined || endsLine) metadataLines.push(toJsonLine({ ...entry }))
         progress.advance()
       }
     }
+    await tree.finish()
   } finally {
     progress.stop()
   }
@@ -82,7 +87,7 @@ export async function exportToFolder(
   metadataLines.push(toJsonLine({ end: paths.length } satisfies StoredExportEnd))
   await claim.writeFile(metadataFileName, Buffer.from(metadataLines.join('')))
   await claim.writeFile(fileListName, formatFileList(paths))
-  await (claim.isNew ? claim.commit() : replaceOldExport(ctx, claim, { ...options, paths }))
+  await (claim.isNew ? claim.commit() : replaceOldExport(ctx, claim, { ...options, paths, kept }))
   await claim.release()
   await ctx.write(`${paths.length} keys in ${folder}\n`)
 }
@@ -105,63 +110,98 @@ async function requireReplaceableFolder({ files }: CommandContext, folder: strin
   throw new CommandError(`${problem}: choose another folder`)
 }
 
+interface KeyFile {
+  /** Like all paths here, it is relative to the export, with `/` between names. */
+  file: string
+  readonly key: Buffer
+  readonly value: Buffer
+}
+
+/** Files are written in groups of this many, because a file system commits their syncs together. */
+const queueLengthMax = 16
+
 /**
  * Creates the files and directories of an export, keeping names that differ only in case distinct
- * for case-insensitive file systems.
+ * for case-insensitive file systems. The keys must be added in order.
  */
 class FileTreeWriter {
   readonly #claim: FolderClaim
-  /** The entries created so far, by lowercase path. */
+  readonly #kept: KeptFiles
+  /** The entries so far, by lowercase path. */
   readonly #entries = new Map<string, { name: string; isFolder: boolean }>()
-  /** The paths of the files. All paths are relative to the export, with `/` between names. */
-  readonly #paths = new Set<string>()
+  /** The files whose keys are prefixes of the last key. A later key may need one as its folder. */
+  readonly #undecided: KeyFile[] = []
+  /** The files that have their final paths, and wait to be written. */
+  readonly #queue: KeyFile[] = []
+  readonly #createdFolders = new Set(['.'])
+  readonly #paths: string[] = []
 
-  constructor(claim: FolderClaim) {
+  constructor(claim: FolderClaim, kept: KeptFiles) {
     this.#claim = claim
+    this.#kept = kept
   }
 
-  async add(names: readonly string[], value: Uint8Array): Promise<void> {
-    let folder = ''
-    const remaining = [...names]
-    for (let name = remaining.shift(); name !== undefined; name = remaining.shift()) {
-      const existing = this.#entries.get(caseFoldedPath(folder, name))
-      if (existing !== undefined && existing.name !== name) {
-        remaining.unshift(...disambiguateName(name, existing.name))
-      } else if (remaining.length > 0) {
-        folder = await this.#ensureFolder(folder, name)
-      } else {
-        const file = path.posix.join(folder, name)
-        this.#entries.set(caseFoldedPath(folder, name), { name, isFolder: false })
-        this.#paths.add(file)
-        await this.#claim.writeFile(file, value)
-      }
-    }
+  async add(names: readonly string[], row: StoredExportRow): Promise<void> {
+    // The row may be a view of a whole response.
+    const key = Buffer.from(row.key)
+    await this.#decideFilesBefore(key)
+    this.#undecided.push({ file: this.#choosePath(names), key, value: Buffer.from(row.value) })
+  }
+
+  async finish(): Promise<void> {
+    await this.#decideFilesBefore(undefined)
+    await this.#writeQueue()
   }
 
   listFiles(): string[] {
-    return [...this.#paths].sort()
+    return this.#paths.toSorted()
   }
 
-  /**
-   * Creates a directory if necessary and returns its path. A key can also be the prefix of other
-   * keys, so an existing file of that name is moved into the directory as `valueFileName`.
-   */
-  async #ensureFolder(parent: string, name: string): Promise<string> {
-    const folder = path.posix.join(parent, name)
-    const existing = this.#entries.get(caseFoldedPath(parent, name))
-    if (existing?.isFolder) return folder
-    this.#entries.set(caseFoldedPath(parent, name), { name, isFolder: true })
-    const { files, tempPath } = this.#claim
-    const location = path.join(tempPath, folder)
-    const asidePath = path.join(tempPath, `${valueFileName}.moved`)
-    if (existing !== undefined) await files.rename(location, asidePath)
-    await files.makeDir(location)
-    if (existing !== undefined) {
-      await files.rename(asidePath, path.join(location, valueFileName))
-      this.#paths.delete(folder)
-      this.#paths.add(`${folder}/${valueFileName}`)
+  #choosePath(names: readonly string[]): string {
+    let entry = ''
+    const remaining = [...names]
+    for (let name = remaining.shift(); name !== undefined; name = remaining.shift()) {
+      const foldedPath = caseFoldedPath(entry, name)
+      const existing = this.#entries.get(foldedPath)
+      if (existing !== undefined && existing.name !== name) {
+        remaining.unshift(...disambiguateName(name, existing.name))
+        continue
+      }
+      entry = path.posix.join(entry, name)
+      const isFolder = remaining.length > 0
+      assert(isFolder || existing === undefined, 'the keys are distinct and in order')
+      if (existing?.isFolder === false) this.#moveIntoFolder(entry)
+      this.#entries.set(foldedPath, { name, isFolder })
     }
-    return folder
+    return entry
+  }
+
+  /** A key can also be the prefix of other keys. Its value is then in their folder. */
+  #moveIntoFolder(folder: string): void {
+    const keyFile = this.#undecided.find(({ file }) => file === folder)
+    assert(keyFile !== undefined, 'the keys are in order')
+    keyFile.file = `${folder}/${valueFileName}`
+  }
+
+  /** Keeps or writes the files below which neither `nextKey` nor any later key can be. */
+  async #decideFilesBefore(nextKey: Buffer | undefined): Promise<void> {
+    const isPrefix = ({ key }: KeyFile) => nextKey?.subarray(0, key.length).equals(key)
+    for (const keyFile of this.#undecided.splice(this.#undecided.findLastIndex(isPrefix) + 1)) {
+      this.#paths.push(keyFile.file)
+      if (!(await this.#kept.tryKeep(keyFile.file, keyFile.value))) this.#queue.push(keyFile)
+    }
+    if (this.#queue.length >= queueLengthMax) await this.#writeQueue()
+  }
+
+  async #writeQueue(): Promise<void> {
+    const claim = this.#claim
+    const keyFiles = this.#queue.splice(0)
+    for (const folder of keyFiles.map(({ file }) => path.posix.dirname(file))) {
+      if (this.#createdFolders.has(folder)) continue
+      this.#createdFolders.add(folder)
+      await claim.files.makeDir(path.join(claim.tempPath, folder))
+    }
+    await inBatches(keyFiles, ({ file, value }) => claim.writeFinalFile(file, value))
   }
 }
 

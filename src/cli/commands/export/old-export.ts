@@ -3,7 +3,8 @@
 // so a list from a git checkout cannot lead it elsewhere.
 //
 // While the files are exchanged, the folder has no metadata file, so readers refuse it. Its list
-// then has the files of both exports, so that the next run can remove them after a crash.
+// then has the files of both exports, so that the next run can remove them after a crash. The
+// files in `KeptFiles` stay where they are.
 
 import path from 'node:path'
 import type { FolderClaim } from '../../../data/claim/folder-claim.js'
@@ -19,6 +20,7 @@ import { KeySample } from '../../../data/keyspace/key-sample.js'
 import type { Files } from '../../../platform/files/files.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { displayText } from '../../output/text/display-text.js'
+import type { KeptFiles } from './kept-files.js'
 
 interface FolderContent {
   /** The files, the links, and the folders that were not entered. */
@@ -37,6 +39,8 @@ export const formatFileList = (paths: readonly string[]): Buffer =>
 interface NewExport {
   /** The key files. Like all paths here, they are written as in the list. */
   readonly paths: readonly string[]
+  /** The key files that the folder has already. The temporary folder has the others. */
+  readonly kept: KeptFiles
   readonly directory: KeyDirectory
   readonly prune: boolean
 }
@@ -46,7 +50,7 @@ export async function replaceOldExport(
   claim: FolderClaim,
   newExport: NewExport,
 ): Promise<void> {
-  const { paths } = newExport
+  const { paths, kept } = newExport
   const { path: folder, tempPath } = claim
   const { removed, pruned, emptiedDirs } = await planReplacement(ctx, folder, newExport)
   await claim.writeFile(unfinishedListName, formatFileList([...removed, ...paths]))
@@ -62,10 +66,32 @@ export async function replaceOldExport(
     for (const file of pruned)
       ctx.writeStderr(`removed ${displayText(Buffer.from(path.join(folder, file)))}\n`)
     for (const dir of emptiedDirs) await files.removeIfEmpty?.(path.join(folder, dir))
+    // The folders that stay must not regain their removed entries after a crash.
+    const changedDirs = [...removed, ...emptiedDirs].flatMap(listParents)
+    await inBatches([...new Set([...changedDirs, ...kept.unsynced.dirs])], async (dir) => {
+      if (await files.exists(path.join(folder, dir))) await files.syncDir(path.join(folder, dir))
+    })
+    await inBatches([...kept.unsynced.files], async (file) => {
+      await using handle = await files.open(path.join(folder, file), 'read')
+      await handle.sync()
+    })
     await mergeFolder({ from: tempPath, to: folder }, files)
     await moveIn(fileListName)
+    // `KeptFiles` takes this time for the end of the export.
+    await renewModificationTime(path.join(tempPath, metadataFileName), files)
     await moveIn(metadataFileName)
+    // The run that created the folder may have been killed before this sync.
+    await files.syncDir(path.join(folder, '..'))
   })
+}
+
+/** Writes the first byte again, so that the time is that of the file system's own clock. */
+async function renewModificationTime(file: string, files: Files): Promise<void> {
+  await using handle = await files.open(file, 'write')
+  const firstByte = Buffer.alloc(1)
+  await handle.read(firstByte, 0)
+  await handle.write([firstByte], 0)
+  await handle.sync()
 }
 
 /** Decides what to remove, and warns of the files that no export is known to have written. */
@@ -75,7 +101,7 @@ async function planReplacement(
   newExport: NewExport,
 ): Promise<{ removed: string[]; pruned: string[]; emptiedDirs: string[] }> {
   const { files } = ctx
-  const { paths: newPaths, prune } = newExport
+  const { paths: newPaths, kept, prune } = newExport
   const ignoresCase = await files.exists(path.join(folder, stagingName.toUpperCase()))
   // A file system may also return accented letters in decomposed form.
   const normalize = (file: string): string =>
@@ -101,8 +127,9 @@ async function planReplacement(
   if (unnamed !== undefined)
     throw new CommandError(`nothing exported: the name ${unnamed} is not UTF-8; remove that file`)
   const isRemoved = (file: string): boolean => isOld(file) || pruned.has(file)
-  const removed = content.paths.filter(isRemoved)
-  const others = content.paths.filter((file) => !isRemoved(file))
+  const notKept = content.paths.filter((file) => !kept.paths.has(file.normalize('NFC')))
+  const removed = notKept.filter(isRemoved)
+  const others = notKept.filter((file) => !isRemoved(file))
 
   const obstacle = others.find((file) => isNewDir(file) || listParents(file).some(isNew))
   if (obstacle !== undefined) {
@@ -121,7 +148,10 @@ async function planReplacement(
     ctx.warning(`no export wrote these files in ${folder}, but keys replace them: ${replaced}`)
   const isOldDir = createMatcher((recorded ?? removed).flatMap(listParents))
   const isInTheWay = (dir: string): boolean => [dir, ...listParents(dir)].some(isNew)
-  const emptiedDirs = content.dirs.filter((dir) => prune || isOldDir(dir) || isInTheWay(dir))
+  const isKeptDir = createMatcher([...kept.paths].flatMap(listParents))
+  const emptiedDirs = content.dirs.filter(
+    (dir) => !isKeptDir(dir) && (prune || isOldDir(dir) || isInTheWay(dir)),
+  )
   return { removed, pruned: [...pruned], emptiedDirs }
 }
 
@@ -153,10 +183,9 @@ async function listContent(folder: string, files: Files): Promise<FolderContent>
     for (const name of await files.list(path.join(folder, prefix))) {
       const entry = `${prefix}${name}`
       if (entry === metadataFileName || entry === stagingName) continue
-      const location = path.join(folder, entry)
-      if ((await files.readLink?.(location)) !== undefined) content.links.add(entry)
-      const isSkipped = isIgnoredName(name) || content.links.has(entry)
-      if (!isSkipped && (await files.stat(location))?.isDirectory) {
+      const stats = await (files.statEntry ?? files.stat)(path.join(folder, entry))
+      if (stats !== undefined && 'isLink' in stats && stats.isLink) content.links.add(entry)
+      if (stats?.isDirectory && !isIgnoredName(name)) {
         await walk(`${entry}/`)
         content.dirs.push(entry)
       } else content.paths.push(entry)
@@ -167,7 +196,7 @@ async function listContent(folder: string, files: Files): Promise<FolderContent>
 }
 
 /** Returns the files of the earlier export, or undefined if its version did not list them. */
-async function readFileList(folder: string, files: Files): Promise<string[] | undefined> {
+export async function readFileList(folder: string, files: Files): Promise<string[] | undefined> {
   const listFile = path.join(folder, fileListName)
   // Git may have changed the line endings.
   if (await files.exists(listFile)) return `${await files.readFile(listFile)}`.split(/\r?\n/)
@@ -192,12 +221,12 @@ async function mergeFolder(
 const batchSize = 16
 
 /** Throws the first error, but only once no operation is running. */
-async function inBatches(
-  names: readonly string[],
-  operation: (name: string) => Promise<void>,
+export async function inBatches<Item>(
+  items: readonly Item[],
+  operation: (item: Item) => Promise<void>,
 ): Promise<void> {
-  for (let start = 0; start < names.length; start += batchSize) {
-    const running = names.slice(start, start + batchSize).map(operation)
+  for (let start = 0; start < items.length; start += batchSize) {
+    const running = items.slice(start, start + batchSize).map(operation)
     await Promise.allSettled(running)
     await Promise.all(running)
   }
