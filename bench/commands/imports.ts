@@ -30,10 +30,27 @@ export async function benchImportExport(bench: BenchContext): Promise<void> {
   const sourceOptions = { env: clientEnv(source.port) }
   await measureRun(tsctl, ['export', allPrefix], { ...sourceOptions, file: files.all })
   await measureRun(tsctl, ['export', tenthPrefix], { ...sourceOptions, file: files.few })
+  await measureFolderExport(bench, source)
   for (const kind of [bundledServer, etcd]) {
     await using target = await startServer(kind)
     await measureOnServer(bench, { source, target, files })
   }
+}
+
+/** Compares the processor time of `export --to-dir` for unchanged keys with that of a first one. */
+async function measureFolderExport(
+  { dir, print }: BenchContext,
+  source: MeasuredServer,
+): Promise<void> {
+  const first = { name: 'first export', samples: [] as number[] }
+  const repeated = { name: 'repeated export', samples: [] as number[] }
+  for (let i = 0; i < rounds; i++) {
+    const args = ['export', tenthPrefix, '--to-dir', path.join(dir, `folder-${i}`)]
+    for (const { samples } of [first, repeated])
+      samples.push((await measureRun(tsctl, args, { env: clientEnv(source.port) })).cpuMs)
+  }
+  const label = `export --to-dir of ${tenthCount.toLocaleString('en')} keys: processor time`
+  print(compareSamples(label, repeated, first, { digits: 0, unit: 'ms' }))
 }
 
 interface ImportSetup {
