@@ -277,7 +277,12 @@ export const globalFlags: readonly GlobalFlag[] = [
     sizeKind,
     'maximum request size (0 or less means 2 MiB)',
   ),
-  valueFlag('max-recv-bytes', 'maxRecvBytes', sizeKind, 'maximum response size (0 or less means 2 GiB)'),
+  valueFlag(
+    'max-recv-bytes',
+    'maxRecvBytes',
+    sizeKind,
+    'maximum response size (0 or less means 2 GiB)',
+  ),
   booleanFlag(
     'insecure-transport',
     'insecureTransport',

@@ -34,7 +34,7 @@ beforeEach(async () => {
 const inFolder = (name: string): string => path.join(folder, name)
 const keyFiles = ['a', 'db-2', 'db/%value', 'db/host', 'db/port']
 
-/** Exports, and returns the key files that it has written, and the old entries that it has synced. */
+/** Exports, and returns the key files that were written and the old entries that were synced. */
 async function exportKeys(base: Files = systemFiles) {
   const created: string[] = []
   const synced: string[] = []
