@@ -71,6 +71,7 @@ A file of variables may be written for a shell, for systemd or for \`docker run 
 server ignores spaces and one pair of quotes around a value, CRLF line ends, and a byte order mark.
 It refuses a name or path that still begins or ends with a space or a quote, also in a flag or a
 configuration file. A configuration file may be in UTF-8, or in UTF-16 with a byte order mark.
+Its lines end with LF or CRLF, or all with CR.
 `
 
 function pageText(): string {
