@@ -232,11 +232,11 @@ async function formatError(
   }
   const message = formatFileError(error) ?? errorMessage(error)
   const line = message === '' ? '' : `Error: ${message}\n`
-  // Scripts expect etcdctl's error message on the last line. On a terminal, that message would only
-  // distract from the explanation, so only the explanation is printed.
-  if (isInteractive && explanation !== '' && !isDebug && etcdctlErrorPattern.test(message)) {
+  // Scripts expect etcdctl's error message on the last line. On a terminal, the message of Go's
+  // client would only distract from the explanation. That of the server is what people look up.
+  const isFromClient = etcdctlErrorPattern.test(message) && !message.startsWith('etcdserver: ')
+  if (isInteractive && explanation !== '' && !isDebug && isFromClient)
     return `Error: ${explanation}`
-  }
   return `${isDebug ? formatCauseChain(error) : formatHint(error)}${explanation}${line}`
 }
 

@@ -3,7 +3,7 @@
 
 import type { Connection } from '../../connection/connect.js'
 import { isLeaderStatus } from '../../protocol/etcd/leader-status.js'
-import { MemberUrlError, parseMemberUrl } from '../../protocol/etcd/member-url.js'
+import { MemberUrlError, memberUrlForm, parseMemberUrl } from '../../protocol/etcd/member-url.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { anyText, textOf } from '../framework/arguments/flag-values.js'
 import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
@@ -176,7 +176,9 @@ function parsePeerUrls(peerUrls: string): readonly string[] {
     return peerUrls.split(',').map((url) => parseMemberUrl(url).text)
   } catch (error) {
     if (!(error instanceof MemberUrlError)) throw error
-    throw new UsageError(error.message, 'failure')
+    // Without a scheme, the message of Go's parser does not say what is missing.
+    const hint = peerUrls.includes('://') ? undefined : memberUrlForm
+    throw new UsageError(error.message, 'failure', hint)
   }
 }
 

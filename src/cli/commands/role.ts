@@ -39,7 +39,10 @@ export function parseGrantPermissionOptions(flags: RangeFlags, args: readonly st
     throw new UsageError(`role grant command requires ${expectedArgs} as its argument`)
   }
   const permType = permissionTypes.get(type.toLowerCase())
-  if (permType === undefined) throw new UsageError(`invalid permission type: ${type}`)
+  if (permType === undefined) {
+    const hint = `the permission types are ${[...permissionTypes.keys()].join(', ')}`
+    throw new UsageError(`invalid permission type: ${type}`, 'invalidArguments', hint)
+  }
   return { role: requireUtf8(role), permType, range: parsePermissionRange(flags, key, end) }
 }
 

@@ -78,7 +78,7 @@ export function createCommandRun(
   const mistakeDeps = { parsed, output, strictMode, notify, abort }
   const { mistake, wouldRefuse } = createMistakeHandler(io, mistakeDeps)
 
-  const input = new StandardInput(io, (text) => context.hint(text))
+  const input = new StandardInput(io, ({ kind, text }) => context[kind](text))
   const writeToStderr = async (text: string): Promise<void> => writeStderr(text)
   function promptPassword(prompt?: string): Promise<string> {
     // Only etcdctl's commands prompt on standard output, where the prompt mixes with the data. A

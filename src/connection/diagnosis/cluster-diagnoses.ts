@@ -22,7 +22,7 @@ const rollingDefrag = '{tsctl} defrag --cluster --rolling'
 const compactAndDefrag = formatCommandLines([`${rollingDefrag} --compact 0`])
 const defragAndDisarm = formatCommandLines([`{defrag} --disarm ${longTimeout}`])
 const compactDefragAndDisarm = formatCommandLines([`{defrag} --compact 0 --disarm ${longTimeout}`])
-const repeatable = 'ignore an error that the user or the role already exists'
+const repeatable = 'if the role already exists, first check with `role get` what else it allows'
 const checkKeys = 'delete the keys that you do not need ({keysHint})'
 const reduceKeys =
   'delete keys (`du` lists the largest), or restart the members with a larger --quota-backend-bytes'
@@ -154,7 +154,7 @@ export const clusterDiagnoses = {
       'permissionDenied',
       permanent(
         '{caller} has no role, and so no {what}',
-        `grant access through a role for this user alone{scope}; ${repeatable}:{grant}`,
+        `grant access through a new role{scope}; ${repeatable}:{grant}`,
       ),
     ),
     noSuchUser: variant(

@@ -36,6 +36,13 @@ export function convertMarkedText(content: Buffer): Buffer {
   }
 }
 
+/** Returns a warning for a password that `convertMarkedText` could not convert to UTF-8. */
+export function findPasswordWarning(password: string): string | undefined {
+  if (!/[\0\ufffd\p{Cs}]/u.test(password)) return undefined
+  const reason = password.includes('\0') ? 'UTF-16 without a byte-order mark' : 'a legacy code page'
+  return `the password is not UTF-8 text, but seems to use ${reason}; save it as UTF-8`
+}
+
 /**
  * Decodes the content of a text file.
  * @throws InputError that names the file and its likely encoding

@@ -221,3 +221,5 @@ function normalizeUserinfo(text: string): string {
   const parts = password === undefined ? [name] : [name, password]
   return parts.map((part) => percentEncode(percentDecode(part), plain.user)).join(':')
 }
+
+export const memberUrlForm = 'a peer URL is a scheme, a host and a port: https://10.0.0.4:2380'

@@ -343,7 +343,7 @@ test.each([
   ],
   [
     [`--initial-cluster=${pair}`, '--initial-advertise-peer-urls=http://10.0.0.2:1'],
-    'add --name,',
+    'set --name',
     '--name=b',
   ],
 ])('restore with only %j names the flag that is missing', async (flags, hint, missing) => {

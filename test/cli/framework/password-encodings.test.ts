@@ -38,6 +38,7 @@ const password = 'pä\u010a\u0100\u0a05\u0100\u0a05🔑'
 test.each<[string, Buffer]>([
   ['UTF-8', Buffer.from(`${password}\n`)],
   ['UTF-8 with a mark', Buffer.from(`\ufeff${password}\r\n`)],
+  ['UTF-8 with a mark and no line end', Buffer.from(`\ufeff${password}`)],
   ['UTF-16', utf16(`${password}\r\n`)],
   ['UTF-16 without a line end', utf16(password)],
   ['big-endian UTF-16', utf16(`${password}\n`).swap16()],
@@ -53,6 +54,18 @@ test.each<[string, Buffer]>([
 
   using contexts = await withPasswordCommand('ann', content)
   expect((await connectOptionsFor(contexts)).user).toMatchObject({ password })
+})
+
+test.each([
+  ['UTF-16 without a byte-order mark', Buffer.from('pass\n', 'utf16le')],
+  ['a legacy code page', Buffer.from('päss\n', 'latin1')],
+])('a password in %s gets a warning', async (encoding, content) => {
+  const connection = () => ({ auth: { userList: async () => ({ users: [] }) } })
+  const piped = await run(['user', 'list', '--user=ann'], { stdin: content, connection })
+  using contexts = await withPasswordCommand('ann', content)
+  const fromCommand = await contexts.run(['user', 'list'], { connection })
+  for (const result of [piped, fromCommand])
+    expect(result).toMatchObject({ code: 0, stderr: expect.stringContaining(encoding) })
 })
 
 test('the later lines of standard input keep the encoding of the first', async () => {

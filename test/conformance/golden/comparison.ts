@@ -68,6 +68,8 @@ const ignoredLinePatterns = [
   /; the hexadecimal form of this one is /,
   /; to read the password from it, add --interactive=false$/,
   /^choose a new --data-dir, /,
+  /^the permission types are /,
+  /^a peer URL is /,
   /^$/,
 ]
 

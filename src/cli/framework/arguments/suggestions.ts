@@ -114,6 +114,7 @@ export const counterparts: Readonly<Record<string, Readonly<Record<string, strin
   run: noTimeout,
   top: { timeout: '--for' },
   ui: { ...pastState, ...noTimeout },
+  'user add': { p: '--new-user-password', pass: '--new-user-password' },
 }
 
 /** Returns the complete text for standard error. */

@@ -8,7 +8,7 @@ import { spawn } from 'node:child_process'
 import type { Passwords, User } from '../../../connection/auth/login.js'
 import type { ConnectOptions } from '../../../connection/connect.js'
 import type { GuardRules } from '../../../connection/guard.js'
-import { convertMarkedText } from '../../../data/documents/file-text.js'
+import { convertMarkedText, findPasswordWarning } from '../../../data/documents/file-text.js'
 import { noSecret, Secret } from '../../../platform/secret.js'
 import type { CommandContext, Environment, SecondCluster } from '../command.js'
 import { hasContextsFile, locateContextsFile } from '../contexts/location.js'
@@ -49,7 +49,8 @@ export async function contextConnectOptions(
   return guard === undefined ? baseOptions : { ...baseOptions, guard }
 }
 
-type PasswordDeps = Pick<ConnectOptionsDeps, 'password'> & { env: Environment }
+type PasswordDeps = Pick<ConnectOptionsDeps, 'password'> &
+  Partial<Pick<ContextDeps, 'mistake'>> & { env: Environment }
 
 /** Like `resolveCredentials`, but runs the password command of the context if there is one. */
 export async function resolveContextCredentials(
@@ -69,7 +70,10 @@ function createPasswordSource({ context, passwordCommand }: Settings, deps: Pass
       const refreshPassword = () =>
         runPasswordCommand(passwordCommand, { context: context?.name ?? '', env: deps.env })
       fromCommand = { ...(await refreshPassword()), refreshPassword }
-      return fromCommand.password.reveal()
+      const password = fromCommand.password.reveal()
+      const warning = findPasswordWarning(password)
+      if (warning !== undefined) deps.mistake?.(warning, { level: 'all' })
+      return password
     },
     completeUser: (user: User | undefined) => user && { ...user, ...fromCommand },
   }
@@ -195,7 +199,7 @@ async function runPasswordCommand(
   if (code !== 0)
     throw failure(`failed with ${typeof code === 'number' ? `exit code ${code}` : code}`)
   const output = Buffer.concat(chunks)
-  const password = firstLineOf(convertMarkedText(output))
+  const password = firstLineOf(convertMarkedText(output)).replace(/\r$/, '')
   if (password === '') throw failure('printed nothing')
   // A password may have been set with its byte-order mark, as by `user add "ann:$(cat file)"`.
   const verbatim = firstLineOf(output)

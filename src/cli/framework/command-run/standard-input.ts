@@ -2,18 +2,19 @@
 // stream only when it is needed, because that takes time.
 
 import { isTsctl } from './appearance.js'
-import type { Io } from './io.js'
+import type { Io, OutputState } from './io.js'
 
+type Notify = OutputState['notify']
 type WritePrompt = (text: string) => Promise<void>
 
 export class StandardInput {
   readonly #io: Io
-  readonly #hint: (text: string) => void
+  readonly #notify: Notify
   #isStreamOpen = false
 
-  constructor(io: Io, hint: (text: string) => void) {
+  constructor(io: Io, notify: Notify) {
     this.#io = io
-    this.#hint = hint
+    this.#notify = notify
   }
 
   stream(): Io['stdin'] {
@@ -28,7 +29,7 @@ export class StandardInput {
     if (direct !== undefined) return direct
     const stream = this.stream()
     if (notice !== undefined && stream.isTTY && this.#io.stderr.isTTY && isTsctl(this.#io))
-      this.#hint(notice)
+      this.#notify({ kind: 'hint', text: notice })
     return stream
   }
 
@@ -41,7 +42,8 @@ export class StandardInput {
   async promptPassword(prompt: string | undefined, write: WritePrompt): Promise<string> {
     const { promptPassword } = await import('../terminal/prompt.js')
     const { onInterrupt } = this.#io
-    return promptPassword(prompt, { stdin: this.stream(), write, onInterrupt })
+    const warn = (text: string): void => this.#notify({ kind: 'warning', text })
+    return promptPassword(prompt, { stdin: this.stream(), write, onInterrupt, warn })
   }
 
   async confirm(question: string, write: WritePrompt): Promise<boolean> {

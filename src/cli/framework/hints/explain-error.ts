@@ -6,6 +6,7 @@
 import { diagnoseError, refineObservation } from '../../../connection/diagnosis/diagnose-failure.js'
 import { formatExplanation, type Observation } from '../../../connection/diagnosis/diagnosis.js'
 import { type EndpointView, isLoginTimeout } from '../../../connection/diagnosis/endpoint-query.js'
+import { failedCallOf, isOutcomeUnknown } from '../../../connection/errors.js'
 import { routeThrough } from '../../../connection/proxy/tunnel.js'
 import {
   assessCluster,
@@ -21,7 +22,8 @@ import {
 } from '../../../health/cluster-view.js'
 import { diagnoseNoSpaceAlarm, spacesOf } from '../../../health/database-space.js'
 import { isVoter } from '../../../health/member-status.js'
-import { clusterOf, hasErrorCode } from '../../../platform/operating-error.js'
+import { causeChain, clusterOf, hasErrorCode } from '../../../platform/operating-error.js'
+import { MoveLeaderRequest } from '../../../protocol/etcd/gen/rpc.js'
 import { CorruptionError } from '../../../storage/errors.js'
 import { hideSecretArguments } from '../arguments/secret-arguments.js'
 import { contextForCluster } from '../cluster/cluster-context.js'
@@ -107,7 +109,8 @@ async function findSymptoms(error: unknown, ctx: CommandContext): Promise<Observ
   // needed more time. Probe the members to find out.
   const mayBeSlow = ({ symptom }: Observation): boolean =>
     symptom === 'noAnswer' || (symptom === 'silent' && commandTimeoutMs < hangsAfterMs)
-  const needsProbe = errorSymptoms.every(mayBeSlow) && hasCode(error, timeoutCodes)
+  const isTimeout = hasCode(error, timeoutCodes) || transfereeOf(error) !== undefined
+  const needsProbe = errorSymptoms.every(mayBeSlow) && isTimeout
   const tokenSymptoms = needsProbe ? await diagnoseToken(ctx, facts) : []
   if (tokenSymptoms.length > 0) return [...tokenSymptoms]
   const symptoms = needsProbe
@@ -305,11 +308,21 @@ async function diagnoseMembers(
     return symptoms.map((it) => (it.symptom === 'loginTimeout' ? slowness : it))
   }
   // The command has already waited in vain, so the violations need no confirmation.
-  const [reason] = explainTimeout(await assessProbed(ctx, members, endpoints), views)
+  const health = await assessProbed(ctx, members, endpoints)
+  const transferee = transfereeOf(error) ?? ''
+  const fault = health.violations.find(({ memberIds }) => memberIds.includes(transferee))
+  const [reason = fault] = explainTimeout(health, views)
   if (reason !== undefined) return [{ ...reason, facts: { ...facts, ...reason.facts } }]
   // If the error was "no leader", the cluster has elected one since, because it now has a quorum.
   // That error then needs no explanation.
   return hasCode(error, noLeaderCodes) ? [] : [withStreamNote(slowness, error, members)]
+}
+
+/** Returns the ID of the member for which a transfer of leadership has waited in vain. */
+function transfereeOf(error: unknown): string | undefined {
+  const calls = isOutcomeUnknown(error) ? causeChain(error).map(failedCallOf) : []
+  const call = calls.find((it) => it?.path.endsWith('/MoveLeader'))
+  return call && MoveLeaderRequest.decode(call.request).targetID
 }
 
 /**

@@ -1,6 +1,6 @@
 // This module advises a user who was denied access to keys. Only root can see who else has a role,
-// so the advice never widens an existing role: it grants through a role for that user alone. It
-// never grants all keys either. The commands can be repeated: one that adds an existing user or
+// so the advice grants through a role that is named after the user, and through no other. It
+// never grants all keys. The commands can be repeated: one that adds an existing user or
 // role fails, but the later ones do not depend on its success.
 
 import { formatCommandLines, type Observation } from '../../../connection/diagnosis/diagnosis.js'
@@ -75,7 +75,7 @@ export function grantThroughOwnRole(
   ]
   const scope = scopeOf({ type, range })
   const grant = formatCommandLines(commands.map((args) => rootCommand(ctx, args)))
-  return { grant, scope, whom: `through a role for this user alone${scope}` }
+  return { grant, scope, whom: `through the role ${role}, if no other user has it${scope}` }
 }
 
 /**
@@ -86,11 +86,12 @@ export async function withGrantCommands(
   symptom: Observation,
   ctx: CommandContext,
 ): Promise<Observation> {
+  if (symptom.symptom !== 'permissionDenied') return symptom
   const { kind: type, key, end = '' } = symptom.facts
-  if (symptom.symptom !== 'permissionDenied' || type === undefined || key === undefined)
-    return symptom
-  const range = { key: Buffer.from(key), range_end: Buffer.from(end) }
   const user = findCaller(ctx, await readCertificateUser(ctx)) ?? ''
+  if (type === undefined || key === undefined)
+    return user === '' ? symptom : withPrefixGrant(symptom, await fetchGrantee(ctx, user), ctx)
+  const range = { key: Buffer.from(key), range_end: Buffer.from(end) }
   const keys = describeRange(range)
   const facts = { ...symptom.facts, user, what: `${type} permission for ${keys}` }
   const grant = { type, range: isWholeTree(range) ? undefined : range }
@@ -106,7 +107,8 @@ export async function withGrantCommands(
   const { isMissing, roles = new Map() } = grantee
   const parts = permittedParts(roles, type, grant.range ?? { key: openEnd, range_end: openEnd })
   // The denial was then for other keys, such as those of a later operation or of a lease.
-  if (parts.some((part) => describeRange(part) === keys)) return symptom
+  if (parts.some((part) => describeRange(part) === keys))
+    return withPrefixGrant(symptom, grantee, ctx)
   if (parts.length > 0) {
     const action = type === 'readwrite' ? 'read and write' : type
     return { symptom: 'rangeTooWide', facts: { ...facts, action, permitted: listRanges(parts) } }
@@ -114,6 +116,12 @@ export async function withGrantCommands(
   const cause = isMissing ? 'noSuchUser' : grantee.roles?.size === 0 ? 'noRole' : 'permissionDenied'
   return { symptom: cause, facts: { ...facts, ...grantThroughOwnRole(ctx, grantee, grant) } }
 }
+
+/** The denied keys are not known, so the user has to name their prefix. */
+const withPrefixGrant = (symptom: Observation, grantee: Grantee, ctx: ClusterSettings) => ({
+  ...symptom,
+  facts: { ...symptom.facts, ...grantThroughOwnRole(ctx, grantee, { type: 'readwrite' }) },
+})
 
 /** Returns whether a range includes every key that begins with a slash, as most keys do. */
 function isWholeTree({ key, range_end: end }: KeyRange): boolean {

@@ -3,7 +3,11 @@
 // SIGTERM and Ctrl-C restore the terminal and end the command, with exit code 255 at a password
 // prompt (as in etcdctl) and 5 at a confirmation.
 
-import { convertMarkedText, utf16EncodingOf } from '../../../data/documents/file-text.js'
+import {
+  convertMarkedText,
+  findPasswordWarning,
+  utf16EncodingOf,
+} from '../../../data/documents/file-text.js'
 import { ExitCode } from '../../../platform/process/exit-codes.js'
 import { bytesToArg } from '../arguments/argument.js'
 import { CommandExit } from '../command.js'
@@ -25,7 +29,7 @@ const lineBytesMax = 64 * 1024
 /** Reads one line without echo and trims it. Without `prompt`, nothing is written. */
 export async function promptPassword(
   prompt: string | undefined,
-  { stdin, write, onInterrupt }: PromptDeps,
+  { stdin, write, onInterrupt, warn }: PromptDeps & { warn?(text: string): void },
 ): Promise<string> {
   const setRaw = (isRaw: boolean): void => {
     if (stdin.isTTY) stdin.setRawMode?.(isRaw)
@@ -37,6 +41,8 @@ export async function promptPassword(
   try {
     const password = await readLine(stdin, interrupted.signal)
     if (prompt !== undefined) await write('\n')
+    const warning = findPasswordWarning(password)
+    if (warning !== undefined) warn?.(warning)
     return password.trim()
   } catch (error) {
     // Start a new line for the shell's prompt.

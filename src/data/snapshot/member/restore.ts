@@ -199,13 +199,8 @@ function adviseMemberFlags(options: RestoreOptions): string | undefined {
   }
   const entries = initialCluster.split(',').map((entry) => entry.split('='))
   const ownUrls = entries.flatMap(([it, url]) => (it === name ? (url ?? []) : []))
-  if (ownUrls.length === 0 && name === restoreDefaults.name)
-    return 'add --name, with the name that this member has in --initial-cluster'
-  if (
-    ownUrls.length > 0 &&
-    !ownUrls.includes(urls) &&
-    urls === restoreDefaults.initialAdvertisePeerUrls
-  )
+  if (ownUrls.length === 0) return 'set --name to the name of this member in --initial-cluster'
+  if (!ownUrls.includes(urls) && urls === restoreDefaults.initialAdvertisePeerUrls)
     return `add --initial-advertise-peer-urls ${ownUrls.join(',')}`
   return undefined
 }

@@ -66,6 +66,14 @@ describe.for([
       expect(stderr).toContain('grant-permission user-dev read /x\n')
     })
 
+    test('a denial for unknown keys has commands that can be pasted, above the error', async () => {
+      const stdin = '\nput /mode 1\nput /other 1\n\n\n'
+      const { stderr } = await runAs('dev', 'txn --interactive=false', { stdin })
+      expect(stderr).toMatch(/user-dev readwrite --prefix .*PREFIX.*\nError: etcdserver: perm/)
+      const shown = await runAs('dev', 'get /other', { terminal })
+      expect(shown.stderr).toMatch(/\nError: etcdserver: permission denied\n$/)
+    })
+
     test('a pasted grant reaches no other user, and keeps an earlier one', async () => {
       // This user has the name of a role that another user has too.
       expect(await paste((await runAs('shop', 'get -- -bill')).stderr)).toBe(3)

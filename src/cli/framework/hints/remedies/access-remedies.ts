@@ -23,9 +23,18 @@ export const suggestPasswd: Refinement = ({ call, format }) => {
       }
 }
 
-export const suggestUserAdd: Refinement = ({ call, format }) => {
+export const suggestUserAdd: Refinement = async ({ call, ctx, callOptions, format }) => {
   if (call?.method !== 'UserGrantRole') return undefined
-  const { user } = AuthUserGrantRoleRequest.decode(call.request)
+  const { user, role } = AuthUserGrantRoleRequest.decode(call.request)
+  const { auth } = await ctx.connect()
+  const [{ users }, { roles }] = await Promise.all([
+    auth.userList(callOptions),
+    auth.roleList(callOptions),
+  ])
+  if (users.includes(role) && roles.includes(user)) {
+    const text = `the user comes first; to grant the role ${user} to the user ${role}`
+    return { text, command: format(['user', 'grant-role'], [role, user]) }
+  }
   return {
     text: 'check the name, or first create the user',
     command: format(['user', 'add'], [user]),

@@ -2,11 +2,13 @@
 // unless `explainError` has found a cause that is more specific. A remedy does not repeat the
 // error, and suggests a command that changes something only with the condition for it.
 
+import { memberUrlForm } from '../../../../protocol/etcd/member-url.js'
 import type { EtcdErrorCode } from '../../../../protocol/etcd/rpc-errors.js'
+import { RpcError } from '../../../../protocol/grpc/status.js'
 import * as access from './access-remedies.js'
 import * as keys from './key-remedies.js'
 import * as members from './member-remedies.js'
-import type { Refinement } from './remedy.js'
+import type { Refinement, Remedy } from './remedy.js'
 
 type Entry =
   | {
@@ -34,6 +36,21 @@ const peerUrlInUse = {
   text: 'each member needs its own peer URL; to see those that are in use',
   args: ['member', 'list'],
   refine: members.findOwnerOfUrl,
+}
+
+const serverLimit = 'restart the members with a larger --max-request-bytes (default 1.5 MiB)'
+
+const requestTooLarge = {
+  text: `send less data at once, or ${serverLimit}; tsctl's flag does not change their limit`,
+}
+
+/** Returns the remedy for a message that gRPC has rejected for its size before etcd could. */
+export function findSizeRemedy(error: Error): Remedy | undefined {
+  if (!(error instanceof RpcError) || !error.details.includes(' larger than max')) return undefined
+  if (error.origin === 'response')
+    return { text: 'read fewer keys with --limit, or raise --max-recv-bytes' }
+  if (error.origin !== 'request') return requestTooLarge
+  return { text: `send less data at once, or raise tsctl's --max-request-bytes and ${serverLimit}` }
 }
 
 export const errorRemedies: Readonly<Record<EtcdErrorCode, Entry>> = {
@@ -78,7 +95,7 @@ export const errorRemedies: Readonly<Record<EtcdErrorCode, Entry>> = {
     args: ['member', 'list'],
     refine: members.findUnstartedMember,
   },
-  memberBadUrls: { text: 'a peer URL is a scheme, a host and a port: https://10.0.0.4:2380' },
+  memberBadUrls: { text: memberUrlForm },
   memberNotFound: { none: '`resolveMemberId` has already listed the members' },
   memberNotLearner: { text: 'this member already votes, so it needs no promotion' },
   learnerNotReady: {
@@ -91,11 +108,7 @@ export const errorRemedies: Readonly<Record<EtcdErrorCode, Entry>> = {
     refine: members.findLearner,
   },
   clusterIdMismatch: { none: 'members send it only to each other' },
-  requestTooLarge: {
-    text:
-      'send less data at once, or restart the members with a larger --max-request-bytes ' +
-      "(default 1.5 MiB); tsctl's flag of that name does not change their limit",
-  },
+  requestTooLarge,
   tooManyRequests: {
     text: 'the cluster gets more writes than it can apply; try again later, or find their source',
     args: ['top'],

@@ -9,7 +9,7 @@ import { memberTimeoutMs } from '../../cluster/member-timeout.js'
 import type { CommandContext } from '../../command.js'
 import { commandArgs } from '../command-args.js'
 import { formatSuggestedCommand } from '../suggested-command.js'
-import { errorRemedies } from './error-remedies.js'
+import { errorRemedies, findSizeRemedy } from './error-remedies.js'
 import type { FailedCommand, Failure, Remedy } from './remedy.js'
 
 /** The cluster has just responded, so a request that takes longer is not worth the wait. */
@@ -28,7 +28,7 @@ export async function findRemedy(
   if (chain.some((it) => it instanceof OperatingError && it.hint !== undefined)) return undefined
   const error = chain.find((it) => codeOf(it) !== undefined)
   const code = error && codeOf(error)
-  if (error === undefined || code === undefined) return undefined
+  if (error === undefined || code === undefined) return chain.map(findSizeRemedy).find(Boolean)
   const entry = errorRemedies[code]
   if (!('text' in entry)) return undefined
 

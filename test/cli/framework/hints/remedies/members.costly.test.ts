@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { eventually, waitForLeader } from '../../../../support/servers/cluster.js'
 import { startCluster } from '../../../../support/servers/embedded-cluster.js'
 import { needsEtcd } from '../../../../support/servers/real-etcd.js'
+import { run } from '../../run.js'
 import { commandsFor, paste } from './pasting.js'
 
 for (const program of ['tsctl', 'etcd'] as const)
@@ -28,6 +29,21 @@ for (const program of ['tsctl', 'etcd'] as const)
       await eventually('the transfer', async () => {
         return (await waitForLeader(cluster.members)) === other || undefined
       })
+    })
+
+    test('move-leader to a member that is down names that member', async () => {
+      await using cluster = await start()
+      const { leader, other } = cluster
+      await other.stop()
+      const argv = [
+        'move-leader',
+        other.name,
+        '--endpoints',
+        leader.clientUrl,
+        '--command-timeout=3s',
+      ]
+      const { stderr } = await run(argv, { connection: 'real' })
+      expect(stderr).toContain(`member ${other.name} does not respond`)
     })
 
     test('member add names the member that is down, and then the one that is not started', async () => {

@@ -44,10 +44,24 @@ for (const [name, start, options] of servers)
       ["role add ''", 'a role needs a name'],
       ['member promote default', 'already votes'],
       ['member remove default --yes', 'the only voting member'],
+      ['put k 0123456789 --max-request-bytes 9', "raise tsctl's --max-request-bytes"],
+      ['get /app/k --max-recv-bytes 9', 'raise --max-recv-bytes'],
+      ['role grant-permission r rw k', 'read, write, readwrite'],
+      ['member add m --peer-urls 127.0.0.1:1', 'a scheme, a host and a port'],
       ['lease grant 9000000001', 'at most 9000000000'],
     ])('`%s` names its remedy', async (line, remedy) => {
       expect(await tsctl.fail(line)).toContain(remedy)
     })
+
+    test.each([1_800_000, 3_000_000])(
+      "a value of %i bytes exceeds the server's limit",
+      async (size) => {
+        const flags = ['--endpoints', server.endpoint, '--max-request-bytes=9000000']
+        const argv = ['put', 'k', 'x'.repeat(size), ...flags]
+        const { stderr } = await run(argv, { connection: 'real', terminal: { columns: 500 } })
+        expect(stderr).toContain('does not change their limit')
+      },
+    )
 
     test('an error that names the newest revision gets no second sentence', async () => {
       expect(await tsctl.fail('ls /app --from 99')).toMatch(/^Error: .* the newest is 5\n$/)
@@ -72,6 +86,7 @@ for (const [name, start, options] of servers)
       const line = "user grant-role 'zoë m' -- -team"
       await paste(await tsctl.fail(line), typed)
       await paste(await tsctl.fail(line))
+      await paste(await tsctl.fail("user grant-role -- -team 'zoë m'"))
       await tsctl.ok(line)
       expect(await tsctl.fail("user revoke-role 'zoë m' other")).toContain('has the role -team\n')
       expect(await paste(await tsctl.fail('user delete zoe'))).toContain('zoë m')
