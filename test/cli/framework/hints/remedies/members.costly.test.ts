@@ -60,7 +60,8 @@ for (const program of ['tsctl', 'etcd'] as const)
       expect(await tsctl.fail(`member promote ${learnerId}`)).toContain('start the learner')
       const inUse = await tsctl.fail(`member add x --peer-urls ${other.peerUrl} --learner --yes`)
       expect(inUse).toContain(`member ${other.name} has this peer URL`)
-      await paste(await tsctl.fail(`${add} --learner`))
+      // The error depends on whether a second has passed, which gives the member another ID.
+      await paste(await tsctl.show(`${add} --learner`))
 
       await other.stop()
       // Until the leader has noticed the failure, another voter would cost the quorum.

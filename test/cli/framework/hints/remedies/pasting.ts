@@ -16,6 +16,7 @@ export function commandsFor(flags: readonly string[]) {
       expect(code, stderr).toBe(0)
       return `${stdout}`.trim()
     },
+    show: async (line: string): Promise<string> => (await run(argvOf(line), terminal)).stderr,
     /** Checks that the error is the same as in a pipe, and returns what a terminal shows. */
     async fail(line: string): Promise<string> {
       const piped = await run(argvOf(line), real)
