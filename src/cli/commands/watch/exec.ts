@@ -3,50 +3,71 @@
 // error. As in etcdctl, it gets no standard input, except with `-w jsonl`, where it receives the
 // event's JSON line.
 
+import type { ChildExit } from '../../../platform/process/child-process.js'
 import { ExitCode } from '../../../platform/process/exit-codes.js'
 import { type Event, Event_EventType } from '../../../protocol/etcd/gen/kv.js'
 import { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { quoteGoString, quoteGoStringList } from '../../../protocol/etcd/quote.js'
 import { type CommandContext, CommandExit } from '../../framework/command.js'
 import { describeChildFailure, signalExitError } from '../../framework/process/child-process.js'
-import { supervise } from '../../framework/process/supervisor.js'
+import { Supervisor } from '../../framework/process/supervisor.js'
 
 /** These signals also end the watch, once the running command has exited. */
 const stopSignals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGQUIT', 'SIGBREAK']
 
-/**
- * Runs `command` for each event. If it fails, prints the reason and throws a `CommandExit` without
- * a message.
- */
-export async function runForEvents(
-  ctx: CommandContext,
-  command: readonly string[],
-  { header, events }: WatchResponse,
-): Promise<void> {
-  const formatEvent = ctx.outputFormat === 'jsonl' ? await loadEventFormatter() : undefined
-  for (const event of events) {
-    const env = { ...ctx.env, ...eventVariables(header?.revision ?? '0', event) }
-    const stdin = formatEvent === undefined ? 'ignore' : { text: formatEvent(event) }
+/** Runs the command of one watch. All of its events share a supervisor. */
+export class EventCommand implements Disposable {
+  readonly #ctx: CommandContext
+  readonly #command: readonly string[]
+  readonly #supervisor: Supervisor
+  #formatEvent: EventFormatter | undefined
+
+  constructor(ctx: CommandContext, command: readonly string[]) {
+    this.#ctx = ctx
+    this.#command = command
+    this.#supervisor = new Supervisor(ctx)
+  }
+
+  /**
+   * Runs the command for each event. If it fails, prints the reason and throws a `CommandExit`
+   * without a message.
+   */
+  async runForEvents({ header, events }: WatchResponse): Promise<void> {
+    if (this.#ctx.outputFormat === 'jsonl') this.#formatEvent ??= await loadEventFormatter()
+    for (const event of events) {
+      const failure = describeChildFailure(await this.#run(header?.revision ?? '0', event))
+      if (failure === undefined) continue
+      this.#ctx.writeStderr(`command ${quoteGoStringList(this.#command)} error (${failure})\n`)
+      throw new CommandExit(ExitCode.failure)
+    }
+  }
+
+  async #run(revision: string, event: Event): Promise<ChildExit> {
+    const env = { ...this.#ctx.env, ...eventVariables(revision, event) }
+    const stdin = this.#formatEvent === undefined ? 'ignore' : { text: this.#formatEvent(event) }
     let stopSignal: NodeJS.Signals | undefined
     const onSignal = (signal: NodeJS.Signals): void => {
       if (stopSignals.includes(signal)) stopSignal = signal
     }
-    let exit = await supervise(ctx, command, env, { stdin, onSignal })
+    let exit = await this.#supervisor.run(this.#command, env, { stdin, onSignal })
     // The limit of a variable depends on the system. Standard input still has the whole event.
     for (const name of stdin === 'ignore' ? [] : ['ETCD_WATCH_VALUE', 'ETCD_WATCH_KEY']) {
       if (exit.kind !== 'unstarted' || exit.error.code !== 'E2BIG') break
       delete env[name]
-      exit = await supervise(ctx, command, env, { stdin, onSignal })
+      exit = await this.#supervisor.run(this.#command, env, { stdin, onSignal })
     }
     if (stopSignal !== undefined) throw signalExitError(stopSignal)
-    const failure = describeChildFailure(exit)
-    if (failure === undefined) continue
-    ctx.writeStderr(`command ${quoteGoStringList(command)} error (${failure})\n`)
-    throw new CommandExit(ExitCode.failure)
+    return exit
+  }
+
+  [Symbol.dispose](): void {
+    this.#supervisor[Symbol.dispose]()
   }
 }
 
-async function loadEventFormatter(): Promise<(event: Event) => Uint8Array> {
+type EventFormatter = (event: Event) => Uint8Array
+
+async function loadEventFormatter(): Promise<EventFormatter> {
   const { loadFormat } = await import('../../output/format.js')
   const settings = { hex: false, tableStyle: 'ascii', columns: [], isTerminal: false } as const
   const format = await loadFormat('jsonl', { ...settings, color: false })

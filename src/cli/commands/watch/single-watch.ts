@@ -125,6 +125,8 @@ export async function followWatch(
 ): Promise<{ cancellation: Error | undefined }> {
   const { command, matches, onResponse } = options
   const print = await loadResponsePrinter(ctx, options)
+  using eventCommand =
+    command.length > 0 ? new (await import('./exec.js')).EventCommand(ctx, command) : undefined
   let cancellation: Error | undefined
   for await (const watchResponse of watch) {
     if (watchResponse.canceled) cancellation = cancellationError(watchResponse)
@@ -138,10 +140,7 @@ export async function followWatch(
     if (events.length === 0 && watchResponse.events.length > 0) continue
     const matching = { ...watchResponse, events }
     await print(toPrintableResponse(matching))
-    if (command.length > 0 && events.length > 0) {
-      const { runForEvents } = await import('./exec.js')
-      await runForEvents(ctx, command, matching)
-    }
+    if (events.length > 0) await eventCommand?.runForEvents(matching)
   }
   return { cancellation }
 }

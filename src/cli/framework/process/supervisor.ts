@@ -55,36 +55,64 @@ export async function supervise(
   ctx: SupervisorContext,
   command: readonly string[],
   env: Environment,
-  { onSignal, termination, ...childOptions }: SuperviseOptions,
-  startDetector: () => GroupSignalDetector = startGroupSignalDetector,
+  options: SuperviseOptions,
 ): Promise<ChildExit> {
-  // Windows has only the events of the console, which reach the whole job too. Sending a signal
-  // would kill the command.
-  const isWindows = process.platform === 'win32'
-  const hasTerminal = ctx.stderr.isTTY === true || [0, 1, 2].some((stream) => isatty(stream))
-  const detector = hasTerminal && !isWindows ? startDetector() : undefined
-  let job: Job | undefined
-  // Catch signals before the child exists, so that none can end this process and leave it running.
-  const stopCatching = ctx.onInterrupt(
-    (signal) => {
+  using supervisor = new Supervisor(ctx)
+  return await supervisor.run(command, env, options)
+}
+
+/** Runs jobs one after the other. They share the detector, which is a process of its own. */
+export class Supervisor implements Disposable {
+  readonly #ctx: SupervisorContext
+  /**
+   * Windows has only the events of the console, which reach the whole job too. Sending a signal
+   * would kill the command.
+   */
+  readonly #isWindows = process.platform === 'win32'
+  readonly #caughtSignals: readonly NodeJS.Signals[]
+  readonly #detector: GroupSignalDetector | undefined
+
+  constructor(ctx: SupervisorContext, startDetector = startGroupSignalDetector) {
+    this.#ctx = ctx
+    this.#caughtSignals = this.#isWindows
+      ? ['SIGINT', 'SIGBREAK']
+      : forwardedSignals.filter(isNotIgnored)
+    const hasTerminal = ctx.stderr.isTTY === true || [0, 1, 2].some((stream) => isatty(stream))
+    this.#detector = hasTerminal && !this.#isWindows ? startDetector() : undefined
+  }
+
+  /** Runs a command, and returns how it ended. Signals are caught only during this call. */
+  async run(
+    command: readonly string[],
+    env: Environment,
+    { onSignal, termination, ...childOptions }: SuperviseOptions,
+  ): Promise<ChildExit> {
+    const ctx = this.#ctx
+    // A signal that the group has received between two jobs concerns neither of them.
+    this.#detector?.reset()
+    let job: Job | undefined
+    // Catch signals before the child exists, so that none can end this process without the job.
+    const stopCatching = ctx.onInterrupt((signal) => {
       onSignal?.(signal)
-      if (!isWindows) job?.forward(signal)
-    },
-    isWindows ? ['SIGINT', 'SIGBREAK'] : forwardedSignals.filter(isNotIgnored),
-  )
-  try {
-    const marker = ctx.random.bytes(8).toString('hex')
-    // A job inside another job belongs to both.
-    const TSCTL_JOB = env.TSCTL_JOB ? `${env.TSCTL_JOB},${marker}` : marker
-    const child = startChild(command, { ...env, TSCTL_JOB }, childOptions)
-    const { pid, isRunning } = child
-    if (pid === undefined) return await child.exited
-    const tree = new ProcessTree({ root: { pid, isRunning }, marker, clock: ctx.clock })
-    job = new Job(ctx, child, tree, detector)
-    return await job.waitForEnd(termination)
-  } finally {
-    stopCatching()
-    detector?.stop()
+      if (!this.#isWindows) job?.forward(signal)
+    }, this.#caughtSignals)
+    try {
+      const marker = ctx.random.bytes(8).toString('hex')
+      // A job inside another job belongs to both.
+      const TSCTL_JOB = env.TSCTL_JOB ? `${env.TSCTL_JOB},${marker}` : marker
+      const child = startChild(command, { ...env, TSCTL_JOB }, childOptions)
+      const { pid, isRunning } = child
+      if (pid === undefined) return await child.exited
+      const tree = new ProcessTree({ root: { pid, isRunning }, marker, clock: ctx.clock })
+      job = new Job(ctx, child, tree, this.#detector)
+      return await job.waitForEnd(termination)
+    } finally {
+      stopCatching()
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.#detector?.stop()
   }
 }
 

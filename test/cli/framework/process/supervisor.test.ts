@@ -3,8 +3,9 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { afterAll, beforeAll, describe, expect, type TestContext, test } from 'vitest'
 import { shellQuote } from '../../../../src/cli/framework/hints/shell-quote.js'
-import { supervise } from '../../../../src/cli/framework/process/supervisor.js'
+import { Supervisor } from '../../../../src/cli/framework/process/supervisor.js'
 import { listProcesses } from '../../../../src/platform/process/process-list.js'
+import { processExists } from '../../../../src/platform/process/process-state.js'
 import { systemRandom } from '../../../../src/platform/random.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import { programArgv } from '../../../support/programs/program.js'
@@ -30,6 +31,13 @@ const supervised = (command: string, script: string): string[] => [
   ...programArgv(),
   ...command.split(' '),
   ...['--', 'sh', '-c', script],
+]
+
+const inTerminal = (argv: readonly string[]): string[] => [
+  'script',
+  '-qec',
+  `exec ${argv.map((arg) => shellQuote(arg)).join(' ')}`,
+  '/dev/null',
 ]
 
 function start([file = '', ...args]: readonly string[], { onTestFinished }: TestContext) {
@@ -77,11 +85,12 @@ test(
         setTimeout(() => deliver('SIGINT'))
         return queryCount++ === 0
       },
+      reset() {},
       stop() {},
     }
     // The command exits with a code, as one that traps SIGINT does.
     const command = ['sh', '-c', `${worker()} >/dev/null & exit 130`]
-    const exit = await supervise(ctx, command, process.env, {}, () => detector)
+    const exit = await new Supervisor(ctx, () => detector).run(command, process.env, {})
     expect(exit).toEqual({ kind: 'exit', code: 130 })
     expect(warnings).toEqual([expect.stringMatching(/^waiting for the processes/)])
   },
@@ -94,10 +103,7 @@ describe.concurrent('the built program', needsLinux, () => {
     async (context) => {
       const script = `${worker('trap "" INT; trap "echo got TERM; exit" TERM')} &
         read line </dev/tty; echo "typed $line;"; wait`
-      const line = `exec ${supervised('lock terminal', script)
-        .map((arg) => shellQuote(arg))
-        .join(' ')}`
-      const terminal = start(['script', '-qec', line, '/dev/null'], context)
+      const terminal = start(inTerminal(supervised('lock terminal', script)), context)
       const pid = await terminal.workerPid
       terminal.child.stdin.write('yes\n')
       await terminal.waitFor(/typed yes;/)
@@ -107,6 +113,38 @@ describe.concurrent('the built program', needsLinux, () => {
       terminal.child.stdin.write('\x03')
       await terminal.waitFor(/got TERM/)
       expect([await terminal.code, await terminal.isWorkerRunning()]).toEqual([255, false])
+    },
+  )
+
+  test(
+    'shares one detector among the commands of `watch`, and still forwards a signal',
+    needsScript,
+    async (context) => {
+      const script = `echo "$ETCD_WATCH_VALUE in $PPID;"
+        [ $ETCD_WATCH_VALUE != '"last"' ] || exec ${worker('trap "echo got INT; exit" INT')}`
+      const terminal = start(inTerminal(supervised('watch events --rev=1', script)), context)
+      async function runEvent(value: string): Promise<number> {
+        await liveTsctl(() => server)('put', 'events', value)
+        return Number((await terminal.waitFor(new RegExp(`"${value}" in (\\d+);`)))[1])
+      }
+      const pid = await runEvent('first')
+      const findOnlyChild = () =>
+        eventually('only the detector is left', async () => {
+          const processes = await listProcesses({ pid, marker: 'none' })
+          const children = processes?.filter(({ parent }) => parent === pid)
+          return children?.length === 1 ? children[0]?.pid : undefined
+        })
+      const detectorPid = await findOnlyChild()
+      await runEvent('second')
+      expect(await findOnlyChild()).toBe(detectorPid)
+      // A signal between two commands ends the detector, so the next command needs a new one.
+      process.kill(detectorPid, 'SIGUSR1')
+      await eventually('the detector is gone', async () => !processExists(detectorPid) || undefined)
+      await runEvent('last')
+      await terminal.workerPid
+      process.kill(pid, 'SIGINT')
+      await terminal.waitFor(/got INT/)
+      expect(await terminal.code).toBe(130)
     },
   )
 
