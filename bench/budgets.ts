@@ -24,7 +24,10 @@ export const budgets = {
   threeMembers: {
     keepAlives: { rate: { atLeast: 1 }, cost: { atMost: 1 } },
     largePuts: { rate: { atLeast: 1.1 }, cost: { atMost: 1 } },
+    watches: { rate: { atLeast: 1.1 }, cost: { atMost: 0.9 } },
   },
+  /** The processor time of `watch -- true` to a bare loop of spawns, and a terminal to a pipe. */
+  watchExec: { pipe: { atMost: 1.3 }, terminal: { atMost: 1.1 } },
   /** The duration relative to tsctl's own `snapshot restore`, and the absolute peak memory. */
   salvage: { wall: { atMost: 3 }, peakMebibytes: 300 },
   /** The keys per second relative to `make-mirror`, and absolute limits for lag and memory. */

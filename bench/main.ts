@@ -21,6 +21,7 @@ import { benchImportExport } from './commands/imports.js'
 import { benchLatency } from './commands/latency.js'
 import { benchSelectedDeletion } from './commands/selected-deletion.js'
 import { benchShortCommands } from './commands/short-commands.js'
+import { benchWatchExec } from './commands/watch-exec.js'
 import {
   type BenchContext,
   benchLargeGet,
@@ -82,6 +83,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   salvage: { run: benchSalvage, needsEtcd: true },
   import: { run: benchImportExport, needsEtcd: true },
   del: { run: benchSelectedDeletion, needsEtcd: true },
+  'watch-exec': { run: benchWatchExec, needsEtcd: false },
   browse: { run: benchBrowse, needsEtcd: false },
   page: { run: benchWebUi, needsEtcd: false },
   screen: { run: benchTerminalUi, needsEtcd: false },
