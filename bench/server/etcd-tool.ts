@@ -61,12 +61,13 @@ const keepAlives: ToolLoad = {
   labels: ['lease keep-alives'],
   args: '--conns 10 --clients 100 lease-keepalive --total 30000',
 }
-const watches: ToolLoad = {
+/** 10,000 watches and 2,000 puts. `keyFlags` choose the keys of both. */
+const watches = (keyFlags: string): ToolLoad => ({
   labels: ['watches created', 'events delivered'],
   args:
     '--conns 10 --clients 10 watch --streams 100 --watch-per-stream 100 ' +
-    '--watched-key-total 1000 --key-space-size 1000 --put-total 2000 --put-rate 100000',
-}
+    `${keyFlags} --put-total 2000 --put-rate 100000`,
+})
 const largePuts = ({ total, bytes }: { total: number; bytes: number }): string =>
   '--conns 10 --clients 50 put --key-size 8 --key-space-size 5000 ' +
   `--sequential-keys --total ${total} --val-size ${bytes}`
@@ -83,7 +84,7 @@ const oneMemberLoads: readonly ToolLoad[] = [
   { labels: ['STM transactions'], args: '--conns 10 --clients 50 stm --total 5000 --keys 1000' },
   transactions,
   keepAlives,
-  watches,
+  watches('--watched-key-total 1000 --key-space-size 1000'),
   { labels: ['puts of 64 kB'], args: largePuts({ total: 3000, bytes: 65_536 }) },
 ]
 
@@ -96,7 +97,10 @@ const threeMemberLoads: readonly ToolLoad[] = [
   },
   { labels: ['reads'], args: '--conns 30 --clients 300 range foo --total 30000' },
   transactions,
-  watches,
+  {
+    ...watches('--watched-key-total 500 --key-space-size 500 --sequential-keys'),
+    goals: budgets.threeMembers.watches,
+  },
   { ...keepAlives, goals: budgets.threeMembers.keepAlives },
   {
     labels: ['puts of 100 kB'],
