@@ -108,7 +108,8 @@ async function watchPlain(ctx: CommandContext, options: FollowOptions): Promise<
   checkFormatSupportsTime(ctx, options)
   const connection = await ctx.connect()
   using _outages = reportOutages(ctx, connection)
-  const responses = connection.watch(options.createRequest, { signal: ctx.signal })
+  const watchOptions = { signal: ctx.signal, decodesLate: true }
+  const responses = connection.watch(options.createRequest, watchOptions)
   const { cancellation } = await followWithHints(ctx, responses, options)
   if (!ctx.signal.aborted) throw canceledError(options, cancellation)
 }

@@ -14,7 +14,7 @@ import { hexId } from '../../protocol/etcd/ids.js'
 import type { Column } from '../output/columns/column.js'
 import type { RowResultKind } from '../output/columns/result-columns.js'
 import type { Notice } from '../output/notice.js'
-import type { RangeOptions, Result } from '../output/result.js'
+import type { RangeOptions, Result, ResultOf } from '../output/result.js'
 import type { Batches, RowList, SimpleRowWriter } from '../output/row-list.js'
 import type { RowSelection } from '../output/selection/select-rows.js'
 import type { Paint, StyledText } from '../output/text/colors.js'
@@ -99,10 +99,10 @@ export interface CommandContext extends HostDeps {
    */
   print(result: Result): Promise<void>
   /**
-   * Like `print()`, but for results that arrive far apart in time, such as watch events. It notices
-   * sooner that the reader has closed the pipe; see `OutputWriter.writeLines()`.
+   * Like `print()`, for a response of a watch. It streams a large one, and notices sooner that the
+   * reader has closed the pipe; see `OutputWriter.writeLines()`. Concurrent calls print in turn.
    */
-  printLines(result: Result): Promise<void>
+  printEvents(result: ResultOf<'watch'>): Promise<void>
   /**
    * Prints a sequence of encoded RangeResponse messages as one response, streaming each as it
    * arrives. For formats that begin with the header, the first message must contain it.

@@ -15,6 +15,12 @@ const lineFeed = 0x0a
 /** Up to this size, copying with a loop is faster than a native copy. */
 const maxLoopCopyBytes = 128
 
+/**
+ * The chunk size is large enough to make the overhead of a write negligible, and small enough to
+ * fit in the CPU cache.
+ */
+const chunkBytes = 64 * 1024
+
 export interface OutputBufferOptions {
   hex: boolean
   /**
@@ -52,6 +58,11 @@ export class OutputBuffer {
 
   get sizeBytes(): number {
     return this.#sizeBytes
+  }
+
+  /** Whether there is enough for one write, so that a caller that streams should `take()` it. */
+  get hasChunk(): boolean {
+    return this.#sizeBytes >= chunkBytes
   }
 
   /** Appends text, which may contain names and values from the cluster. */
@@ -155,6 +166,12 @@ export class OutputBuffer {
     const contents = this.finish()
     this.#sizeBytes = 0
     return contents
+  }
+
+  /** Appends each text as `rendered()` does, and yields all contents in chunks, as `take()` does. */
+  *stream(texts: Iterable<string>): Generator<Buffer> {
+    for (const text of texts) if (this.rendered(text).hasChunk) yield this.take()
+    if (this.#sizeBytes > 0) yield this.take()
   }
 
   #reserve(bytes: number): void {

@@ -184,7 +184,15 @@ export interface Format {
    * memory. A format with columns has none, because `get` streams its rows as a `RowList`.
    */
   createRangePrinter?(options: RangeOptions): RangePrinter
+  /** Returns a printer for the responses of a watch, which produces the same bytes as `print()`. */
+  createEventPrinter?(): EventPrinter
 }
+
+/**
+ * Prints one response of a watch, which may have any number of events. Each output chunk is valid
+ * only until the next is requested, because its memory is reused.
+ */
+export type EventPrinter = (result: ResultOf<'watch'>) => Iterable<Output['stdout']>
 
 /**
  * Prints a range from a sequence of encoded RangeResponses that together form the whole response.
@@ -296,6 +304,8 @@ export interface RowWriter<Row> {
    * sentence `emptyReport` instead.
    */
   end(out: OutputBuffer, emptyReport?: string): unknown
+  /** After `end()`, yields the text of the rows that were buffered, in chunks. */
+  drawBuffered?(): Iterable<string>
 }
 
 /** Creates a `RowWriter` for a set of columns. */

@@ -23,12 +23,6 @@ export type Batches<Row> = AsyncIterable<Iterable<Row>> | Iterable<Iterable<Row>
 export type SimpleRowWriter<Row> = (out: OutputBuffer, row: Row) => unknown
 
 /**
- * The chunk size is large enough to make the overhead of a write negligible, and small enough to
- * fit in the CPU cache.
- */
-const chunkBytes = 64 * 1024
-
-/**
  * A list to print: its rows, its columns, and the function that writes a row in the simple format.
  */
 export interface RowList<Row> {
@@ -79,13 +73,13 @@ export async function* formatRowList<Row>(
       if (!matches(row)) continue
       writer.writeRow(out, row)
       if (++rowCount === rowCountMax) break
-      if (out.sizeBytes >= chunkBytes) yield out.take()
+      if (out.hasChunk) yield out.take()
     }
     if (out.sizeBytes > 0) yield out.take()
     if (rowCount === rowCountMax) break
   }
   writer.end(out, emptyReport)
-  if (out.sizeBytes > 0) yield out.take()
+  yield* out.stream(writer.drawBuffered?.() ?? [])
   onEnd?.(rowCount)
 }
 

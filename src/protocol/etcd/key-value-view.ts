@@ -1,8 +1,9 @@
 // `KeyValueView` reads a key, its value and its revisions directly from the bytes of an encoded
 // `KeyValue`. A listing can have millions of keys, and decoding each one into a message object
 // would take longer than fetching it.
-import { readVarint, readVarint64, writeVarint } from './varint.js'
-import { type FieldSpan, keyValueTag, locateField, locateKeyValue, rangeTag } from './wire.js'
+import type { Event } from './gen/kv.js'
+import { readVarint, readVarint64 } from './varint.js'
+import { type FieldSpan, keyValueTag, locateField, locateKeyValue } from './wire.js'
 
 const scratchField: FieldSpan = { tag: 0, from: 0, to: 0 }
 
@@ -134,21 +135,20 @@ export class KeyValueView {
   }
 }
 
-/**
- * Encodes a `RangeResponse` that contains only these key-values. Their bytes are copied unchanged.
- */
-export function encodeRangeResponse(kvs: readonly KeyValueView[]): Buffer {
-  // Each field needs one byte for its tag and at most five for its length.
-  const sizeMax = kvs.reduce((sum, { from, to }) => sum + 6 + to - from, 0)
-  const message = Buffer.allocUnsafe(sizeMax)
-  let offset = 0
-  for (const { bytes, from, to } of kvs) {
-    message[offset++] = rangeTag.kvs
-    offset = writeVarint(message, offset, to - from)
-    offset += bytes.copy(message, offset, from, to)
-  }
-  return message.subarray(0, offset)
+/** The fields of an encoded `Event`, with its key-values read in place. */
+export interface EventView {
+  readonly type: Event['type']
+  readonly kv: KeyValueView | undefined
+  readonly prev_kv: KeyValueView | undefined
 }
+
+/** An event that still has its encoded bytes. */
+export interface EncodedEvent extends Event {
+  view(): EventView
+}
+
+/** Unlike `instanceof LazyEvent`, this does not make every command load that class. */
+export const isEncodedEvent = (event: Event): event is EncodedEvent => 'view' in event
 
 /** One put or deletion of a key. */
 export interface Change {

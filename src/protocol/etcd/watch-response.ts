@@ -1,10 +1,10 @@
 // This module parses an encoded `WatchResponse` without copying or fully decoding its events, which
 // remain views of the message bytes.
 
-import { parseChange } from './change.js'
-import { Event, Event_EventType, KeyValue } from './gen/kv.js'
+import { parseChange, parseEvent } from './change.js'
+import { Event, type Event_EventType, KeyValue } from './gen/kv.js'
 import { WatchResponse } from './gen/rpc.js'
-import type { Change, KeyValueView } from './key-value-view.js'
+import type { Change, EncodedEvent, EventView, KeyValueView } from './key-value-view.js'
 import { type FieldSpan, locateField } from './wire.js'
 
 const eventsTag = 0x5a
@@ -40,7 +40,7 @@ function splitEvents<T>(
 }
 
 /** A protobuf `Event` that is decoded only when one of its properties is read. */
-export class LazyEvent implements Event {
+export class LazyEvent implements EncodedEvent {
   readonly #message: Buffer
   readonly #from: number
   readonly #to: number
@@ -59,26 +59,30 @@ export class LazyEvent implements Event {
     return parseChange(this.#message, this.#from, this.#to)
   }
 
+  view(): EventView {
+    return parseEvent(this.#message, this.#from, this.#to)
+  }
+
   /** Returns the event as a plain object. */
   decode(): Event {
     return Event.decode(this.#message.subarray(this.#from, this.#to))
   }
 
   get type(): Event_EventType {
-    return this.change.isDeletion ? Event_EventType.DELETE : Event_EventType.PUT
+    return this.view().type
   }
 
-  get kv(): KeyValue {
-    return decodeKeyValue(this.change.pair)
+  get kv(): KeyValue | undefined {
+    return decodeKeyValue(this.view().kv)
   }
 
   get prev_kv(): KeyValue | undefined {
-    return this.change.previous && decodeKeyValue(this.change.previous)
+    return decodeKeyValue(this.view().prev_kv)
   }
 }
 
-const decodeKeyValue = ({ bytes, from, to }: KeyValueView): KeyValue =>
-  KeyValue.decode(bytes.subarray(from, to))
+const decodeKeyValue = (kv: KeyValueView | undefined): KeyValue | undefined =>
+  kv && KeyValue.decode(kv.bytes.subarray(kv.from, kv.to))
 
 /** Decodes a `WatchResponse` whose events are `LazyEvent` objects. */
 export function decodeLazyWatchResponse(message: Buffer): WatchResponse {

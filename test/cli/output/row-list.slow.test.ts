@@ -105,6 +105,14 @@ test('fields and protobuf do not support row lists', async () => {
   }
 })
 
+test('table is written in chunks, so that its text is never in memory at once', async () => {
+  const rows = Array.from({ length: 2000 }, (_, index) => row(`${index}`.padEnd(500, 'a')))
+  const chunks: string[] = []
+  for await (const chunk of printChunks([rows], 'table')) chunks.push(chunk)
+  expect(chunks.join('').match(/^\| \d+/gm)).toEqual(rows.map((_, index) => `| ${index}`))
+  expect(Math.max(...chunks.map(({ length }) => length))).toBeLessThan(200_000)
+})
+
 test('table rejects output that is too large', async () => {
   // Every line is as wide as the widest one.
   const many = Array.from({ length: 20_000 }, (_, index) =>

@@ -77,7 +77,7 @@ export async function runInteractiveWatch(
    * established yet.
    */
   const startWatch = (options: WatchOptions): Promise<void> => {
-    const watch = connection.watch(options.createRequest, { signal })
+    const watch = connection.watch(options.createRequest, { signal, decodesLate: true })
     watches.add(watch)
     return new Promise((resolve) => {
       const task = followWatch(ctx, watch, { ...options, matches, onResponse: () => resolve() })

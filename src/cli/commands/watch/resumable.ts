@@ -116,6 +116,6 @@ const openState = async ({ files }: CommandContext, name: string): Promise<State
 
 /** Returns what the consumer receives for a step, if anything. */
 function responseOf(step: WatchStep): WatchResponse | undefined {
-  if (step.kind === 'listing') return WatchResponse.fromPartial({ events: step.events })
+  if (step.kind === 'listing') return { ...WatchResponse.fromPartial({}), events: step.events }
   return step.kind === 'response' ? step.response : undefined
 }

@@ -164,7 +164,7 @@ async function loadResponsePrinter(
   return async (response) => {
     const time = withTime ? await formatReceiveTime(ctx.clock.wall()) : undefined
     if (printDiff && response.events.length > 0) return printDiff(response, time?.text)
-    return ctx.printLines({
+    return ctx.printEvents({
       kind: 'watch',
       response,
       withPrevious,

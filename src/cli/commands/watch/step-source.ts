@@ -8,10 +8,9 @@ import { isHistoryChanged } from '../../../connection/errors.js'
 import type { Checkpoint } from '../../../connection/watch/watch-checkpoint.js'
 import { revisionOf } from '../../../connection/watch/watch-position.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
-import { type Event, Event_EventType } from '../../../protocol/etcd/gen/kv.js'
+import type { Event } from '../../../protocol/etcd/gen/kv.js'
 import { WatchCreateRequest_FilterType } from '../../../protocol/etcd/gen/rpc.js'
 import { keyAfter } from '../../../protocol/etcd/key-order.js'
-import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import type { Origin } from './origin.js'
@@ -56,7 +55,8 @@ export async function* watchSteps(
       ? undefined
       : (await import('./origin.js')).readOrigin({ ...params, call }, saved)
   if (checkpoint === undefined && !initial) {
-    for await (const response of connection.watch(request, { ...params.watchOptions, signal })) {
+    const watchOptions = { ...params.watchOptions, signal, decodesLate: true }
+    for await (const response of connection.watch(request, watchOptions)) {
       yield { kind: 'response', response }
       if (!response.created) continue
       // The first checkpoint is the revision at which the watch was created. Every later change
@@ -154,7 +154,7 @@ async function* resumeWatch(
   let deliveredRevision = String(revision)
   for await (const response of connection.watch(
     { ...createRequest, start_revision: String(startRevision) },
-    { ...watchOptions, signal, baseline: { revision } },
+    { ...watchOptions, signal, decodesLate: true, baseline: { revision } },
   )) {
     if (isHistoryChanged(response)) return { reason: 'the cluster was restored', isRestored: true }
     if (response.canceled && response.compact_revision !== '0') {
@@ -189,6 +189,7 @@ async function* listExistingKeys(
   params: WatchParams,
   { revision: listingRevision, list }: Checkpoint,
 ): AsyncGenerator<WatchStep, bigint, undefined> {
+  const { toPutEvent } = await import('../../../protocol/etcd/wrap-key-values.js')
   const { since = 0n, after } = list ?? {}
   const { key, range_end: end = Buffer.alloc(0) } = params.createRequest
   const sourceRevision = after === undefined ? undefined : Number(listingRevision)
@@ -244,19 +245,6 @@ async function openSource(
   const { key, range_end = Buffer.alloc(0) } = createRequest
   await source.countKeys([{ key, range_end }])
   return { source, revision: BigInt(await source.revision()) }
-}
-
-function toPutEvent({
-  key,
-  value,
-  createRevision,
-  modRevision,
-  version,
-  lease,
-}: KeyValueView): Event {
-  const revisions = { create_revision: String(createRevision), mod_revision: String(modRevision) }
-  const kv = { key, value, ...revisions, version: String(version), lease: String(lease) }
-  return { type: Event_EventType.PUT, kv, prev_kv: undefined }
 }
 
 /** The server-side filter for each value of --only. A filter names the events to exclude. */

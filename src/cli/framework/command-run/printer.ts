@@ -6,12 +6,14 @@ import type { RowQuery } from '../../output/columns/column.js'
 import { loadFormat } from '../../output/format.js'
 import type { Notice } from '../../output/notice.js'
 import {
+  type EventPrinter,
   type Format,
   type FormatSettings,
   hasColumns,
   isRowFormat,
   type Output,
   type Result,
+  type ResultOf,
   tabSeparated,
   UnsupportedFormatError,
 } from '../../output/result.js'
@@ -44,7 +46,7 @@ interface ResultPrinter
   extends Pick<
     CommandContext,
     | 'print'
-    | 'printLines'
+    | 'printEvents'
     | 'printRange'
     | 'printRows'
     | 'selectRows'
@@ -144,13 +146,34 @@ export function createResultPrinter(
     return pendingFormat
   }
 
-  async function writeOutput({ stdout, stderr }: Output, write = writer.write): Promise<void> {
+  async function writeOutput({ stdout, stderr }: Output): Promise<void> {
     if (stderr?.length) {
       // Colors that were chosen for a terminal must not go into a file.
       const isRedirected = io.stdout.isTTY === true && io.stderr.isTTY !== true
       output.writeStyledStderr(stderr, isRedirected ? noPaint : await textPaint())
     }
-    await write(stdout)
+    await writer.write(stdout)
+    printNotices()
+  }
+
+  const eventPrinter = once(async (): Promise<EventPrinter> => {
+    const { print, createEventPrinter } = await format()
+    return createEventPrinter?.() ?? ((result) => [print(result).stdout])
+  })
+  /** The watches of `watch -i` share the printer's buffer, so each response waits for the last. */
+  let eventsWritten = Promise.resolve()
+
+  async function writeEvents(result: ResultOf<'watch'>): Promise<void> {
+    const { writeOut } = globals()
+    const hasLines = writeOut === 'simple' || isRowFormat(writeOut)
+    let write = hasLines ? writer.writeLines : writer.writeThrough
+    for (const chunk of (await eventPrinter())(result)) {
+      // More rows will follow, so the hint about a growing table goes above its header.
+      printNotices()
+      await write(chunk)
+      // Any further write detects a closed pipe, so only the first chunk needs to be split.
+      write = writer.writeThrough
+    }
     printNotices()
   }
 
@@ -217,14 +240,9 @@ export function createResultPrinter(
       }
       await writeOutput((await format()).print(result))
     },
-    async printLines(result) {
-      const { writeOut } = globals()
-      const hasLines = writeOut === 'simple' || isRowFormat(writeOut)
-      const write = hasLines ? writer.writeLines : writer.writeThrough
-      const lines = (await format()).print(result)
-      // More rows will follow, so the hint about a growing table goes above its header.
-      printNotices()
-      await writeOutput(lines, write)
+    printEvents(result) {
+      eventsWritten = eventsWritten.then(() => writeEvents(result))
+      return eventsWritten
     },
     async printRange(messages, options) {
       const printer = (await format()).createRangePrinter?.(options)

@@ -1,7 +1,7 @@
 // This module defines the columns and rows for key-values and for watch events.
 import { type Event, KeyValue } from '../../../protocol/etcd/gen/kv.js'
 import type { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
-import type { Change } from '../../../protocol/etcd/key-value-view.js'
+import { type Change, isEncodedEvent } from '../../../protocol/etcd/key-value-view.js'
 import { previewBytes, type ValueChange, type ValueComparer } from '../changes/value-change.js'
 import { eventName, progressRevision } from '../formats/response-text.js'
 import type { ResultOf } from '../result.js'
@@ -229,8 +229,11 @@ export function eventRows(response: WatchResponse): readonly EventRow[] {
   return response.events.map(toEventRow)
 }
 
-export const toEventRow = ({ type, kv, prev_kv: previous }: Event): EventRow => ({
-  event: eventName(type),
-  kv: kv && toKeyValueRow(kv),
-  previousKv: previous,
-})
+export function toEventRow(event: Event): EventRow {
+  if (!isEncodedEvent(event)) {
+    const { type, kv, prev_kv: previousKv } = event
+    return { event: eventName(type), kv: kv && toKeyValueRow(kv), previousKv }
+  }
+  const { type, kv, prev_kv: previous } = event.view()
+  return { event: eventName(type), kv, previousKv: previous && event.prev_kv }
+}

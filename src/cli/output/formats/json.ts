@@ -7,9 +7,17 @@
 // decimal strings. --hex only turns the IDs of the member commands into hexadecimal strings.
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import { encodeJsonString } from '../../../protocol/etcd/exact-json.js'
-import type { Member, RangeResponse, ResponseHeader } from '../../../protocol/etcd/gen/rpc.js'
+import type {
+  Member,
+  RangeResponse,
+  ResponseHeader,
+  WatchResponse,
+} from '../../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
+import { isEncodedEvent } from '../../../protocol/etcd/key-value-view.js'
 import type { Format, Result, ResultKind, ResultOf } from '../result.js'
+import { findEnvelope, KeyValueJsonWriter } from './key-value-json.js'
+import { formatEventChunks } from './raw-events-json.js'
 import { JsonRangePrinter } from './raw-range-json.js'
 import { formatUserDetail, progressLine } from './response-text.js'
 
@@ -26,6 +34,16 @@ export function createJsonFormat({ hex }: { hex: boolean }): Format {
     print,
     createRangePrinter: () =>
       new JsonRangePrinter((rest, kvsJson) => `${formatRangeEnvelope(rest, kvsJson)}\n`),
+    createEventPrinter() {
+      const writer = new KeyValueJsonWriter()
+      return (result) => {
+        const { response } = result
+        const { events } = response
+        if (events.length === 0 || !events.every(isEncodedEvent)) return [print(result).stdout]
+        const envelope = findEnvelope((items) => `${formatWatchEnvelope(response, `[${items}]`)}\n`)
+        return formatEventChunks(writer, events, envelope)
+      }
+    },
   }
 }
 
@@ -73,18 +91,12 @@ interface SnapshotHashKvJson {
  * names.
  */
 const structFormatters: { [K in StructKind]: (result: ResultOf<K>) => string } = {
-  watch: ({ response: { header, events, ...rest } }) =>
-    jsonObject(
-      ...formatRequiredFields({
-        Header: formatMessage(header),
-        Events: arrayOrNull(
-          events.map(({ type, kv, prev_kv }) => formatMessage({ type, kv, prev_kv })),
-        ),
-        CompactRevision: rest.compact_revision,
-        Canceled: rest.canceled,
-        Created: rest.created,
-        CancelReason: encodeJsonString(rest.cancel_reason),
-      }),
+  watch: ({ response }) =>
+    formatWatchEnvelope(
+      response,
+      arrayOrNull(
+        response.events.map(({ type, kv, prev_kv }) => formatMessage({ type, kv, prev_kv })),
+      ),
     ),
   leaseGrant: ({ response: { header, ID, TTL, error } }) =>
     jsonObject(
@@ -229,6 +241,19 @@ function formatRangeEnvelope(
     ...formatNonZeroFields({ more, count }),
   )
 }
+
+/** Formats a WatchResponse with `eventsJson` in place of its events. */
+const formatWatchEnvelope = (response: WatchResponse, eventsJson: string): string =>
+  jsonObject(
+    ...formatRequiredFields({
+      Header: formatMessage(response.header),
+      Events: eventsJson,
+      CompactRevision: response.compact_revision,
+      Canceled: response.canceled,
+      Created: response.created,
+      CancelReason: encodeJsonString(response.cancel_reason),
+    }),
+  )
 
 type MembersResult = ResultOf<
   'memberList' | 'memberAdd' | 'memberRemove' | 'memberUpdate' | 'memberPromote'

@@ -14,8 +14,7 @@
 //
 // The key, the value and their two newlines never need more space than their encoding, because a
 // tag and a length take at least two bytes. A block of the message is therefore copied into a chunk
-// and compacted in place, which takes two moves per key and creates no garbage. Hexadecimal output
-// is four times larger, so it is written from the message into a separate chunk.
+// and compacted in place, which takes two moves per key and creates no garbage.
 
 import { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import {
@@ -25,7 +24,6 @@ import {
   locateKeyValue,
   rangeTag,
 } from '../../../protocol/etcd/wire.js'
-import { writeHex } from '../text/hex.js'
 
 /**
  * The chunk size is large enough to make the overhead of a write negligible, and small enough to
@@ -35,22 +33,8 @@ const chunkBytes = 256 * 1024
 
 const lineFeed = 0x0a
 
-interface RawRangeOptions {
-  form: 'plain' | 'hex'
-  valuesOnly: boolean
-}
-
 /**
- * Yields the output in chunks, each valid only until the next is requested. Throws an
- * InvalidDataError if the message is malformed.
- */
-export function formatRangeChunks(message: Buffer, options: RawRangeOptions): Iterable<Buffer> {
-  const { form, valuesOnly } = options
-  return form === 'hex' ? hexChunks(message, valuesOnly) : plainChunks(message, valuesOnly)
-}
-
-/**
- * Returns the whole plain output of a small message at once, which avoids the startup cost of a
+ * Returns the whole output of a small message at once, which avoids the startup cost of a
  * generator.
  */
 export function formatSmallRange(message: Buffer, { valuesOnly }: { valuesOnly: boolean }): Buffer {
@@ -67,7 +51,14 @@ export function* keyValuesOf(message: Buffer): Generator<KeyValueView> {
   }
 }
 
-function* plainChunks(message: Buffer, valuesOnly: boolean): Generator<Buffer> {
+/**
+ * Yields the output in chunks, each valid only until the next is requested. Throws an
+ * InvalidDataError if the message is malformed.
+ */
+export function* formatRangeChunks(
+  message: Buffer,
+  { valuesOnly }: { valuesOnly: boolean },
+): Generator<Buffer> {
   let chunk = Buffer.allocUnsafe(Math.min(chunkBytes, message.length))
   for (let offset = 0; offset < message.length; ) {
     const end = wholeFieldsEnd(message, offset, chunk.length)
@@ -128,29 +119,4 @@ function moveLine(chunk: Buffer, offset: number, from: number, to: number): numb
   const end = offset + to - from
   chunk[end] = lineFeed
   return end + 1
-}
-
-function* hexChunks(message: Buffer, valuesOnly: boolean): Generator<Buffer> {
-  const field: FieldSpan = { tag: 0, from: 0, to: 0 }
-  const kv: KeyValueSpan = { keyFrom: 0, keyTo: 0, valueFrom: 0, valueTo: 0 }
-  let chunk = Buffer.allocUnsafe(chunkBytes)
-  let length = 0
-  for (let offset = 0; offset < message.length; offset = field.to) {
-    locateField(message, offset, message.length, field)
-    if (field.tag !== rangeTag.kvs) continue
-    locateKeyValue(message, field, kv)
-    const requiredBytes = (field.to - field.from) * 4 + 2
-    if (length + requiredBytes > chunk.length) {
-      if (length > 0) yield chunk.subarray(0, length)
-      if (requiredBytes > chunk.length) chunk = Buffer.allocUnsafe(requiredBytes)
-      length = 0
-    }
-    if (!valuesOnly) {
-      length = writeHex(message, { from: kv.keyFrom, to: kv.keyTo }, chunk, length)
-      chunk[length++] = lineFeed
-    }
-    length = writeHex(message, { from: kv.valueFrom, to: kv.valueTo }, chunk, length)
-    chunk[length++] = lineFeed
-  }
-  if (length > 0) yield chunk.subarray(0, length)
 }

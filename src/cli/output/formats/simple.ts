@@ -5,10 +5,11 @@
 // because scripts count lines. With --hex, each of its bytes becomes \xHH. With --decode, values
 // are rendered as readable text.
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
-import type { KeyValue } from '../../../protocol/etcd/gen/kv.js'
+import type { Event } from '../../../protocol/etcd/gen/kv.js'
 import type { TxnResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { AlarmType } from '../../../protocol/etcd/gen/rpc_alarm_type.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
+import { isEncodedEvent } from '../../../protocol/etcd/key-value-view.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import {
   fileColumn,
@@ -17,7 +18,7 @@ import {
   snapshotStatusColumns,
   statusColumnsOf,
 } from '../columns/cluster-columns.js'
-import { type Column, formatRowLine } from '../columns/column.js'
+import { type Column, formatRowLine, type StoredValue } from '../columns/column.js'
 import { memberColumns } from '../columns/member-columns.js'
 import { OutputBuffer, type OutputBufferOptions } from '../output-buffer.js'
 import type {
@@ -69,23 +70,36 @@ export function createSimpleFormat({
     print,
     createRangePrinter: ({ valuesOnly }) => ({
       add: (message) =>
-        decodedText === undefined
-          ? formatRangeChunks(message, { form: hex ? 'hex' : 'plain', valuesOnly })
-          : decodedChunks(message, { settings, valuesOnly }),
+        hex || decodedText !== undefined
+          ? renderedChunks(message, { settings, valuesOnly })
+          : formatRangeChunks(message, { valuesOnly }),
       end: () => [],
     }),
+    createEventPrinter() {
+      const out = new OutputBuffer(settings)
+      return function* ({ response, time }) {
+        out.text(progressLine(response))
+        for (const event of response.events) {
+          writeEvent(out, event, time)
+          if (out.hasChunk) yield out.take()
+        }
+        yield out.take()
+      }
+    },
   }
 }
 
-function* decodedChunks(
+/** With --hex or --decode, the output may be larger than the message, so it needs a buffer. */
+function* renderedChunks(
   message: Buffer,
   { settings, valuesOnly }: { settings: OutputBufferOptions; valuesOnly: boolean },
 ): Generator<Buffer> {
   const out = new OutputBuffer(settings)
   for (const kv of keyValuesOf(message)) {
     if (!valuesOnly) out.line(kv.key)
-    yield out.valueLine(kv).take()
+    if (out.valueLine(kv).hasChunk) yield out.take()
   }
+  yield out.take()
 }
 
 type TextKind = Exclude<ResultKind, 'endpointHealth' | 'userDetail'>
@@ -107,13 +121,8 @@ const resultWriters: { [K in TextKind]: (out: OutputBuffer, result: ResultOf<K>)
   },
   txn: (out, { response }) => writeTxn(out, response),
   watch: (out, { response, time }) => {
-    const timePrefix = time === undefined ? '' : `${time.text} `
     out.text(progressLine(response))
-    for (const { type, kv, prev_kv: previous } of response.events) {
-      out.text(`${timePrefix}${eventName(type)}\n`)
-      if (previous) writeKeyValue(out, previous)
-      if (kv) writeKeyValue(out, kv)
-    }
+    for (const event of response.events) writeEvent(out, event, time)
   },
   leaseGrant: (out, { response: { ID, TTL } }) =>
     out.text(`lease ${zeroPaddedId(ID)} granted with TTL(${TTL}s)\n`),
@@ -175,8 +184,16 @@ const resultWriters: { [K in TextKind]: (out: OutputBuffer, result: ResultOf<K>)
   },
 }
 
-function writeKeyValue(out: OutputBuffer, kv: KeyValue): void {
+function writeKeyValue(out: OutputBuffer, kv: StoredValue): void {
   out.line(kv.key).valueLine(kv)
+}
+
+function writeEvent(out: OutputBuffer, event: Event, time: ResultOf<'watch'>['time']): void {
+  const { type, kv, prev_kv: previous } = isEncodedEvent(event) ? event.view() : event
+  if (time !== undefined) out.text(`${time.text} `)
+  out.ascii(eventName(type)).ascii('\n')
+  if (previous) writeKeyValue(out, previous)
+  if (kv) writeKeyValue(out, kv)
 }
 
 /**

@@ -7,8 +7,8 @@
 // Output to a terminal differs in two ways: `watch` appends rows to one table with fixed column
 // widths, and every table is fitted to the terminal's width.
 import { oldGenerationLimitBytes } from '../../../platform/memory/heap-limit.js'
-import { columnTitle, type TextColumn } from '../columns/column.js'
-import { buildResultTable } from '../columns/result-columns.js'
+import { type Column, columnTitle, type TextColumn } from '../columns/column.js'
+import { buildResultTable, type RowResult } from '../columns/result-columns.js'
 import { isSingleRowKind } from '../columns/single-row-columns.js'
 import { OutputBuffer } from '../output-buffer.js'
 import {
@@ -30,22 +30,33 @@ import { loadTerminal, type Terminal } from '../terminal.js'
 import { loadPaint } from '../text/colors.js'
 import { formatUserDetail, progressLine } from './response-text.js'
 
+/** What decides how a table looks. `terminal` is set if the table must fit a width. */
+interface Drawing {
+  readonly appearance: TableAppearance
+  readonly terminal: Terminal | undefined
+  readonly settings: FormatSettings
+}
+
+const loadDrawing = async (settings: FormatSettings): Promise<Drawing> => ({
+  appearance: { tableStyle: settings.tableStyle, paint: await loadPaint(settings.color) },
+  terminal: await loadTerminal(settings.width),
+  settings,
+})
+
 export async function createTableFormat(settings: FormatSettings): Promise<Format> {
-  const createWriter = await createTableRowFormat(settings)
-  const appearance = { tableStyle: settings.tableStyle, paint: await loadPaint(settings.color) }
-  const terminal = await loadTerminal(settings.width)
+  const drawing = await loadDrawing(settings)
+  const { appearance, terminal } = drawing
   let watchTable: StreamingTable | undefined
-  const print: Format['print'] = (result) => {
-    const isSelection = Boolean(settings.columns?.length || settings.query?.hasConditions)
-    if (result.kind === 'userDetail' && !isSelection) return formatUserDetail(result, print)
-    if (result.kind === 'leaseKeepAliveEnd') return { stdout: '' }
+  const isSelection = Boolean(settings.columns?.length || settings.query?.hasConditions)
+
+  function draw(result: RowResult): Iterable<string> {
     if (settings.rejectsWrites && isSingleRowKind(result.kind))
       throw UnsupportedFormatError.unsupportedResult('table')
     const table = buildResultTable(result, { ...settings, formatName: 'table' })
     // A watch may deliver many responses without events, and an empty table for each would be
     // noise.
     if (result.kind === 'watch' && result.response.events.length === 0) {
-      return { stdout: progressLine(result.response) }
+      return [progressLine(result.response)]
     }
     if (result.kind === 'watch' && terminal !== undefined) {
       watchTable ??= createStreamingTable(table.columns, {
@@ -55,15 +66,27 @@ export async function createTableFormat(settings: FormatSettings): Promise<Forma
         terminal,
         onNotice: settings.onNotice,
       })
-      return { stdout: watchTable.add(table.rows) }
+      return watchTable.add(table.rows)
     }
+    const rows = createTableBuffer(table.columns, drawing)
+    for (const row of table.rows) rows.add(row)
+    return rows.draw()
+  }
+
+  const print: Format['print'] = (result) => {
+    if (result.kind === 'userDetail' && !isSelection) return formatUserDetail(result, print)
+    if (result.kind === 'leaseKeepAliveEnd') return { stdout: '' }
     const out = new OutputBuffer({ hex: false })
-    const writer = createWriter(table.columns)
-    for (const row of table.rows) writer.writeRow(out, row)
-    writer.end(out)
+    for (const text of draw(result)) out.rendered(text)
     return { stdout: out.finish() }
   }
-  return { print }
+  return {
+    print,
+    createEventPrinter() {
+      const out = new OutputBuffer({ hex: false })
+      return (result) => out.stream(draw(result))
+    },
+  }
 }
 
 /** The limit on the total size of a table, which is far more than a user can read. */
@@ -84,63 +107,67 @@ const smallTableBytes = 2 ** 20
 /** The memory that a cell uses in addition to its characters. */
 const cellOverheadBytes = 32
 
-/**
- * Returns the row format that buffers all rows and draws them as a table at the end. Its writer
- * throws `UnsupportedFormatError` if the table becomes too large.
- */
+/** Returns the row format that buffers all rows and draws them as a table at the end. */
 export async function createTableRowFormat(settings: FormatSettings): Promise<RowFormat> {
-  const { hex, tableStyle, color, width } = settings
-  const appearance = { tableStyle, paint: await loadPaint(color) }
-  const terminal = await loadTerminal(width)
-  const renderer = createTableCellRenderer({ hex, isNarrow: terminal !== undefined })
+  const drawing = await loadDrawing(settings)
   return (columns) => {
-    const cellsByColumn = columns.map((column) => new ColumnCells(column, renderer))
-    let rowCount = 0
-    let usedBytes = 0
-    let maxBytes = smallTableBytes
-    const isUsed = columns.map(({ isOptional = false }) => !isOptional)
-    const widths = columns.map((column) => columnTitle(column).length)
-    return {
-      writeRow(_out, row) {
-        const cells = cellsByColumn.map((columnCells) => columnCells.add(row))
-        columns.forEach((column, index) => {
-          isUsed[index] ||= column.value(row) !== undefined
-          widths[index] = Math.max(widths[index] ?? 0, cells[index]?.length ?? 0)
-        })
-        rowCount++
-        usedBytes += cells.reduce((sum, cell) => sum + cell.length + cellOverheadBytes, 0)
-        const lineWidth = widths.reduce((sum, width) => sum + width, 0)
-        if (usedBytes > maxBytes && maxBytes === smallTableBytes) {
-          maxBytes = oldGenerationLimitBytes() * maxHeapFraction
-        }
-        if (rowCount * lineWidth > maxTableCharacters || usedBytes > maxBytes) {
-          throw UnsupportedFormatError.tableTooLarge(rowCount)
-        }
-      },
-      end(out) {
-        const textColumns = cellsByColumn
-          .map((columnCells) => columnCells.toTextColumn())
-          .filter((_, index) => isUsed[index])
-        const chunks =
-          terminal === undefined
-            ? drawTable(toTableText(textColumns), appearance)
-            : drawFitted(textColumns, { appearance, terminal, settings })
-        for (const chunk of chunks) out.rendered(chunk)
-      },
-    }
+    const { add, draw } = createTableBuffer(columns, drawing)
+    return { writeRow: (_out, row) => add(row), end: () => undefined, drawBuffered: draw }
   }
 }
 
-interface FittedDrawing {
-  readonly appearance: TableAppearance
-  readonly terminal: Terminal
-  readonly settings: FormatSettings
+interface TableBuffer<Row> {
+  /** Keeps the cells of a row. Throws `UnsupportedFormatError` if the table becomes too large. */
+  add(row: Row): void
+  /** Yields the table in chunks. */
+  draw(): Iterable<string>
 }
 
-function drawFitted(
+function createTableBuffer<Row>(
+  columns: readonly Column<Row>[],
+  drawing: Drawing,
+): TableBuffer<Row> {
+  const { terminal, settings } = drawing
+  const renderer = createTableCellRenderer({ hex: settings.hex, isNarrow: terminal !== undefined })
+  const buffers = columns.map((column) => ({
+    column,
+    cells: new ColumnCells(column, renderer),
+    isUsed: !column.isOptional,
+    width: columnTitle(column).length,
+  }))
+  let rowCount = 0
+  let usedBytes = 0
+  let maxBytes = smallTableBytes
+  return {
+    add(row) {
+      let lineWidth = 0
+      for (const buffer of buffers) {
+        const { length } = buffer.cells.add(row)
+        buffer.isUsed ||= buffer.column.value(row) !== undefined
+        buffer.width = Math.max(buffer.width, length)
+        lineWidth += buffer.width
+        usedBytes += length + cellOverheadBytes
+      }
+      rowCount++
+      if (usedBytes > maxBytes && maxBytes === smallTableBytes) {
+        maxBytes = oldGenerationLimitBytes() * maxHeapFraction
+      }
+      if (rowCount * lineWidth > maxTableCharacters || usedBytes > maxBytes) {
+        throw UnsupportedFormatError.tableTooLarge(rowCount)
+      }
+    },
+    draw() {
+      const used = buffers.filter(({ isUsed }) => isUsed).map(({ cells }) => cells.toTextColumn())
+      return drawColumns(used, drawing)
+    },
+  }
+}
+
+function drawColumns(
   columns: readonly TextColumn[],
-  { appearance, terminal, settings }: FittedDrawing,
+  { appearance, terminal, settings }: Drawing,
 ): Iterable<string> {
+  if (terminal === undefined) return drawTable(toTableText(columns), appearance)
   const isSelection = Boolean(settings.columns?.length)
   const fitted = terminal.fitTable(columns, { ...spaceInBox(terminal.width), isSelection })
   if (fitted === undefined) return drawRecords(columns, appearance, terminal)

@@ -140,23 +140,30 @@ export function* drawStreaming(
   appearance: TableAppearance,
   widthOf = libraryWidth,
 ): Generator<string> {
-  const cellWidth = (cell = ''): number =>
-    cell.split('\n').reduce((width, line) => Math.max(width, widthOf(line)), 0)
-  const widths = titles.map((title, columnIndex) =>
-    rows.reduce((width, row) => Math.max(width, cellWidth(row[columnIndex])), cellWidth(title)),
-  )
+  // Measuring reads every character, so each cell is measured only once.
+  const cellWidths = new Uint32Array(rows.length * titles.length)
+  const widths = titles.map((title) => measureCell(title, widthOf))
+  let cellIndex = 0
+  for (const cells of rows) {
+    for (let columnIndex = 0; columnIndex < titles.length; columnIndex++) {
+      const width = measureCell(cells[columnIndex] ?? '', widthOf)
+      cellWidths[cellIndex++] = width
+      widths[columnIndex] = Math.max(widths[columnIndex] ?? 0, width)
+    }
+  }
   const drawer = createBoxDrawer({ titles, widths, isLeftAligned, widthOf }, appearance)
   yield drawer.header
   // Without rows, the Unicode style omits the line below the header, whereas the ASCII style draws
   // it.
   if (rows.length > 0 || appearance.tableStyle === 'ascii') yield drawer.separator
-  for (let start = 0; start < rows.length; start += rowsPerChunk) {
-    yield rows
-      .slice(start, start + rowsPerChunk)
-      .map(drawer.drawRow)
-      .join('')
-  }
+  yield* drawer.drawRows(rows, cellWidths)
   yield drawer.bottom
+}
+
+/** Returns the width of the widest line of a cell. */
+function measureCell(cell: string, widthOf: Layout['widthOf']): number {
+  if (!cell.includes('\n')) return widthOf(cell)
+  return cell.split('\n').reduce((width, line) => Math.max(width, widthOf(line)), 0)
 }
 
 /** Returns the width of a line in terminal columns, as cli-table3 measures it. */
@@ -179,7 +186,8 @@ interface Layout extends Pick<TableText, 'titles' | 'isLeftAligned'> {
 export interface BoxDrawer {
   readonly header: string
   readonly separator: string
-  drawRow(cells: Row): string
+  /** Yields the rows in chunks. `cellWidths` has the width of each cell, row by row, if known. */
+  drawRows(rows: readonly Row[], cellWidths?: ArrayLike<number>): Generator<string>
   readonly bottom: string
 }
 
@@ -194,7 +202,10 @@ export function createBoxDrawer(
   const { line, bar, top, middle, bottom } = borderChars[appearance.tableStyle]
   const border = ([left, junction, right]: string): string =>
     `${left}${widths.map((width) => line.repeat(width + cellPadding)).join(junction)}${right}\n`
-  const joinCells = (cells: Row): string => `${bar} ${cells.join(` ${bar} `)} ${bar}\n`
+  const lineStart = `${bar} `
+  const cellGap = ` ${bar} `
+  const lineEnd = ` ${bar}\n`
+  const joinCells = (cells: Row): string => lineStart + cells.join(cellGap) + lineEnd
   const centerTitle = (title: string, columnIndex: number): string => {
     const freeWidth = (widths[columnIndex] ?? 0) - widthOf(title)
     const [before, after] = [Math.floor(freeWidth / 2), Math.ceil(freeWidth / 2)]
@@ -205,36 +216,50 @@ export function createBoxDrawer(
   const headerLines = Array.from({ length: headerHeight }, (_, lineIndex) =>
     joinCells(titleLines.map((lines, index) => centerTitle(lines[lineIndex] ?? '', index))),
   )
-  const alignCell = (plain: string, styled: string, columnIndex: number): string => {
-    const space = ' '.repeat((widths[columnIndex] ?? 0) - widthOf(plain))
+  const alignLine = (styled: string, width: number, columnIndex: number): string => {
+    const space = ' '.repeat((widths[columnIndex] ?? 0) - width)
     return isLeftAligned[columnIndex] ? styled + space : space + styled
   }
-  function row(cells: Row): string {
-    const styled = cells.map((cell, columnIndex) =>
-      paintCell(cell, titles[columnIndex] ?? '', appearance),
-    )
-    if (!cells.some((cell) => cell.includes('\n'))) {
-      return joinCells(
-        cells.map((cell, columnIndex) => alignCell(cell, styled[columnIndex] ?? '', columnIndex)),
-      )
-    }
+  function drawMultilineRow(cells: Row): string {
     const columns = cells.map((cell, columnIndex) => {
-      const styledLines = (styled[columnIndex] ?? '').split('\n')
+      const styledLines = paintCell(cell, titles[columnIndex] ?? '', appearance).split('\n')
       return cell
         .split('\n')
-        .map((plain, lineIndex) => alignCell(plain, styledLines[lineIndex] ?? '', columnIndex))
+        .map((plain, lineIndex) =>
+          alignLine(styledLines[lineIndex] ?? '', widthOf(plain), columnIndex),
+        )
     })
     const height = Math.max(...columns.map(({ length }) => length))
     return Array.from({ length: height }, (_, lineIndex) =>
       joinCells(
-        columns.map((lines, columnIndex) => lines[lineIndex] ?? alignCell('', '', columnIndex)),
+        columns.map((lines, columnIndex) => lines[lineIndex] ?? alignLine('', 0, columnIndex)),
       ),
     ).join('')
+  }
+  function drawRow(cells: Row, rowIndex: number, cellWidths?: ArrayLike<number>): string {
+    let text = lineStart
+    for (let columnIndex = 0; columnIndex < cells.length; columnIndex++) {
+      const cell = cells[columnIndex] ?? ''
+      if (cell.includes('\n')) return drawMultilineRow(cells)
+      const width = cellWidths?.[rowIndex * titles.length + columnIndex] ?? widthOf(cell)
+      const styled = paintCell(cell, titles[columnIndex] ?? '', appearance)
+      if (columnIndex > 0) text += cellGap
+      text += alignLine(styled, width, columnIndex)
+    }
+    return text + lineEnd
+  }
+  function* drawRows(rows: readonly Row[], cellWidths?: ArrayLike<number>): Generator<string> {
+    for (let start = 0; start < rows.length; start += rowsPerChunk) {
+      yield rows
+        .slice(start, start + rowsPerChunk)
+        .map((cells, index) => drawRow(cells, start + index, cellWidths))
+        .join('')
+    }
   }
   return {
     header: border(top) + headerLines.join(''),
     separator: border(middle),
-    drawRow: row,
+    drawRows,
     bottom: border(bottom),
   }
 }

@@ -16,8 +16,8 @@ import { ColumnCells, createTableCellRenderer } from './table-cells.js'
 import type { FittedTable, Omissions } from './table-fitting.js'
 
 export interface StreamingTable {
-  /** Returns the lines for these rows, preceded by the header on the first call. */
-  add(rows: readonly unknown[]): string
+  /** Yields the lines for these rows in chunks, preceded by the header on the first call. */
+  add(rows: readonly unknown[]): Iterable<string>
 }
 
 interface StreamingOptions extends Pick<FormatSettings, 'hex' | 'onNotice'> {
@@ -39,7 +39,7 @@ const reservedNumberWidth = 8
 
 const reservedWidth = ({ name }: TextColumn): number => reservedWidths[name] ?? reservedNumberWidth
 
-type RowDrawer = (columns: readonly TextColumn[]) => string
+type RowDrawer = (columns: readonly TextColumn[]) => Iterable<string>
 
 export function createStreamingTable(
   columns: readonly Column<unknown>[],
@@ -64,7 +64,10 @@ export function createStreamingTable(
 }
 
 function createRecordDrawer({ appearance, terminal }: StreamingOptions): RowDrawer {
-  return (columns) => `${[...drawRecords(columns, appearance, terminal)].join('')}\n`
+  return function* (columns) {
+    yield* drawRecords(columns, appearance, terminal)
+    yield '\n'
+  }
 }
 
 function createBoxRowDrawer(
@@ -97,7 +100,7 @@ function createBoxRowDrawer(
     return truncated
   }
 
-  return (columns) => {
+  return function* (columns) {
     const reportedCount = shortenedTitles.size
     const narrowed = shown.map((column, index) => {
       const { cells = [], comparedIndexes } = columns.find(({ name }) => name === column.name) ?? {}
@@ -113,6 +116,7 @@ function createBoxRowDrawer(
     const shortened = [...shortenedTitles].slice(reportedCount)
     report({ hidden: isFirst ? omissions.hidden : [], shortened })
     isFirst = false
-    return header + toTableText(narrowed).rows.map(drawer.drawRow).join('')
+    yield header
+    yield* drawer.drawRows(toTableText(narrowed).rows)
   }
 }

@@ -57,8 +57,10 @@ export class ColumnCells<Row> {
   }
 }
 
-const trimLines = (cell: string): string =>
-  cell
+function trimLines(cell: string): string {
+  if (!cell.includes('\n')) return cell.trim()
+  return cell
     .split('\n')
     .map((line) => line.trim())
     .join('\n')
+}

@@ -1,6 +1,6 @@
 // This module implements `Source` for keys that were parsed from a file and are held in memory.
 
-import { encodeRangeResponse } from '../../../protocol/etcd/key-value-view.js'
+import { encodeRangeResponse } from '../../../protocol/etcd/wrap-key-values.js'
 import type { ImportEntry } from '../../documents/document.js'
 import { InputError } from '../../documents/file-text.js'
 import { compareToRange, createExportSource, type ExportSource } from '../export/export-source.js'

@@ -7,8 +7,9 @@ import { CompactedError } from '../../../connection/errors.js'
 import type { Files } from '../../../platform/files/files.js'
 import type { KeyValue } from '../../../protocol/etcd/gen/kv.js'
 import { type DeepPartial, RangeRequest, RangeResponse } from '../../../protocol/etcd/gen/rpc.js'
-import { encodeRangeResponse, type KeyValueView } from '../../../protocol/etcd/key-value-view.js'
+import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { encodeRangeResponse } from '../../../protocol/etcd/wrap-key-values.js'
 import {
   fetchLimit,
   filterSortAndLimit,

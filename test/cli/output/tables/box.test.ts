@@ -33,6 +33,15 @@ test.each([
   },
 )
 
+test('every chunk of a long table is aligned by the widths of its own cells', () => {
+  const rows = Array.from({ length: 450 }, (_, index) => ['a'.repeat(index % 7), `${index}`, ''])
+  const look = { tableStyle: 'ascii', paint: noPaint } as const
+  const text = [...drawStreaming({ titles, rows, isLeftAligned: [true] }, look)].join('')
+  expect(text.split('\n').slice(3, -2)).toEqual(
+    rows.map(([key, index]) => `| ${key.padEnd(6)} | ${index.padStart(6)} |       |`),
+  )
+})
+
 test.each([
   [50, 1],
   [51, 0],
