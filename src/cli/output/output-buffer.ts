@@ -6,6 +6,7 @@
 // Text is escaped for a terminal where it is written, here and in `ctx.writeStderr()`, so that no
 // command has to remember it. etcdctl's own commands print keys and values unchanged, as etcdctl
 // does.
+import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { noPaint, type Paint, renderSpans, type StyledText, type TextStyle } from './text/colors.js'
 import { displayText, escapeForTerminal } from './text/display-text.js'
 import { writeHex } from './text/hex.js'
@@ -19,7 +20,7 @@ const maxLoopCopyBytes = 128
  * The chunk size is large enough to make the overhead of a write negligible, and small enough to
  * fit in the CPU cache.
  */
-const chunkBytes = 64 * 1024
+const chunkBytes = 256 * 1024
 
 export interface OutputBufferOptions {
   hex: boolean
@@ -116,26 +117,26 @@ export class OutputBuffer {
   }
 
   /**
-   * Like `line()`, for a range of `bytes`. Most keys are so short that a loop is faster than a
-   * native copy.
+   * Like `line()`, for a range of `bytes`, because creating a view of it takes longer than copying
+   * it. Most keys are so short that a loop is faster than a native copy.
    */
-  lineFromRange(bytes: Uint8Array, from: number, to: number): this {
-    if (this.#isHex || this.#quotesUnprintable || to - from > maxLoopCopyBytes) {
-      return this.line(bytes.subarray(from, to))
-    }
+  lineFromRange(bytes: Buffer, from: number, to: number): this {
+    if (this.#isHex || this.#quotesUnprintable) return this.line(bytes.subarray(from, to))
     this.#reserve(to - from + 1)
     const buffer = this.#buffer
     let end = this.#sizeBytes
-    for (let offset = from; offset < to; offset++) buffer[end++] = bytes[offset] ?? 0
+    if (to - from > maxLoopCopyBytes) end += bytes.copy(buffer, end, from, to)
+    else for (let offset = from; offset < to; offset++) buffer[end++] = bytes[offset] ?? 0
     buffer[end++] = lineFeed
     this.#sizeBytes = end
     return this
   }
 
   /** Appends a stored value and a newline. With --decode, it may take several lines. */
-  valueLine({ key, value }: { key: Uint8Array; value: Uint8Array }): this {
-    const text = this.#decodedText?.(value, key)
-    return text === undefined ? this.line(value) : this.text(text)
+  valueLine(kv: { key: Uint8Array; value: Uint8Array }): this {
+    if (this.#decodedText !== undefined) return this.text(this.#decodedText(kv.value, kv.key))
+    if (kv instanceof KeyValueView) return this.lineFromRange(kv.bytes, kv.valueFrom, kv.valueTo)
+    return this.line(kv.value)
   }
 
   /**

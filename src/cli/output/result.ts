@@ -185,7 +185,7 @@ export interface Format {
    */
   createRangePrinter?(options: RangeOptions): RangePrinter
   /** Returns a printer for the responses of a watch, which produces the same bytes as `print()`. */
-  createEventPrinter?(): EventPrinter
+  createEventPrinter?(): EventPrinter | Promise<EventPrinter>
 }
 
 /**

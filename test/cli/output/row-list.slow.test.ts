@@ -110,7 +110,7 @@ test('table is written in chunks, so that its text is never in memory at once', 
   const chunks: string[] = []
   for await (const chunk of printChunks([rows], 'table')) chunks.push(chunk)
   expect(chunks.join('').match(/^\| \d+/gm)).toEqual(rows.map((_, index) => `| ${index}`))
-  expect(Math.max(...chunks.map(({ length }) => length))).toBeLessThan(200_000)
+  expect(Math.max(...chunks.map(({ length }) => length))).toBeLessThan(500_000)
 })
 
 test('table rejects output that is too large', async () => {

@@ -17,7 +17,6 @@ import { hexId } from '../../../protocol/etcd/ids.js'
 import { isEncodedEvent } from '../../../protocol/etcd/key-value-view.js'
 import type { Format, Result, ResultKind, ResultOf } from '../result.js'
 import { findEnvelope, KeyValueJsonWriter } from './key-value-json.js'
-import { formatEventChunks } from './raw-events-json.js'
 import { JsonRangePrinter } from './raw-range-json.js'
 import { formatUserDetail, progressLine } from './response-text.js'
 
@@ -34,7 +33,8 @@ export function createJsonFormat({ hex }: { hex: boolean }): Format {
     print,
     createRangePrinter: () =>
       new JsonRangePrinter((rest, kvsJson) => `${formatRangeEnvelope(rest, kvsJson)}\n`),
-    createEventPrinter() {
+    async createEventPrinter() {
+      const { formatEventChunks } = await import('./raw-events-json.js')
       const writer = new KeyValueJsonWriter()
       return (result) => {
         const { response } = result

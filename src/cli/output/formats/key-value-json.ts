@@ -14,9 +14,6 @@ const chunkBytes = 256 * 1024
  */
 const maxKvOverheadBytes = 200
 
-/** Returns an upper bound for the JSON of a key-value. Base64 less than doubles its input. */
-export const maxJsonBytes = ({ from, to }: Span): number => (to - from) * 2 + maxKvOverheadBytes
-
 /** The JSON before the first item of a list that is written from its bytes, and after the last. */
 export interface Envelope {
   readonly before: string
@@ -31,7 +28,7 @@ export function findEnvelope(format: (itemsJson: string) => string): Envelope {
   return { before, after }
 }
 
-/** The fields of a key-value in JSON order, which is also their order on the wire. */
+/** The fields of a key-value in JSON order, which is also that of their field numbers. */
 const kvFields = [
   { tag: keyValueTag.key, name: '"key":"', isBytes: true },
   { tag: keyValueTag.createRevision, name: '"create_revision":', isBytes: false },
@@ -50,12 +47,13 @@ const minNativeBase64Bytes = 128
 export class KeyValueJsonWriter {
   #chunk = Buffer.allocUnsafe(chunkBytes)
   #length = 0
-  /**
-   * The start and end offsets in the message of each entry of `kvFields`. Equal offsets mean that
-   * the field is absent.
-   */
-  readonly #starts = kvFields.map(() => 0)
-  readonly #ends = kvFields.map(() => 0)
+  /** Each field with its offsets in the message. Equal offsets mean that the field is absent. */
+  readonly #fields = kvFields.map((kvField) => ({ ...kvField, from: 0, to: 0 }))
+
+  /** Returns an upper bound for the JSON of a key-value. Base64 less than doubles its input. */
+  maxBytesOf(span: Span | undefined): number {
+    return span === undefined ? 0 : (span.to - span.from) * 2 + maxKvOverheadBytes
+  }
 
   hasCapacity(bytes: number): boolean {
     return this.#length + bytes <= this.#chunk.length
@@ -77,39 +75,36 @@ export class KeyValueJsonWriter {
 
   writeAscii(text: string): void {
     // These texts are so short that a loop is faster than a native copy.
-    for (let i = 0; i < text.length; i++) this.#chunk[this.#length++] = text.charCodeAt(i)
+    const chunk = this.#chunk
+    const start = this.#length
+    for (let i = 0; i < text.length; i++) chunk[start + i] = text.charCodeAt(i)
+    this.#length = start + text.length
   }
 
   writeKeyValue(message: Buffer, span: Span): void {
     this.#locateFields(message, span)
-    this.writeAscii('{')
-    let separator = ''
-    for (let i = 0; i < kvFields.length; i++) {
-      const kvField = kvFields[i]
-      const from = this.#starts[i] ?? 0
-      const to = this.#ends[i] ?? 0
+    let separator = '{'
+    for (const { name, isBytes, from, to } of this.#fields) {
       // A field may be on the wire even though it is zero, but JSON still omits it.
-      if (kvField === undefined || from === to) continue
-      if (!kvField.isBytes && to - from === 1 && message[from] === 0) continue
+      if (from === to || (!isBytes && to - from === 1 && message[from] === 0)) continue
       this.writeAscii(separator)
-      this.writeAscii(kvField.name)
-      if (kvField.isBytes) this.#writeBase64(message, from, to)
+      this.writeAscii(name)
+      if (isBytes) this.#writeBase64(message, from, to)
       else this.writeAscii(formatVarint(message, from, to))
       separator = ','
     }
-    this.writeAscii('}')
+    this.writeAscii(separator === '{' ? '{}' : '}')
   }
 
   #locateFields(message: Buffer, span: Span): void {
-    for (let i = 0; i < kvFields.length; i++) this.#starts[i] = this.#ends[i] = 0
+    for (const kvField of this.#fields) kvField.from = kvField.to = 0
     const field: FieldSpan = { tag: 0, from: 0, to: 0 }
     for (let offset = span.from; offset < span.to; offset = field.to) {
       locateField(message, offset, span.to, field)
-      for (let i = 0; i < kvFields.length; i++) {
-        if (kvFields[i]?.tag !== field.tag) continue
-        this.#starts[i] = field.from
-        this.#ends[i] = field.to
-      }
+      const kvField = this.#fields[(field.tag >> 3) - 1]
+      if (kvField?.tag !== field.tag) continue
+      kvField.from = field.from
+      kvField.to = field.to
     }
   }
 

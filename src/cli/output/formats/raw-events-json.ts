@@ -2,7 +2,7 @@
 // `raw-range-json.ts` does for the key-values of a range.
 
 import type { EncodedEvent, EventView } from '../../../protocol/etcd/key-value-view.js'
-import { type Envelope, type KeyValueJsonWriter, maxJsonBytes } from './key-value-json.js'
+import type { Envelope, KeyValueJsonWriter } from './key-value-json.js'
 
 /** An upper bound for the type of an event, the names of its fields and their punctuation. */
 const maxEventOverheadBytes = 64
@@ -22,9 +22,8 @@ export function* formatEventChunks(
   writer.writeText(before)
   for (const event of events) {
     const view = event.view()
-    const { kv, prev_kv: previous } = view
     const requiredBytes =
-      (kv ? maxJsonBytes(kv) : 0) + (previous ? maxJsonBytes(previous) : 0) + overheadBytes
+      writer.maxBytesOf(view.kv) + writer.maxBytesOf(view.prev_kv) + overheadBytes
     if (!writer.hasCapacity(requiredBytes)) {
       yield writer.take()
       writer.ensureCapacity(requiredBytes)

@@ -13,7 +13,7 @@ import {
 } from '../../../protocol/etcd/range-summary.js'
 import { type FieldSpan, locateField, rangeTag } from '../../../protocol/etcd/wire.js'
 import type { RangePrinter } from '../result.js'
-import { type Envelope, findEnvelope, KeyValueJsonWriter, maxJsonBytes } from './key-value-json.js'
+import { type Envelope, findEnvelope, KeyValueJsonWriter } from './key-value-json.js'
 
 /**
  * Formats the output line. `rest` is the response without its key-values. `kvsJson` is the text
@@ -42,7 +42,7 @@ export class JsonRangePrinter implements RangePrinter {
     for (let offset = 0; offset < message.length; offset = field.to) {
       locateField(message, offset, message.length, field)
       if (field.tag !== rangeTag.kvs) continue
-      const requiredBytes = maxJsonBytes(field)
+      const requiredBytes = writer.maxBytesOf(field)
       if (!writer.hasCapacity(requiredBytes)) {
         yield writer.take()
         writer.ensureCapacity(requiredBytes)

@@ -9,7 +9,7 @@ import type { Event } from '../../../protocol/etcd/gen/kv.js'
 import type { TxnResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { AlarmType } from '../../../protocol/etcd/gen/rpc_alarm_type.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
-import { isEncodedEvent } from '../../../protocol/etcd/key-value-view.js'
+import { isEncodedEvent, KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import {
   fileColumn,
@@ -185,7 +185,9 @@ const resultWriters: { [K in TextKind]: (out: OutputBuffer, result: ResultOf<K>)
 }
 
 function writeKeyValue(out: OutputBuffer, kv: StoredValue): void {
-  out.line(kv.key).valueLine(kv)
+  if (kv instanceof KeyValueView) out.lineFromRange(kv.bytes, kv.keyFrom, kv.keyTo)
+  else out.line(kv.key)
+  out.valueLine(kv)
 }
 
 function writeEvent(out: OutputBuffer, event: Event, time: ResultOf<'watch'>['time']): void {

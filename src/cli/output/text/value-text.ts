@@ -18,7 +18,9 @@ export const escapeLine = (text: string): string =>
 export function displayValue(value: Uint8Array): string {
   if (!isUtf8(value)) return quoteGoString(value)
   const text = bufferView(value).toString()
-  const isPlain = text === text.trim() && !text.startsWith('"') && text.search(invisiblePattern) < 0
+  // Most values are printable ASCII, for which the first test takes half as long as the second.
+  const isVisible = /^[ -~]*$/.test(text) || text.search(invisiblePattern) < 0
+  const isPlain = isVisible && text === text.trim() && !text.startsWith('"')
   return isPlain ? text : `"${escapeLine(text.replace(/["\\]/g, '\\$&'))}"`
 }
 

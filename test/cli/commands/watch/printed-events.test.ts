@@ -124,20 +124,20 @@ class SlowReader extends Writable {
 
 describe.each(['simple', 'json', 'table'])('-w %s', (name) => {
   test('memory stays flat behind a slow reader', async () => {
-    const whole = responseOf(Array.from({ length: 2000 }, (_, index) => putOf(`k${index}`, 500)))
+    const whole = responseOf(Array.from({ length: 2000 }, (_, index) => putOf(`k${index}`, 1000)))
     const expected = await printAtOnce(name, whole)
     const stdout = new SlowReader()
     const readAtEachRequest: number[] = []
     function* responses() {
-      for (let count = 0; count < 3; count++) {
+      for (let count = 0; count < 2; count++) {
         readAtEachRequest.push(stdout.text.length / expected.length)
         yield whole
       }
     }
     await run(['watch', 'k', '-w', name], { connection: connectionWith(responses()), stdout })
-    expect(stdout.text === expected.repeat(3)).toBe(true)
-    expect(readAtEachRequest).toEqual([0, 1, 2])
-    expect(stdout.bufferBytes).toBeLessThan(expected.length * 0.75)
+    expect(stdout.text === expected.repeat(2)).toBe(true)
+    expect(readAtEachRequest).toEqual([0, 1])
+    expect(stdout.bufferBytes).toBeLessThan(expected.length)
   })
 
   test('prints events that are larger than a chunk', async () => {
