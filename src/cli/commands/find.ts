@@ -8,7 +8,6 @@ import {
 } from '../../data/keyspace/search/search-filter.js'
 import { type FoundKey, sortOrders } from '../../data/keyspace/search/sort-results.js'
 import { formatCount } from '../../platform/plural.js'
-import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import {
   anyText,
   parseChoice,
@@ -126,8 +125,7 @@ export const findCommand = defineCommand({
     const matches = createMatcher(search)
     const writeKey: SimpleRowWriter<FoundKey> = (out, kv) => {
       if (endsWithNul) out.bytes(kv.key).text('\0')
-      else if (kv instanceof KeyValueView) out.lineFromRange(kv.bytes, kv.keyFrom, kv.keyTo)
-      else out.line(kv.key)
+      else out.keyLine(kv)
       if (decoding !== undefined && !endsWithNul) out.valueLine(kv)
     }
     const listing = { directory, matches, order, limit, isLong, columns, writeKey }

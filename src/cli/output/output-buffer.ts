@@ -116,26 +116,16 @@ export class OutputBuffer {
     return this
   }
 
-  /**
-   * Like `line()`, for a range of `bytes`, because creating a view of it takes longer than copying
-   * it. Most keys are so short that a loop is faster than a native copy.
-   */
-  lineFromRange(bytes: Buffer, from: number, to: number): this {
-    if (this.#isHex || this.#quotesUnprintable) return this.line(bytes.subarray(from, to))
-    this.#reserve(to - from + 1)
-    const buffer = this.#buffer
-    let end = this.#sizeBytes
-    if (to - from > maxLoopCopyBytes) end += bytes.copy(buffer, end, from, to)
-    else for (let offset = from; offset < to; offset++) buffer[end++] = bytes[offset] ?? 0
-    buffer[end++] = lineFeed
-    this.#sizeBytes = end
-    return this
+  /** Appends the key of a key-value and a newline. */
+  keyLine(kv: { key: Uint8Array }): this {
+    if (kv instanceof KeyValueView) return this.#lineFromRange(kv.bytes, kv.keyFrom, kv.keyTo)
+    return this.line(kv.key)
   }
 
   /** Appends a stored value and a newline. With --decode, it may take several lines. */
   valueLine(kv: { key: Uint8Array; value: Uint8Array }): this {
     if (this.#decodedText !== undefined) return this.text(this.#decodedText(kv.value, kv.key))
-    if (kv instanceof KeyValueView) return this.lineFromRange(kv.bytes, kv.valueFrom, kv.valueTo)
+    if (kv instanceof KeyValueView) return this.#lineFromRange(kv.bytes, kv.valueFrom, kv.valueTo)
     return this.line(kv.value)
   }
 
@@ -147,7 +137,7 @@ export class OutputBuffer {
     if (!this.#isHex)
       return this.#quotesUnprintable ? this.text(displayText(bytes)) : this.bytes(bytes)
     this.#reserve(bytes.length * 4)
-    this.#sizeBytes = writeHex(bytes, { from: 0, to: bytes.length }, this.#buffer, this.#sizeBytes)
+    this.#sizeBytes = writeHex(bytes, this.#buffer, this.#sizeBytes)
     return this
   }
 
@@ -173,6 +163,22 @@ export class OutputBuffer {
   *stream(texts: Iterable<string>): Generator<Buffer> {
     for (const text of texts) if (this.rendered(text).hasChunk) yield this.take()
     if (this.#sizeBytes > 0) yield this.take()
+  }
+
+  /**
+   * Like `line()`, for a range of `bytes`, because creating a view of it takes longer than copying
+   * it. Most keys are so short that a loop is faster than a native copy.
+   */
+  #lineFromRange(bytes: Buffer, from: number, to: number): this {
+    if (this.#isHex || this.#quotesUnprintable) return this.line(bytes.subarray(from, to))
+    this.#reserve(to - from + 1)
+    const buffer = this.#buffer
+    let end = this.#sizeBytes
+    if (to - from > maxLoopCopyBytes) end += bytes.copy(buffer, end, from, to)
+    else for (let offset = from; offset < to; offset++) buffer[end++] = bytes[offset] ?? 0
+    buffer[end++] = lineFeed
+    this.#sizeBytes = end
+    return this
   }
 
   #reserve(bytes: number): void {

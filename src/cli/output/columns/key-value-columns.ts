@@ -1,7 +1,7 @@
 // This module defines the columns and rows for key-values and for watch events.
 import { type Event, KeyValue } from '../../../protocol/etcd/gen/kv.js'
 import type { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
-import { type Change, isEncodedEvent } from '../../../protocol/etcd/key-value-view.js'
+import { type Change, isEncodedEvent, KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { previewBytes, type ValueChange, type ValueComparer } from '../changes/value-change.js'
 import { eventName, progressRevision } from '../formats/response-text.js'
 import type { ResultOf } from '../result.js'
@@ -220,20 +220,24 @@ function eventHasField(event: string, name: string): boolean {
  * Returns one row for each event of a watch response, or a PROGRESS row for a progress
  * notification.
  */
-export function eventRows(response: WatchResponse): readonly EventRow[] {
+export function eventRows(
+  response: WatchResponse,
+  received?: EventRow['received'],
+): readonly EventRow[] {
   const revision = progressRevision(response)
   if (revision !== undefined) {
     const row = toKeyValueRow(KeyValue.fromPartial({ mod_revision: revision }))
-    return [{ event: 'PROGRESS', kv: row, previousKv: undefined }]
+    return [{ event: 'PROGRESS', kv: row, previousKv: undefined, received }]
   }
-  return response.events.map(toEventRow)
+  return response.events.map((event) => toEventRow(event, received))
 }
 
-export function toEventRow(event: Event): EventRow {
-  if (!isEncodedEvent(event)) {
-    const { type, kv, prev_kv: previousKv } = event
-    return { event: eventName(type), kv: kv && toKeyValueRow(kv), previousKv }
+export function toEventRow(event: Event, received?: EventRow['received']): EventRow {
+  const { type, kv, prev_kv: previous } = isEncodedEvent(event) ? event.view() : event
+  return {
+    event: eventName(type),
+    kv: kv instanceof KeyValueView ? kv : kv && toKeyValueRow(kv),
+    previousKv: previous && event.prev_kv,
+    received,
   }
-  const { type, kv, prev_kv: previous } = event.view()
-  return { event: eventName(type), kv, previousKv: previous && event.prev_kv }
 }

@@ -169,10 +169,7 @@ const definitions: {
   watch: table({
     columns: ({ withPrevious, comparer, time }, settings) =>
       watchColumns({ ...settings, withPrevious, comparer, withTime: time !== undefined }),
-    rows: ({ response, time }) => {
-      const rows = eventRows(response)
-      return time === undefined ? rows : rows.map((row) => ({ ...row, received: time }))
-    },
+    rows: ({ response, time }) => eventRows(response, time),
     // `watch` has already removed the other events, because it may run a command for each.
     withRows: (result) => result,
   }),

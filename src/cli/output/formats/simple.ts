@@ -9,7 +9,7 @@ import type { Event } from '../../../protocol/etcd/gen/kv.js'
 import type { TxnResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { AlarmType } from '../../../protocol/etcd/gen/rpc_alarm_type.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
-import { isEncodedEvent, KeyValueView } from '../../../protocol/etcd/key-value-view.js'
+import { isEncodedEvent } from '../../../protocol/etcd/key-value-view.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import {
   fileColumn,
@@ -96,7 +96,7 @@ function* renderedChunks(
 ): Generator<Buffer> {
   const out = new OutputBuffer(settings)
   for (const kv of keyValuesOf(message)) {
-    if (!valuesOnly) out.line(kv.key)
+    if (!valuesOnly) out.keyLine(kv)
     if (out.valueLine(kv).hasChunk) yield out.take()
   }
   yield out.take()
@@ -185,9 +185,7 @@ const resultWriters: { [K in TextKind]: (out: OutputBuffer, result: ResultOf<K>)
 }
 
 function writeKeyValue(out: OutputBuffer, kv: StoredValue): void {
-  if (kv instanceof KeyValueView) out.lineFromRange(kv.bytes, kv.keyFrom, kv.keyTo)
-  else out.line(kv.key)
-  out.valueLine(kv)
+  out.keyLine(kv).valueLine(kv)
 }
 
 function writeEvent(out: OutputBuffer, event: Event, time: ResultOf<'watch'>['time']): void {

@@ -76,9 +76,7 @@ export async function createTableFormat(settings: FormatSettings): Promise<Forma
   const print: Format['print'] = (result) => {
     if (result.kind === 'userDetail' && !isSelection) return formatUserDetail(result, print)
     if (result.kind === 'leaseKeepAliveEnd') return { stdout: '' }
-    const out = new OutputBuffer({ hex: false })
-    for (const text of draw(result)) out.rendered(text)
-    return { stdout: out.finish() }
+    return { stdout: Buffer.from([...draw(result)].join('')) }
   }
   return {
     print,
