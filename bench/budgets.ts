@@ -18,6 +18,12 @@ export const budgets = {
     withLogin: { atMost: 1.1 },
     roundTrips: { atMost: 1 },
   },
+  /** Large outputs on both runtimes. A table is compared with etcdctl's simple format. */
+  formats: {
+    watchCost: { atMost: 0.8 },
+    watchTableCost: { atMost: 2.5 },
+    getTableMemory: { atMost: 1 },
+  },
   /** The time of 40 logins, 8 at once. */
   logins: { atMost: 1.2 },
   /** The rate and the processor time of three members with TLS, under etcd's benchmark tool. */

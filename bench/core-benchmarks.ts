@@ -1,6 +1,5 @@
 // This module defines the context that all benchmarks share, and the benchmarks of the server's
 // start and of large outputs. CLI tools are compared on the bundled server, with the same data.
-import { once } from 'node:events'
 import path from 'node:path'
 import type { Print } from './harness/comparison.js'
 import { loadDataset } from './harness/dataset.js'
@@ -8,10 +7,9 @@ import {
   clientEnv,
   etcdctl,
   measureRun,
+  measureUntilOutput,
   type Program,
   type RunMetrics,
-  runTimeoutMs,
-  startProgram,
 } from './harness/processes.js'
 import { etcd, type MeasuredServer, serverOf, startServer } from './harness/servers.js'
 import { findSides, takeTurns } from './harness/turns.js'
@@ -107,6 +105,7 @@ export async function compareTools(
   const turns = { rounds: processRounds, sides: findSides(theirs), print }
   const printRow = await takeTurns(turns, measure)
   printRow(label, ({ wallMs }) => wallMs, heldMs)
+  printRow('  processor time', ({ cpuMs }) => cpuMs, heldMs)
   printRow('  peak memory', ({ peakBytes }) => peakBytes / 2 ** 20, { ...heldMs, unit: 'MiB' })
 }
 
@@ -117,29 +116,17 @@ const linesPerEvent = 3
 /** Measures replaying past events to a pipe, from the spawn to the last line. */
 export async function benchWatch({ server, ensureLargeKeys, print }: BenchContext): Promise<void> {
   await ensureLargeKeys()
-  const env = clientEnv(server.port)
-  const turns = { rounds: processRounds, sides: findSides(etcdctl), print }
-  const printRow = await takeTurns(turns, (program) => timeWatchReplay(program, env))
-  printRow('watch of 200,000 events to a pipe', (ms) => ms, heldMs)
-}
-
-async function timeWatchReplay(program: Program, env: NodeJS.ProcessEnv): Promise<number> {
-  const startMs = performance.now()
   const args = ['watch', '--prefix', largeKeys.prefix, '--rev=1']
-  const child = startProgram(program, args, { env, stdout: 'pipe' })
-  const exited = once(child, 'exit')
-  const killTimer = setTimeout(() => child.kill('SIGKILL'), runTimeoutMs)
-  let lines = 0
-  for await (const chunk of child.stdout ?? []) {
-    lines += lineCount(chunk as Buffer)
-    if (lines >= watchedEvents * linesPerEvent) break
-  }
-  const wallMs = performance.now() - startMs
-  clearTimeout(killTimer)
-  child.kill('SIGKILL')
-  await exited
-  if (lines < watchedEvents * linesPerEvent) throw new Error(`${program.name} watch ended early`)
-  return wallMs
+  await compareTools('watch of 200,000 events to a pipe', print, {
+    measure: (program) => {
+      let lines = 0
+      const isLast = (chunk: Buffer): boolean => {
+        lines += lineCount(chunk)
+        return lines >= watchedEvents * linesPerEvent
+      }
+      return measureUntilOutput(program, args, { env: clientEnv(server.port), isLast })
+    },
+  })
 }
 
 function lineCount(chunk: Buffer): number {

@@ -16,6 +16,7 @@ import { parseArgs } from 'node:util'
 import { benchClients } from './client/client.js'
 import { benchBrowse } from './commands/browse.js'
 import { benchFields } from './commands/fields.js'
+import { benchFormats } from './commands/formats.js'
 import { benchGrowth } from './commands/growth.js'
 import { benchImportExport } from './commands/imports.js'
 import { benchLatency } from './commands/latency.js'
@@ -77,6 +78,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   puts: { run: benchManyPuts, needsEtcd: true },
   large: { run: benchLargeGet, needsEtcd: true },
   fields: { run: benchFields, needsEtcd: true },
+  formats: { run: benchFormats, needsEtcd: true },
   watch: { run: benchWatch, needsEtcd: true },
   snapshot: { run: benchSnapshotSave, needsEtcd: true },
   files: { run: benchSnapshotFiles, needsEtcd: true },

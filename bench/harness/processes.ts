@@ -93,6 +93,34 @@ export async function measureRun(
 }
 
 /**
+ * Measures a program that never exits, such as `watch`, until `isLast` accepts a chunk of the
+ * output that it writes to a pipe.
+ */
+export async function measureUntilOutput(
+  program: Program,
+  args: readonly string[],
+  { env, isLast }: { env: NodeJS.ProcessEnv; isLast(chunk: Buffer): boolean },
+): Promise<RunMetrics> {
+  const startMs = performance.now()
+  const child = startProgram(program, args, { env, stdout: 'pipe' })
+  const { pid = 0 } = child
+  const exited = once(child, 'exit')
+  const killTimer = setTimeout(() => child.kill('SIGKILL'), runTimeoutMs)
+  try {
+    for await (const chunk of child.stdout ?? []) {
+      if (!isLast(chunk as Buffer)) continue
+      const wallMs = performance.now() - startMs
+      return { wallMs, cpuMs: cpuSeconds(pid) * 1000, peakBytes: peakResidentBytes(pid) }
+    }
+    throw new Error(`${program.name} ${args.join(' ')} ended early`)
+  } finally {
+    clearTimeout(killTimer)
+    child.kill('SIGKILL')
+    await exited
+  }
+}
+
+/**
  * Periodically samples a process's CPU time and peak memory. Both values only increase, so only the
  * growth after the last sample is missed.
  */

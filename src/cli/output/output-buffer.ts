@@ -159,7 +159,7 @@ export class OutputBuffer {
     return contents
   }
 
-  /** Appends each text as `rendered()` does, and yields all contents in chunks, as `take()` does. */
+  /** Appends each text with `rendered()`, and yields all contents in chunks with `take()`. */
   *stream(texts: Iterable<string>): Generator<Buffer> {
     for (const text of texts) if (this.rendered(text).hasChunk) yield this.take()
     if (this.#sizeBytes > 0) yield this.take()

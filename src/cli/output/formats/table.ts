@@ -66,7 +66,7 @@ export async function createTableFormat(settings: FormatSettings): Promise<Forma
         terminal,
         onNotice: settings.onNotice,
       })
-      return watchTable.add(table.rows)
+      return [watchTable.add(table.rows)]
     }
     const rows = createTableBuffer(table.columns, drawing)
     for (const row of table.rows) rows.add(row)

@@ -16,8 +16,8 @@ import { ColumnCells, createTableCellRenderer } from './table-cells.js'
 import type { FittedTable, Omissions } from './table-fitting.js'
 
 export interface StreamingTable {
-  /** Yields the lines for these rows in chunks, preceded by the header on the first call. */
-  add(rows: readonly unknown[]): Iterable<string>
+  /** Returns the lines for these rows, preceded by the header on the first call. */
+  add(rows: readonly unknown[]): string
 }
 
 interface StreamingOptions extends Pick<FormatSettings, 'hex' | 'onNotice'> {
@@ -39,7 +39,7 @@ const reservedNumberWidth = 8
 
 const reservedWidth = ({ name }: TextColumn): number => reservedWidths[name] ?? reservedNumberWidth
 
-type RowDrawer = (columns: readonly TextColumn[]) => Iterable<string>
+type RowDrawer = (columns: readonly TextColumn[]) => string
 
 export function createStreamingTable(
   columns: readonly Column<unknown>[],
@@ -64,10 +64,7 @@ export function createStreamingTable(
 }
 
 function createRecordDrawer({ appearance, terminal }: StreamingOptions): RowDrawer {
-  return function* (columns) {
-    yield* drawRecords(columns, appearance, terminal)
-    yield '\n'
-  }
+  return (columns) => `${[...drawRecords(columns, appearance, terminal)].join('')}\n`
 }
 
 function createBoxRowDrawer(
@@ -100,7 +97,7 @@ function createBoxRowDrawer(
     return truncated
   }
 
-  return function* (columns) {
+  return (columns) => {
     const reportedCount = shortenedTitles.size
     const narrowed = shown.map((column, index) => {
       const { cells = [], comparedIndexes } = columns.find(({ name }) => name === column.name) ?? {}
@@ -116,7 +113,6 @@ function createBoxRowDrawer(
     const shortened = [...shortenedTitles].slice(reportedCount)
     report({ hidden: isFirst ? omissions.hidden : [], shortened })
     isFirst = false
-    yield header
-    yield* drawer.drawRows(toTableText(narrowed).rows)
+    return header + [...drawer.drawRows(toTableText(narrowed).rows)].join('')
   }
 }

@@ -1,5 +1,5 @@
-// `watch` prints events directly from their protobuf bytes. These tests check that the output equals
-// that of the decoded events, and that it is streamed.
+// `watch` prints events directly from their protobuf bytes. These tests check that the output
+// equals that of the decoded events, and that it is streamed.
 import { Writable } from 'node:stream'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
