@@ -1,0 +1,86 @@
+// This benchmark measures what it costs the client to print 200,000 JSON values of 500 bytes, as
+// events and as a table. The server is etcd, and etcdctl is the baseline.
+import { checkout } from '../../test/support/programs/program.js'
+import { budgets } from '../budgets.js'
+import type { BenchContext } from '../core-benchmarks.js'
+import type { Goal } from '../harness/comparison.js'
+import { loadDataset } from '../harness/dataset.js'
+import { findExecutable } from '../harness/last-release.js'
+import {
+  clientEnv,
+  etcdctl,
+  measureRun,
+  measureUntilOutput,
+  type Program,
+  type RunMetrics,
+  tsctl,
+} from '../harness/processes.js'
+import { etcd, startServer } from '../harness/servers.js'
+import { takeTurns } from '../harness/turns.js'
+
+const prefix = 'bench/json/'
+const count = 200_000
+const valueBytes = 500
+const rounds = 4
+
+/** The value of the last event. */
+const endMarker = 'the end of the benchmark'
+
+interface Job {
+  readonly command: 'watch' | 'get'
+  readonly format: 'simple' | 'json' | 'table'
+  readonly cost?: Goal
+  readonly memory?: Goal
+}
+
+const jobs: readonly Job[] = [
+  { command: 'watch', format: 'simple', cost: budgets.formats.watchCost },
+  { command: 'watch', format: 'json', cost: budgets.formats.watchCost },
+  { command: 'watch', format: 'table', cost: budgets.formats.watchTableCost },
+  { command: 'get', format: 'table', memory: budgets.formats.getTableMemory },
+]
+
+export async function benchFormats({ print }: BenchContext): Promise<void> {
+  const executable = findExecutable({ name: '', folder: checkout })
+  if (executable === undefined) print('executable: SKIPPED, `npm run build:binary` makes it')
+  await using server = await startServer(etcd)
+  await loadDataset(server.port, { prefix, count, textOf: serviceOf })
+  await loadDataset(server.port, { prefix: `${prefix}z`, count: 1, textOf: () => endMarker })
+  const env = { ...clientEnv(server.port), ETCDCTL_COMMAND_TIMEOUT: '60s' }
+  for (const job of jobs) {
+    for (const ours of executable ? [executable, tsctl] : [tsctl]) {
+      const turns = { rounds, sides: { ours, theirs: etcdctl }, print }
+      const printRow = await takeTurns(turns, (program) => measureJob(program, job, env))
+      const ms = { digits: 0, unit: 'ms' }
+      const mebibytes = { digits: 0, unit: 'MiB', goal: job.memory }
+      printRow(`${job.command} -w ${job.format} of 200,000 values`, ({ wallMs }) => wallMs, ms)
+      printRow('  processor time', ({ cpuMs }) => cpuMs, { ...ms, goal: job.cost })
+      printRow('  peak memory', ({ peakBytes }) => peakBytes / 2 ** 20, mebibytes)
+    }
+  }
+}
+
+function serviceOf(index: number): string {
+  const service = { name: `service-${index}`, port: 8000 + (index % 1000), tags: ['blue', 'http'] }
+  const freeBytes = valueBytes - JSON.stringify({ ...service, note: '' }).length
+  return JSON.stringify({ ...service, note: ''.padEnd(freeBytes, 'lorem ipsum ') })
+}
+
+function measureJob(program: Program, job: Job, env: NodeJS.ProcessEnv): Promise<RunMetrics> {
+  // etcdctl has no table for keys or events.
+  const format = program === etcdctl && job.format === 'table' ? 'simple' : job.format
+  const args = [job.command, prefix, '--prefix', `--write-out=${format}`]
+  if (job.command === 'get') return measureRun(program, args, { env })
+  const marker = format === 'json' ? Buffer.from(endMarker).toString('base64') : endMarker
+  return measureUntilOutput(program, [...args, '--rev=1'], { env, isLast: createSearch(marker) })
+}
+
+/** Returns a function that finds ASCII text in a series of chunks, even if it is split. */
+function createSearch(text: string): (chunk: Buffer) => boolean {
+  let tail = ''
+  return (chunk) => {
+    const boundary = tail + chunk.toString('latin1', 0, text.length)
+    tail = (tail + chunk.subarray(-text.length).toString('latin1')).slice(-text.length)
+    return boundary.includes(text) || chunk.includes(text)
+  }
+}
