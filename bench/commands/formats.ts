@@ -46,7 +46,7 @@ export async function benchFormats({ print }: BenchContext): Promise<void> {
   await using server = await startServer(etcd)
   await loadDataset(server.port, { prefix, count, textOf: serviceOf })
   await loadDataset(server.port, { prefix: `${prefix}z`, count: 1, textOf: () => endMarker })
-  const env = { ...clientEnv(server.port), ETCDCTL_COMMAND_TIMEOUT: '60s' }
+  const env = clientEnv(server.port)
   for (const job of jobs) {
     for (const ours of executable ? [executable, tsctl] : [tsctl]) {
       const turns = { rounds, sides: { ours, theirs: etcdctl }, print }
@@ -70,7 +70,7 @@ function measureJob(program: Program, job: Job, env: NodeJS.ProcessEnv): Promise
   // etcdctl has no table for keys or events.
   const format = program === etcdctl && job.format === 'table' ? 'simple' : job.format
   const args = [job.command, prefix, '--prefix', `--write-out=${format}`]
-  if (job.command === 'get') return measureRun(program, args, { env })
+  if (job.command === 'get') return measureRun(program, [...args, '--command-timeout=60s'], { env })
   const marker = format === 'json' ? Buffer.from(endMarker).toString('base64') : endMarker
   return measureUntilOutput(program, [...args, '--rev=1'], { env, isLast: createSearch(marker) })
 }
