@@ -137,7 +137,7 @@ export class OutputBuffer {
     if (!this.#isHex)
       return this.#quotesUnprintable ? this.text(displayText(bytes)) : this.bytes(bytes)
     this.#reserve(bytes.length * 4)
-    this.#sizeBytes = writeHex(bytes, this.#buffer, this.#sizeBytes)
+    this.#sizeBytes = writeHex(bytes, { from: 0, to: bytes.length }, this.#buffer, this.#sizeBytes)
     return this
   }
 

@@ -183,7 +183,7 @@ export interface Format {
    * Returns a printer for ranges of any size, which produces the same bytes as `print()` with less
    * memory. A format with columns has none, because `get` streams its rows as a `RowList`.
    */
-  createRangePrinter?(options: RangeOptions): RangePrinter
+  createRangePrinter?(options: RangeOptions): RangePrinter | Promise<RangePrinter>
   /** Returns a printer for the responses of a watch, which produces the same bytes as `print()`. */
   createEventPrinter?(): EventPrinter | Promise<EventPrinter>
 }

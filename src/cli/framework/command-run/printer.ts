@@ -157,8 +157,8 @@ export function createResultPrinter(
   }
 
   const eventPrinter = once(async (): Promise<EventPrinter> => {
-    const { print, createEventPrinter } = await format()
-    return createEventPrinter?.() ?? ((result) => [print(result).stdout])
+    const loaded = await format()
+    return loaded.createEventPrinter?.() ?? ((result) => [loaded.print(result).stdout])
   })
   /** The watches of `watch -i` share the printer's buffer, so each response waits for the last. */
   let eventsWritten = Promise.resolve()
@@ -245,7 +245,7 @@ export function createResultPrinter(
       return eventsWritten
     },
     async printRange(messages, options) {
-      const printer = (await format()).createRangePrinter?.(options)
+      const printer = await (await format()).createRangePrinter?.(options)
       if (printer === undefined) throw UnsupportedFormatError.unsupportedResult(formatName())
       for await (const message of messages) {
         for (const chunk of printer.add(message)) await writer.writeThrough(chunk)

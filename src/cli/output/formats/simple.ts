@@ -68,13 +68,18 @@ export function createSimpleFormat({
   }
   return {
     print,
-    createRangePrinter: ({ valuesOnly }) => ({
-      add: (message) =>
-        hex || decodedText !== undefined
-          ? renderedChunks(message, { settings, valuesOnly })
-          : formatRangeChunks(message, { valuesOnly }),
-      end: () => [],
-    }),
+    async createRangePrinter(options) {
+      const formatChunks = hex
+        ? (await import('./raw-range-hex.js')).formatHexChunks
+        : formatRangeChunks
+      return {
+        add: (message) =>
+          decodedText === undefined
+            ? formatChunks(message, options)
+            : decodedChunks(message, { settings, ...options }),
+        end: () => [],
+      }
+    },
     createEventPrinter() {
       const out = new OutputBuffer(settings)
       return function* ({ response, time }) {
@@ -89,17 +94,15 @@ export function createSimpleFormat({
   }
 }
 
-/** With --hex or --decode, the output may be larger than the message, so it needs a buffer. */
-function* renderedChunks(
+function* decodedChunks(
   message: Buffer,
   { settings, valuesOnly }: { settings: OutputBufferOptions; valuesOnly: boolean },
 ): Generator<Buffer> {
   const out = new OutputBuffer(settings)
   for (const kv of keyValuesOf(message)) {
-    if (!valuesOnly) out.keyLine(kv)
-    if (out.valueLine(kv).hasChunk) yield out.take()
+    if (!valuesOnly) out.line(kv.key)
+    yield out.valueLine(kv).take()
   }
-  yield out.take()
 }
 
 type TextKind = Exclude<ResultKind, 'endpointHealth' | 'userDetail'>

@@ -109,8 +109,8 @@ const cellOverheadBytes = 32
 export async function createTableRowFormat(settings: FormatSettings): Promise<RowFormat> {
   const drawing = await loadDrawing(settings)
   return (columns) => {
-    const { add, draw } = createTableBuffer(columns, drawing)
-    return { writeRow: (_out, row) => add(row), end: () => undefined, drawBuffered: draw }
+    const rows = createTableBuffer(columns, drawing)
+    return { writeRow: (_out, row) => rows.add(row), end() {}, drawBuffered: rows.draw }
   }
 }
 
@@ -155,7 +155,7 @@ function createTableBuffer<Row>(
       }
     },
     draw() {
-      const used = buffers.filter(({ isUsed }) => isUsed).map(({ cells }) => cells.toTextColumn())
+      const used = buffers.flatMap((it) => (it.isUsed ? it.cells.toTextColumn() : []))
       return drawColumns(used, drawing)
     },
   }

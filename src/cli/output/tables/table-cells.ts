@@ -57,10 +57,5 @@ export class ColumnCells<Row> {
   }
 }
 
-function trimLines(cell: string): string {
-  if (!cell.includes('\n')) return cell.trim()
-  return cell
-    .split('\n')
-    .map((line) => line.trim())
-    .join('\n')
-}
+const trimLines = (cell: string): string =>
+  cell.includes('\n') ? cell.split('\n').map(trimLines).join('\n') : cell.trim()

@@ -2,10 +2,18 @@
 
 const hexDigits = Buffer.from('0123456789abcdef', 'latin1')
 
-/** Writes `\xHH` for each byte to `target` at `offset`. Returns the offset after the last one. */
-export function writeHex(bytes: Uint8Array, target: Buffer, offset: number): number {
+/**
+ * Writes `\xHH` for each byte of `span` to `target` at `offset`. Returns the offset after the last
+ * byte written.
+ */
+export function writeHex(
+  bytes: Uint8Array,
+  span: { from: number; to: number },
+  target: Buffer,
+  offset: number,
+): number {
   let end = offset
-  for (let i = 0; i < bytes.length; i++) {
+  for (let i = span.from; i < span.to; i++) {
     const byte = bytes[i] ?? 0
     target[end] = 0x5c
     target[end + 1] = 0x78

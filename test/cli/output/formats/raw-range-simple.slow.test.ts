@@ -65,7 +65,7 @@ async function printRaw(message: Buffer, variant: FormatVariant): Promise<Buffer
   const { name, valuesOnly = false } = variant
   const format = await loadFormat(name, settingsOf(variant))
   // A chunk is valid only until the next one is produced, so each is copied immediately.
-  const printer = format.createRangePrinter({ valuesOnly })
+  const printer = await format.createRangePrinter({ valuesOnly })
   const printed: Buffer[] = []
   for (const one of printer.add(message)) printed.push(Buffer.from(one))
   for (const one of printer.end()) printed.push(Buffer.from(one))
@@ -94,7 +94,7 @@ describe.each(variants)('format $name (hex $hex, valuesOnly $valuesOnly)', (vari
     const property = fc.asyncProperty(response, fc.array(fc.nat(12)), async (message, cuts) => {
       const { header, more, count, kvs } = message
       const { createRangePrinter } = await loadFormat(variant.name, settingsOf(variant))
-      const printer = createRangePrinter({ valuesOnly: variant.valuesOnly === true })
+      const printer = await createRangePrinter({ valuesOnly: variant.valuesOnly === true })
       const parts = [0, ...cuts.sort((a, b) => a - b), kvs.length].map((from, at, all) => ({
         header: undefined,
         more: false,

@@ -42,7 +42,8 @@ test('escapes unprintable keys only on a terminal and only with --decode', async
   const printed = async (settings: Partial<FormatSettings>): Promise<string[]> => {
     const all = { hex: false, tableStyle: 'ascii', color: false, isTerminal: true } as const
     const format = await loadFormat('simple', { ...all, ...settings })
-    const chunks = [...format.createRangePrinter({ valuesOnly: false }).add(message)]
+    const printer = await format.createRangePrinter({ valuesOnly: false })
+    const chunks = [...printer.add(message)]
     const { stdout } = format.print({ kind: 'get', response })
     return [Buffer.concat(chunks).toString(), Buffer.from(stdout).toString()]
   }
