@@ -1,12 +1,11 @@
 // This module runs one invocation of tsctl: it finds the command, builds its context and runs it.
-// It is also where an error becomes a message and an exit code.
+// It is also where an error becomes an exit code.
 
 import { errorMessage } from '../platform/error-message.js'
 import { isRegularFile } from '../platform/files/small-file.js'
-import { causeChain, hasErrorCode, OperatingError } from '../platform/operating-error.js'
+import { causeChain, hasErrorCode } from '../platform/operating-error.js'
 import { ExitCode } from '../platform/process/exit-codes.js'
-import { terminalColumns } from '../platform/streams/terminal-size.js'
-import { formatFileError, originalError } from '../platform/system-error.js'
+import { originalError } from '../platform/system-error.js'
 import { setLocalZone } from '../platform/time/local-time.js'
 import { loadTimeZone } from '../platform/time/time-zone.js'
 import { registry } from './commands/registry.js'
@@ -15,7 +14,7 @@ import {
   checkEmptyArgs,
   checkEmptyValues,
 } from './framework/arguments/declaration.js'
-import { ParseError, parseCommandLine, parseServerArgs } from './framework/arguments/parse.js'
+import { parseCommandLine, parseServerArgs } from './framework/arguments/parse.js'
 import {
   endsWithChildCommand,
   type Program,
@@ -23,9 +22,8 @@ import {
   resolveCommand,
   UnknownCommandError,
 } from './framework/arguments/resolve-command.js'
-import { hideSecretArguments, shortenArguments } from './framework/arguments/secret-arguments.js'
+import { hideSecretArguments } from './framework/arguments/secret-arguments.js'
 import { type CommandContext, type CommandLine, UsageError } from './framework/command.js'
-import { colorizeError, isTsctl } from './framework/command-run/appearance.js'
 import type { OutputState } from './framework/command-run/io.js'
 import { createCommandRun } from './framework/command-run.js'
 import { loadCurrentContext } from './framework/contexts/current.js'
@@ -38,7 +36,7 @@ import {
   OutputClosed,
   OutputError,
 } from './framework/terminal/output-writer.js'
-import { createOutput, flushOutput, pageOutput, writeRawStderr } from './host/output.js'
+import { createOutput, flushOutput, pageOutput } from './host/output.js'
 import {
   type EntryPointIo,
   endProcess,
@@ -47,8 +45,6 @@ import {
   processIo,
 } from './host/process-io.js'
 import { interruptSignal } from './host/signals.js'
-import { wrapLine } from './output/notice.js'
-import { escapeForTerminal } from './output/text/display-text.js'
 
 export type { Io } from './framework/command-run/io.js'
 // The golden tests of the formats also run on the build, where only this module's names are kept.
@@ -59,7 +55,7 @@ export { processArgs, processIo }
 /** Runs one command line and returns the exit code, after flushing standard output. */
 export async function main(argv: readonly string[], io: ProcessIo): Promise<number> {
   const output = createOutput(io)
-  const { notify, writeStderr } = output
+  const { notify } = output
   const program = await loadProgram(io.program ?? 'tsctl')
   try {
     await runCommandLine(argv, program, io, output)
@@ -78,12 +74,13 @@ export async function main(argv: readonly string[], io: ProcessIo): Promise<numb
     await flushOutput(io, output).catch(() => undefined)
     if (error instanceof OutputError && output.outcome !== undefined)
       notify({ kind: 'warning', text: `${output.outcome}, but the result could not be printed` })
-    const isInteractive = io.stderr.isTTY === true && isTsctl(io)
-    const message = await formatError(error, argv, program, { ...output, isInteractive })
     const variables = Object.entries(io.env).filter(([name]) => /^(ETCD|TSCTL)/.test(name))
-    const text = hideSecretArguments(message, [...argv, ...variables.map(([, it]) => it ?? '')])
-    if (isInteractive) writeRawStderr(io, await colorizeError(wrapError(text, io), io, output))
-    else writeStderr(text)
+    const given = [...argv, ...variables.map(([, it]) => it ?? '')]
+    const report = await import('./host/error-report.js').catch(() => undefined)
+    // Loading fails if no file descriptors are left, or if tsctl was upgraded meanwhile.
+    if (report === undefined)
+      output.writeStderr(hideSecretArguments(`Error: ${errorMessage(error)}\n`, given))
+    else await report.reportError(error, { argv, given, program, io, output })
     return exitCodeOf(error)
   }
 }
@@ -218,56 +215,12 @@ function localFlags(
   return flags
 }
 
-async function formatError(
-  error: unknown,
-  argv: readonly string[],
-  program: Program,
-  { isDebug, explanation = '', isInteractive }: OutputState & { isInteractive: boolean },
-): Promise<string> {
-  if (error instanceof UnknownCommandError || error instanceof ParseError) {
-    const { formatCommandLineError } = await import('./framework/arguments/suggestions.js')
-    // The secrets are hidden first, because they are not recognized in a shortened argument.
-    const text = hideSecretArguments(await formatCommandLineError(error, argv, program), argv)
-    return shortenArguments(text, argv)
-  }
-  const message = formatFileError(error) ?? errorMessage(error)
-  const line = message === '' ? '' : `Error: ${message}\n`
-  // Scripts expect etcdctl's error message on the last line. On a terminal, the message of Go's
-  // client would only distract from the explanation. That of the server is what people look up.
-  const isFromClient = etcdctlErrorPattern.test(message) && !message.startsWith('etcdserver: ')
-  if (isInteractive && explanation !== '' && !isDebug && isFromClient)
-    return `Error: ${explanation}`
-  return `${isDebug ? formatCauseChain(error) : formatHint(error)}${explanation}${line}`
-}
-
-/** Matches RPC and connection errors in the wording of the etcd server or Go's client. */
-const etcdctlErrorPattern =
-  /^(etcd(server|client): |rpc error: |context (deadline|canceled)|tls: |x509: |open |KeyFile ).*$/
-
-/** Escapes an error for a terminal and wraps it. etcdctl's own line stays whole. */
-const wrapError = (text: string, { stderr }: ProcessIo): string =>
-  escapeForTerminal(text).replace(/^(?:Error: )?(.+)$/gm, (line, message: string) =>
-    etcdctlErrorPattern.test(message) || message.includes('(etcdserver: ')
-      ? line
-      : wrapLine(line, terminalColumns(stderr)).join('\n'),
-  )
-
-/** Formats the stack traces of an error and all its causes, for --debug. */
-const formatCauseChain = (error: unknown): string =>
-  causeChain(error)
-    .map(({ stack, message }) => `${stack ?? message}\n`)
-    .join('')
-
 /**
  * Finds a `GuardError` (a write that the context's restrictions forbid) in the chain of causes. It
  * is reported directly, even if the command wrapped it.
  */
 const findGuardError = (error: unknown): Error | undefined =>
   causeChain(error).find((each) => hasErrorCode(each, 'forbiddenByContext'))
-
-/** Returns the error's `hint` as a line, or '' if it has none. */
-const formatHint = (error: unknown): string =>
-  error instanceof OperatingError && error.hint !== undefined ? `${error.hint}\n` : ''
 
 const lostBytes =
   'an argument has U+FFFD, which on this system replaces bytes that are not UTF-8; ' +
