@@ -6,8 +6,9 @@
 //
 // The library cli-table3 draws tables of up to `maxLibraryRows` rows. It needs all rows at once and
 // takes quadratic time, so `createBoxDrawer()` streams identical output for larger and unbounded
-// tables.
+// tables, and for those with long cells.
 import CliTable3 from 'cli-table3'
+import { strlen } from 'cli-table3/src/utils.js'
 import type { TextColumn } from '../columns/column.js'
 import type { TableStyle } from '../result.js'
 import type { Terminal } from '../terminal.js'
@@ -44,6 +45,9 @@ export interface TableAppearance {
 /** The maximum number of rows for which cli-table3 is used. It takes 0.4 s for 1,000 rows. */
 const maxLibraryRows = 50
 
+/** cli-table3 takes quadratic time for a cell with wide characters: 8 s for 10,000 of them. */
+const maxLibraryCellLength = 200
+
 /**
  * The number of rows per output chunk. A large table would use a lot of memory as a single string.
  */
@@ -77,10 +81,11 @@ export function drawTable(
   const { rows, titles } = table
   // cli-table3 cannot draw a table without columns.
   const isSmall = rows.length <= maxLibraryRows && titles.length > 0
-  const isMeasuredAlike = (cell: string): boolean =>
-    widthOf === libraryWidth ||
-    cell.split('\n').every((line) => widthOf(line) === libraryWidth(line))
-  return isSmall && rows.flat().every(isMeasuredAlike)
+  const suitsLibrary = (cell: string): boolean =>
+    cell.length <= maxLibraryCellLength &&
+    (widthOf === libraryWidth ||
+      cell.split('\n').every((line) => widthOf(line) === libraryWidth(line)))
+  return isSmall && rows.flat().every(suitsLibrary)
     ? [drawWithLibrary(table, appearance)]
     : drawStreaming(table, appearance, widthOf)
 }
@@ -171,9 +176,7 @@ function libraryWidth(line: string): number {
   if (/^[\x20-\x7e]*$/.test(line)) return line.length
   // cli-table3 has its own version of the string-width library, and `drawStreaming` must compute
   // the same widths as `drawWithLibrary`.
-  const table = new CliTable3({ style: { head: [], border: [] } })
-  table.push([line])
-  return table.width - outerBordersWidth - cellPadding
+  return strlen(line)
 }
 
 interface Layout extends Pick<TableText, 'titles' | 'isLeftAligned'> {

@@ -54,3 +54,12 @@ test.each([
   expect(texts.join('').split('\n')).toHaveLength(length + 5)
   expect(draw).toHaveBeenCalledTimes(calls)
 })
+
+test('a long cell is measured and drawn without a table of cli-table3', () => {
+  using draw = vi.spyOn(CliTable3.prototype, 'toString')
+  const table = { titles: ['V'], rows: [['日本'.repeat(150)]], isLeftAligned: [] }
+  const [border] = [...drawTable(table, { tableStyle: 'ascii', paint: noPaint })]
+    .join('')
+    .split('\n')
+  expect([border, draw.mock.calls.length]).toEqual([`+${'-'.repeat(602)}+`, 0])
+})
