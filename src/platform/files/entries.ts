@@ -9,7 +9,7 @@ export interface EntryStat {
   isFile: boolean
   isLink: boolean
   size: number
-  /** The bits for reading, writing and executing. */
+  /** The bits for reading, writing and executing, and the setuid, setgid and sticky bits. */
   permissions: number
   uid: number
   gid: number
@@ -35,7 +35,7 @@ export async function statEntry(entry: string): Promise<EntryStat | undefined> {
         isFile: stats.isFile(),
         isLink: stats.isSymbolicLink(),
         size: stats.size,
-        permissions: stats.mode & 0o777,
+        permissions: stats.mode & 0o7777,
         uid: stats.uid,
         gid: stats.gid,
         linkCount: stats.nlink,

@@ -68,7 +68,7 @@ export class KeptFiles {
     const stats = await this.#files.statEntry?.(path.join(this.#root, entry))
     const { newFolder } = this.#baseline
     if (stats === undefined || newFolder === undefined) return undefined
-    const permissions = newFolder.permissions & (stats.isDirectory ? 0o777 : 0o666)
+    const permissions = newFolder.permissions & (stats.isDirectory ? 0o7777 : 0o666)
     const hasOwner = stats.uid === newFolder.uid && stats.gid === newFolder.gid
     return hasOwner && stats.permissions === permissions ? stats : undefined
   }

@@ -87,6 +87,7 @@ async function replaceWithLink(name: string): Promise<void> {
 test.for<[string, () => Promise<void>, string[]]>([
   ['other content', () => fs.writeFile(inFolder('a'), 'odd'), ['a']],
   ['another mode', () => fs.chmod(inFolder('a'), 0o644), ['a']],
+  ['a setuid mode', () => fs.chmod(inFolder('a'), 0o4600), ['a']],
   ['another owner', () => fs.chown(inFolder('a'), 1234, -1), ['a']],
   ['another group', () => fs.chown(inFolder('a'), -1, 1234), ['a']],
   ['a second name', () => fs.link(inFolder('a'), inFolder('../copy')), ['a']],
