@@ -27,11 +27,11 @@ afterAll(() => server[Symbol.asyncDispose]())
 const budgets: readonly [command: string, kilobytes: number, files: number][] = [
   ['version', 327, 5],
   ['get k --prefix', 355, 7],
-  ['get k -w json', 365, 9],
+  ['get k -w json', 366, 9],
   ['put k v --prev-kv', 347, 7],
   ['del other --prefix', 346, 7],
   ['watch k --rev=1 --count=1', 385, 15],
-  ['lease grant 60', 341, 7],
+  ['lease grant 60', 342, 7],
   ['role list', 359, 8],
   ['endpoint health', 349, 8],
   ['member list -w table', 423, 12],

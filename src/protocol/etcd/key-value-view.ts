@@ -92,6 +92,24 @@ export class KeyValueView {
   }
 
   /**
+   * Returns all numeric fields in one pass over the bytes, whereas the getters above make one pass
+   * per field.
+   */
+  numbers(): { createRevision: number; modRevision: number; version: number; lease: bigint } {
+    const numbers = { createRevision: 0, modRevision: 0, version: 0, lease: 0n }
+    const { bytes } = this
+    for (let offset = this.from; offset < this.to; offset = scratchField.to) {
+      locateField(bytes, offset, this.to, scratchField)
+      const { tag, from, to } = scratchField
+      if (tag === keyValueTag.createRevision) numbers.createRevision = readVarint(bytes, from, to)
+      else if (tag === keyValueTag.modRevision) numbers.modRevision = readVarint(bytes, from, to)
+      else if (tag === keyValueTag.version) numbers.version = readVarint(bytes, from, to)
+      else if (tag === keyValueTag.lease) numbers.lease = readVarint64(bytes, from, to)
+    }
+    return numbers
+  }
+
+  /**
    * Reads a revision or a version. Both are safe integers, because no store lives long enough to
    * exceed 2^53.
    */

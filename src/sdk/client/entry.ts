@@ -4,7 +4,6 @@
 
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import { unsignedHexId } from '../../protocol/etcd/ids.js'
-import { readNumbers } from '../../protocol/etcd/key-value-numbers.js'
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { parseJson } from './json-values.js'
@@ -52,7 +51,7 @@ export class Entry {
       this.key = stored.key.toString('utf8', prefixLength)
       this.value = stored.value.toString()
     }
-    const numbers = stored instanceof KeyValueView ? readNumbers(stored) : stored
+    const numbers = stored instanceof KeyValueView ? stored.numbers() : stored
     this.createRevision = toRevisionNumber(numbers.createRevision)
     this.modRevision = toRevisionNumber(numbers.modRevision)
     this.version = numbers.version

@@ -473,6 +473,7 @@ class ClusterSource implements Source {
     const { connection, call } = this.#deps
     const response = await this.#probe((request) => connection.rangeRaw(request, call))
     const newest = summarizeRange(response).metadata.header
-    return new SourceError(futureRevisionMessage(this.name, revision, Number(newest?.revision)))
+    const problem = futureRevisionMessage(this.name, revision, Number(newest?.revision))
+    return new SourceError(problem, { cause: error })
   }
 }

@@ -17,7 +17,6 @@ import { fileKindOf, indexFileName } from '../../../../src/data/backup/store/fil
 import { createFolderStore, type Store } from '../../../../src/data/backup/store/store.js'
 import { KeyReader } from '../../../../src/data/snapshot/keys/key-reader.js'
 import { KeyValue } from '../../../../src/protocol/etcd/gen/kv.js'
-import { readNumbers } from '../../../../src/protocol/etcd/key-value-numbers.js'
 import { type Change, KeyValueView } from '../../../../src/protocol/etcd/key-value-view.js'
 import { pageFlag, readPageHeader } from '../../../../src/storage/bbolt/page.js'
 import { encodeRevision } from '../../../../src/storage/schema.js'
@@ -147,7 +146,7 @@ async function queryAll(store: Store, moment: Moment, keys: readonly string[]) {
   await using records = await openMomentRecords(store, moment)
   const reader = new KeyReader(records, revision)
   const text = (pair: KeyValueView | undefined): unknown =>
-    pair && [`${pair.key}`, `${pair.value}`, pair.valueSize, readNumbers(pair)]
+    pair && [`${pair.key}`, `${pair.value}`, pair.valueSize, pair.numbers()]
   const results: unknown[] = [await reader.get(single.from).then(text)]
   const isWanted = ({ valueSize }: KeyValueView): boolean => valueSize % 2 === 0
   for (const options of [{ withValues: true }, { withValues: false, isWanted }]) {

@@ -1,7 +1,12 @@
 // This module finds the remedy for the error that has ended a command, in `errorRemedies`.
 
 import { failedCallOf, serverMessageOf } from '../../../../connection/errors.js'
-import { causeChain, clusterOf, OperatingError } from '../../../../platform/operating-error.js'
+import {
+  causeChain,
+  clusterOf,
+  hasErrorCode,
+  OperatingError,
+} from '../../../../platform/operating-error.js'
 import { waitAtMost } from '../../../../platform/time/pause.js'
 import { etcdErrorCode } from '../../../../protocol/etcd/rpc-errors.js'
 import { contextForCluster } from '../../cluster/cluster-context.js'
@@ -31,6 +36,9 @@ export async function findRemedy(
   if (error === undefined || code === undefined) return chain.map(findSizeRemedy).find(Boolean)
   const entry = errorRemedies[code]
   if (!('text' in entry)) return undefined
+
+  // The error of a source already names its newest revision.
+  if (code === 'futureRevision' && hasErrorCode(thrown, 'invalidSource')) return undefined
 
   const cluster = clusterOf(thrown)
   const ctx = cluster === undefined ? ownCtx : await contextForCluster(ownCtx, cluster)
