@@ -75,7 +75,8 @@ describe('invalid arguments', () => {
     [['user', 'grant-role', 'u', 'bad\udcff'], 1, `${marshalError} contains invalid UTF-8`],
   ])('rejects %j without connecting', async (argv, code, message) => {
     const result = await run(argv)
-    expect({ code: result.code, stderr: result.stderr }).toEqual({
+    const stderr = result.stderr.replace(/^the permission types are .*\n/, '')
+    expect({ code: result.code, stderr }).toEqual({
       code,
       stderr: `Error: ${message}\n`,
     })

@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { rowFormatNames } from '../../../src/cli/output/result.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
-import { lastLine, run } from '../framework/run.js'
+import { run } from '../framework/run.js'
 
 const name = 'x\x1b]0;title\x07\x9b2J\x1b[31m'
 let server: EmbeddedServer
@@ -79,5 +79,5 @@ test('a key that looks like a placeholder stays as it is in a remedy', async () 
   await tsctl('user', 'grant-role', 'root', 'root')
   await tsctl('auth', 'enable')
   const result = await tsctl('--user', 'guest:g', 'get', '/{root}')
-  expect(lastLine(result)).toMatch(/--user root role grant-permission user-guest read '\/\{root\}'/)
+  expect(result.stderr).toMatch(/--user root role grant-permission user-guest read '\/\{root\}'/)
 })

@@ -90,7 +90,7 @@ test.each([
     'get /a/k --user=root:pw',
     'reader',
     1,
-    /token has no .*--user was ignored, because ETCDCTL_AUTH/,
+    /token has no .*\n--user was ignored, because ETCDCTL_AUTH/,
   ],
   ['user list --user=root:pw', 'expired', 1, /--user was ignored, because ETCDCTL_AUTH_JWT_TOKEN/],
 ] as const)('%s with the token of %s names the cause', async (line, token, code, cause) => {

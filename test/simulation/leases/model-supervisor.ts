@@ -14,3 +14,6 @@ export const supervise: typeof realSupervise = (ctx, [, durationMs], _env, { ter
       resolve({ kind: 'signal', signal: 'SIGTERM' })
     })
   })
+
+/** No simulated watch has a command, but the bundle includes the module that would run it. */
+export class Supervisor {}
