@@ -7,20 +7,14 @@
 // command has to remember it. etcdctl's own commands print keys and values unchanged, as etcdctl
 // does.
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
+import { chunkBytes, lineFeed } from './chunk.js'
 import { noPaint, type Paint, renderSpans, type StyledText, type TextStyle } from './text/colors.js'
 import { displayText, escapeForTerminal } from './text/display-text.js'
 import { writeHex } from './text/hex.js'
 
 const initialBytes = 512
-const lineFeed = 0x0a
 /** Up to this size, copying with a loop is faster than a native copy. */
 const maxLoopCopyBytes = 128
-
-/**
- * The chunk size is large enough to make the overhead of a write negligible, and small enough to
- * fit in the CPU cache.
- */
-const chunkBytes = 256 * 1024
 
 export interface OutputBufferOptions {
   hex: boolean
@@ -159,9 +153,14 @@ export class OutputBuffer {
     return contents
   }
 
-  /** Appends each text with `rendered()`, and yields all contents in chunks with `take()`. */
+  /**
+   * Appends each text with `rendered()`, and yields all contents with `take()`. The chunks end with
+   * whole lines, so that a message on standard error does not appear in the middle of one.
+   */
   *stream(texts: Iterable<string>): Generator<Buffer> {
-    for (const text of texts) if (this.rendered(text).hasChunk) yield this.take()
+    for (const text of texts) {
+      if (this.rendered(text).hasChunk && text.endsWith('\n')) yield this.take()
+    }
     if (this.#sizeBytes > 0) yield this.take()
   }
 

@@ -273,12 +273,6 @@ const formatEndpointStatus = ({ rows }: ResultOf<'endpointStatus'>, ids: IdForma
   )
 
 /**
- * The chunk size is large enough to make the overhead of a write negligible, and small enough to
- * fit in the CPU cache.
- */
-const chunkBytes = 256 * 1024
-
-/**
  * Returns a printer that decodes and formats one key-value at a time, so that at most one chunk of
  * text is in memory besides the message. Formatting 300,000 key-values at once used 2.7 GB.
  */
@@ -295,7 +289,7 @@ function createRangePrinter(ids: IdFormatters): RangePrinter {
         locateField(message, offset, message.length, field)
         if (field.tag !== rangeTag.kvs) continue
         out.text(formatKeyValue(KeyValue.decode(message.subarray(field.from, field.to)), '', ids))
-        if (out.sizeBytes >= chunkBytes) yield out.take()
+        if (out.hasChunk) yield out.take()
       }
     },
     *end() {

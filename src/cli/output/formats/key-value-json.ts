@@ -3,10 +3,9 @@
 
 import { readVarint, readVarint64 } from '../../../protocol/etcd/varint.js'
 import { type FieldSpan, keyValueTag, locateField } from '../../../protocol/etcd/wire.js'
+import { chunkBytes } from '../chunk.js'
 
 type Span = Omit<FieldSpan, 'tag'>
-
-const chunkBytes = 256 * 1024
 
 /**
  * An upper bound for the names, quotes and commas of one key-value and its four numbers of at most

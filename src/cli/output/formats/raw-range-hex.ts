@@ -8,11 +8,9 @@ import {
   locateKeyValue,
   rangeTag,
 } from '../../../protocol/etcd/wire.js'
+import { chunkBytes, lineFeed } from '../chunk.js'
 import type { RangeOptions } from '../result.js'
 import { writeHex } from '../text/hex.js'
-
-const chunkBytes = 256 * 1024
-const lineFeed = 0x0a
 
 /** Yields the output in chunks, each valid only until the next is requested. */
 export function* formatHexChunks(message: Buffer, { valuesOnly }: RangeOptions): Generator<Buffer> {

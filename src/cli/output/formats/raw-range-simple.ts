@@ -24,14 +24,7 @@ import {
   locateKeyValue,
   rangeTag,
 } from '../../../protocol/etcd/wire.js'
-
-/**
- * The chunk size is large enough to make the overhead of a write negligible, and small enough to
- * fit in the CPU cache.
- */
-const chunkBytes = 256 * 1024
-
-const lineFeed = 0x0a
+import { chunkBytes, lineFeed } from '../chunk.js'
 
 /**
  * Returns the whole output of a small message at once, which avoids the startup cost of a

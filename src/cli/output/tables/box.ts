@@ -49,9 +49,10 @@ const maxLibraryRows = 50
 const maxLibraryCellLength = 200
 
 /**
- * The number of rows per output chunk. A large table would use a lot of memory as a single string.
+ * A longer cell is yielded by itself, because joining it with its row would copy it. The executable
+ * collects such copies late, and they raised the peak memory of a large table by nearly half.
  */
-const rowsPerChunk = 200
+const maxJoinedCellLength = 100
 
 /** The padding of a cell: one space on each side. */
 const cellPadding = 2
@@ -70,8 +71,8 @@ const borderChars = {
 }
 
 /**
- * Draws a table whose rows are all known, in chunks of whole lines. `widthOf` measures a line as
- * the terminal does. cli-table3 is not used if it measures differently, as it does for newer emoji.
+ * Draws a table whose rows are all known, in chunks. `widthOf` measures a line as the terminal
+ * does. cli-table3 is not used if it measures differently, as it does for newer emoji.
  */
 export function drawTable(
   table: TableText,
@@ -165,9 +166,11 @@ export function* drawStreaming(
   yield drawer.bottom
 }
 
+const isMultiline = (cell: string): boolean => cell.includes('\n')
+
 /** Returns the width of the widest line of a cell. */
 function measureCell(cell: string, widthOf: Layout['widthOf']): number {
-  if (!cell.includes('\n')) return widthOf(cell)
+  if (!isMultiline(cell)) return widthOf(cell)
   return cell.split('\n').reduce((width, line) => Math.max(width, widthOf(line)), 0)
 }
 
@@ -185,7 +188,7 @@ interface Layout extends Pick<TableText, 'titles' | 'isLeftAligned'> {
   widthOf(line: string): number
 }
 
-/** The parts of a table. Each consists of one or more whole lines. */
+/** The parts of a table. Each ends with a line feed, but a chunk of the rows may not. */
 export interface BoxDrawer {
   readonly header: string
   readonly separator: string
@@ -219,8 +222,10 @@ export function createBoxDrawer(
   const headerLines = Array.from({ length: headerHeight }, (_, lineIndex) =>
     joinCells(titleLines.map((lines, index) => centerTitle(lines[lineIndex] ?? '', index))),
   )
+  const paddingFor = (width: number, columnIndex: number): string =>
+    ' '.repeat((widths[columnIndex] ?? 0) - width)
   const alignLine = (styled: string, width: number, columnIndex: number): string => {
-    const space = ' '.repeat((widths[columnIndex] ?? 0) - width)
+    const space = paddingFor(width, columnIndex)
     return isLeftAligned[columnIndex] ? styled + space : space + styled
   }
   function drawMultilineRow(cells: Row): string {
@@ -239,24 +244,30 @@ export function createBoxDrawer(
       ),
     ).join('')
   }
-  function drawRow(cells: Row, rowIndex: number, cellWidths?: ArrayLike<number>): string {
-    let text = lineStart
-    for (let columnIndex = 0; columnIndex < cells.length; columnIndex++) {
-      const cell = cells[columnIndex] ?? ''
-      if (cell.includes('\n')) return drawMultilineRow(cells)
-      const width = cellWidths?.[rowIndex * titles.length + columnIndex] ?? widthOf(cell)
-      const styled = paintCell(cell, titles[columnIndex] ?? '', appearance)
-      if (columnIndex > 0) text += cellGap
-      text += alignLine(styled, width, columnIndex)
-    }
-    return text + lineEnd
-  }
   function* drawRows(rows: readonly Row[], cellWidths?: ArrayLike<number>): Generator<string> {
-    for (let start = 0; start < rows.length; start += rowsPerChunk) {
-      yield rows
-        .slice(start, start + rowsPerChunk)
-        .map((cells, index) => drawRow(cells, start + index, cellWidths))
-        .join('')
+    for (let rowIndex = 0; rowIndex < rows.length; rowIndex++) {
+      const cells = rows[rowIndex] ?? []
+      if (cells.some(isMultiline)) {
+        yield drawMultilineRow(cells)
+        continue
+      }
+      let text = lineStart
+      for (let columnIndex = 0; columnIndex < cells.length; columnIndex++) {
+        const cell = cells[columnIndex] ?? ''
+        const width = cellWidths?.[rowIndex * titles.length + columnIndex] ?? widthOf(cell)
+        const styled = paintCell(cell, titles[columnIndex] ?? '', appearance)
+        const space = paddingFor(width, columnIndex)
+        if (columnIndex > 0) text += cellGap
+        if (!isLeftAligned[columnIndex]) text += space
+        if (styled.length <= maxJoinedCellLength) text += styled
+        else {
+          yield text
+          yield styled
+          text = ''
+        }
+        if (isLeftAligned[columnIndex]) text += space
+      }
+      yield text + lineEnd
     }
   }
   return {

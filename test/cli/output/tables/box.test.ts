@@ -3,13 +3,16 @@
 import CliTable3 from 'cli-table3'
 import fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
+import { OutputBuffer } from '../../../../src/cli/output/output-buffer.js'
 import { drawStreaming, drawTable, drawWithLibrary } from '../../../../src/cli/output/tables/box.js'
 import { loadPaint, noPaint } from '../../../../src/cli/output/text/colors.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 
 const titles = ['KEY', 'HEALTH', 'ERROR']
 const unit = fc.constantFrom(...'ab |宽é\n', 'true', 'e\u0301', 'น้ำ', '👨\u200d👩\u200d👧', '🫠')
-const row = fc.array(fc.string({ unit, maxLength: 6 }), { minLength: 3, maxLength: 3 })
+const shortCell = fc.string({ unit, maxLength: 6 })
+const longCell = fc.integer({ min: 95, max: 130 }).map((length) => 'é'.padEnd(length, 'ab'))
+const row = fc.array(fc.oneof(shortCell, longCell), { minLength: 3, maxLength: 3 })
 const box = fc.record({
   titles: fc.constant(titles),
   rows: fc.array(row, { maxLength: 6 }),
@@ -40,6 +43,17 @@ test('every chunk of a long table is aligned by the widths of its own cells', ()
   expect(text.split('\n').slice(3, -2)).toEqual(
     rows.map(([key, index]) => `| ${key.padEnd(6)} | ${index.padStart(6)} |       |`),
   )
+})
+
+test('a large table of long cells is written in chunks of whole lines', () => {
+  const value = 'v'.repeat(500)
+  const rows = Array.from({ length: 2000 }, () => ['key', value, ''])
+  const look = { tableStyle: 'ascii', paint: noPaint } as const
+  const texts = [...drawStreaming({ titles, rows, isLeftAligned: [] }, look)]
+  expect(texts.filter((text) => text === value)).toHaveLength(rows.length)
+  const chunks = Array.from(new OutputBuffer({ hex: false }).stream(texts), String)
+  expect(chunks.map((chunk) => chunk.at(-1))).toEqual(['\n', '\n', '\n', '\n'])
+  expect(chunks.join('')).toBe(texts.join(''))
 })
 
 test.each([
