@@ -32,9 +32,14 @@ const serviceOf = (index: number): string =>
   })
 
 const jqFilter = '"\\(.host)\\t\\(.port)\\t\\(.meta.zone)"'
+const timeoutFlag = '--command-timeout=60s'
 const pipeline: Program = {
   name: 'etcdctl | jq',
-  argv: ['sh', '-c', `etcdctl get "$0" --prefix --print-value-only | jq -r '${jqFilter}'`],
+  argv: [
+    'sh',
+    '-c',
+    `etcdctl get "$0" --prefix --print-value-only ${timeoutFlag} | jq -r '${jqFilter}'`,
+  ],
 }
 
 export async function benchFields({ dir, print }: BenchContext): Promise<void> {
@@ -42,11 +47,11 @@ export async function benchFields({ dir, print }: BenchContext): Promise<void> {
   await using server = await startServer(bundledServer)
   await loadDataset(server.port, { prefix: allPrefix, count, textOf: serviceOf })
   await loadDataset(server.port, { prefix: tenthPrefix, count: count / 10, textOf: serviceOf })
-  const env = { ...clientEnv(server.port), ETCDCTL_COMMAND_TIMEOUT: '60s' }
+  const env = clientEnv(server.port)
   const files = { ours: path.join(dir, 'fields.txt'), theirs: path.join(dir, 'jq.txt') }
   const printFields = (prefix: string): Promise<RunMetrics> => {
     const columns = '--columns=value.host,value.port,value.meta.zone'
-    const args = ['get', prefix, '--prefix', '--stream', columns]
+    const args = ['get', prefix, '--prefix', '--stream', timeoutFlag, columns]
     return measureRun(tsctl, args, { env, file: files.ours })
   }
   const runs: Record<'tenth' | 'ours' | 'theirs', RunMetrics[]> = {

@@ -83,13 +83,14 @@ export async function measureRun(
   })
   const [code, signal] = await once(child, 'exit')
   const wallMs = performance.now() - startMs
+  const usage = usageSampler.stop()
   clearTimeout(killTimer)
   if (output !== undefined) closeSync(output)
   if (!exitCodes.includes(code))
     throw new Error(
       `${program.name} ${args.join(' ')} exited with ${code ?? signal}: ${stderrText}`,
     )
-  return { wallMs, ...usageSampler.stop() }
+  return { wallMs, ...usage }
 }
 
 /**
