@@ -58,7 +58,7 @@ class IdleShell {
 
   constructor(shell: ChildProcess) {
     this.#process = shell
-    // Ignore EPIPE: the exit status answers a query that the shell did not read.
+    // Ignore EPIPE: if the shell did not read a query, its exit status is the result.
     shell.stdin?.on('error', () => undefined)
     shell.stdout?.on('data', () => this.#resolveQuery?.(false))
     shell.on('error', () => this.#onExit(undefined))

@@ -23,7 +23,7 @@ function start() {
   return { detector, shells, kill, [Symbol.dispose]: () => detector.stop() }
 }
 
-test('answers all queries with one shell, which exits after stop()', needsLinux, async () => {
+test('serves all queries with one shell, which exits after stop()', needsLinux, async () => {
   const { detector, shells } = start()
   for (let i = 0; i < 3; i++) {
     detector.reset()

@@ -116,7 +116,7 @@ export interface ColumnFit {
   readonly minorRank?: number
   /** Whether the table is useless without the column, so that records are printed instead. */
   readonly isRequired?: boolean
-  /** Whether the user has asked for the column, so that it is not hidden even if minor or empty. */
+  /** Whether the user has requested the column, so that it is not hidden even if minor or empty. */
   readonly isRequested?: boolean
   /** The usual text of a cell. The column is hidden first if all cells have it or are empty. */
   readonly defaultCell?: string
@@ -127,7 +127,7 @@ export interface ColumnFit {
   readonly narrowing?: 'middle' | 'end' | 'wrap' | 'none'
 }
 
-/** Marks a column that a flag has asked for, so that a narrow table never hides it. */
+/** Marks a column that a flag has requested, so that a narrow table never hides it. */
 export const requestedColumn = <Row>(column: Column<Row>): Column<Row> => ({
   ...column,
   fit: { ...column.fit, isRequested: true },
