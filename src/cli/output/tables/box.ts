@@ -212,18 +212,18 @@ export function createBoxDrawer(
   const cellGap = ` ${bar} `
   const lineEnd = ` ${bar}\n`
   const joinCells = (cells: Row): string => lineStart + cells.join(cellGap) + lineEnd
+  const paddingFor = (width: number, columnIndex: number): string =>
+    ' '.repeat((widths[columnIndex] ?? 0) - width)
   const centerTitle = (title: string, columnIndex: number): string => {
-    const freeWidth = (widths[columnIndex] ?? 0) - widthOf(title)
-    const [before, after] = [Math.floor(freeWidth / 2), Math.ceil(freeWidth / 2)]
-    return ' '.repeat(before) + appearance.paint('heading', title) + ' '.repeat(after)
+    const space = paddingFor(widthOf(title), columnIndex)
+    const half = Math.floor(space.length / 2)
+    return space.slice(0, half) + appearance.paint('heading', title) + space.slice(half)
   }
   const titleLines = titles.map((title) => title.split('\n'))
   const headerHeight = Math.max(1, ...titleLines.map(({ length }) => length))
   const headerLines = Array.from({ length: headerHeight }, (_, lineIndex) =>
     joinCells(titleLines.map((lines, index) => centerTitle(lines[lineIndex] ?? '', index))),
   )
-  const paddingFor = (width: number, columnIndex: number): string =>
-    ' '.repeat((widths[columnIndex] ?? 0) - width)
   const alignLine = (styled: string, width: number, columnIndex: number): string => {
     const space = paddingFor(width, columnIndex)
     return isLeftAligned[columnIndex] ? styled + space : space + styled
