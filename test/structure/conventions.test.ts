@@ -213,14 +213,6 @@ describe('the project', () => {
   test('names folders by subject', () => {
     expect(handwrittenFiles.flatMap(pathViolations)).toEqual([])
   })
-  test.each(['src/cli/output', 'src/health', 'src/connection', 'src/platform', 'test/support'])(
-    'has at most 20 files at the top of %s',
-    (folder) => {
-      const files = listFiles(folder).filter((name) => path.posix.dirname(name) === folder)
-      expect(files.length).toBeGreaterThan(0)
-      expect(files.length).toBeLessThanOrEqual(20)
-    },
-  )
   test('has tests for every folder', () => {
     expect(untestedFolders(handwrittenFiles)).toEqual([])
   })

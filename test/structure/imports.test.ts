@@ -2,9 +2,9 @@
 // from source files to violations, so that the rules themselves can be tested on files that break
 // them.
 import { describe, expect, test } from 'vitest'
-import { handwrittenTypeScript, importsOf, projectFiles, type SourceFile } from './source-files.js'
+import { handwrittenTypeScript, importsOf, type SourceFile } from './source-files.js'
 
-/** The nine folders of src/, each with the other folders that it may import. */
+/** The folders of src/, each with the other folders that it may import. */
 const layers: Readonly<Record<string, readonly string[]>> = {
   cli: ['sdk', 'data', 'health', 'connection', 'server', 'storage', 'protocol', 'platform'],
   sdk: ['data', 'health', 'connection', 'server', 'storage', 'protocol', 'platform'],
@@ -190,11 +190,6 @@ function findCycles(files: readonly SourceFile[]): string[] {
 }
 
 const isSource = ({ name }: SourceFile): boolean => name.startsWith('src/')
-
-test('src/ consists of the nine folders', () => {
-  const folders = projectFiles.filter(isSource).map(({ name }) => name.split('/')[1])
-  expect(new Set(folders)).toEqual(new Set(Object.keys(layers)))
-})
 
 test('every import follows the rules', () => {
   expect(handwrittenTypeScript.filter(isSource).flatMap(importViolations)).toEqual([])

@@ -18,14 +18,7 @@ export function listFiles(folder: string): string[] {
   })
 }
 
-export const projectFiles: readonly SourceFile[] = [
-  'src',
-  'test',
-  'packaging',
-  'scripts',
-  'bench',
-  'bin',
-]
+const projectFiles: readonly SourceFile[] = ['src', 'test', 'packaging', 'scripts', 'bench', 'bin']
   .flatMap(listFiles)
   .filter((name) => /\.(tsx?|mjs|js)$/.test(name))
   .map((name) => ({ name, text: readFileSync(path.join(root, name), 'utf8') }))
