@@ -1,6 +1,5 @@
 // Tests that docs/reference/commands.md matches the command declarations, and that its examples
-// print what it shows. `npm test` compares the text of every section, and runs the examples of the
-// commands that SEED selects.
+// print what it shows.
 
 import { readFileSync } from 'node:fs'
 import path from 'node:path'

@@ -1,28 +1,19 @@
 // Runs examples from the manual as a user would type them in a shell, and records their output.
-// Each page gets its own server and an empty directory, so that its examples are reproducible. A
-// line that is a single tsctl command runs in this process, which is much faster; other lines run
-// in a shell.
+// Each page gets its own server and an empty directory, so that its examples are reproducible.
 
 import { spawn } from 'node:child_process'
 import { mkdtemp, rm, symlink } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { run } from '../cli/framework/run.js'
+import { longTimeoutEnv } from '../cli/framework/run.js'
 import { programFile } from '../support/programs/program.js'
 import { startEmbedded } from '../support/servers/embedded.js'
 import { grantExampleLease, joinCommandLines } from './examples.js'
 
 /**
- * Matches a tsctl command that needs no shell expansion and has no child command after ` -- `,
- * whose output could not be captured in this process.
- */
-const inProcessPattern = /^tsctl(?!.* -- )( +('[^']*'|"[^"$`\\]*"|[\w@%+=:,./-])+)+$/
-
-/**
  * Runs the examples in order and returns a transcript for each, in which input lines start with `$
  * `. The server's port is replaced by 23790, which has as many digits as an ephemeral port, so that
- * tables stay aligned. Calls must not overlap, because this function changes the working directory
- * of the process.
+ * tables stay aligned.
  */
 export async function recordTranscripts(
   examples: readonly (readonly string[])[],
@@ -32,14 +23,12 @@ export async function recordTranscripts(
     config: { listenPeerUrls: ['http://127.0.0.1:0'], unsafeNoFsync: true },
   })
   await grantExampleLease(server.endpoint)
-  const originalDir = process.cwd()
   const dir = await mkdtemp(path.join(tmpdir(), 'manual-'))
   try {
     await symlink(programFile, path.join(dir, 'tsctl'))
     const env: Record<string, string> = {
       ...(process.env as Record<string, string>),
-      // Hashing a password is slow on a busy machine.
-      ETCDCTL_COMMAND_TIMEOUT: '60s',
+      ...longTimeoutEnv,
       PATH: `${dir}:${process.env.PATH}`,
       HOME: dir,
       // The contexts of the user who runs the tests are neither used nor changed.
@@ -47,18 +36,16 @@ export async function recordTranscripts(
       TSCTL_CONTEXT: '',
       ETCDCTL_ENDPOINTS: `127.0.0.1:${server.port}`,
     }
-    process.chdir(dir)
     const printed: string[] = []
     for (const example of examples) {
       let text = ''
       for (const command of joinCommandLines(example)) {
-        text += `$ ${command}\n${withFinalNewline(await runCommand(command, env))}`
+        text += `$ ${command}\n${withFinalNewline(await runCommand(command, { cwd: dir, env }))}`
       }
       printed.push(text.replaceAll(`:${server.port}`, ':23790'))
     }
     return printed
   } finally {
-    process.chdir(originalDir)
     await rm(dir, { recursive: true, force: true })
   }
 }
@@ -67,15 +54,13 @@ const withFinalNewline = (text: string): string =>
   text === '' || text.endsWith('\n') ? text : `${text}\n`
 
 /** Runs one command and returns its standard output and standard error. */
-async function runCommand(line: string, env: Record<string, string>): Promise<string> {
+async function runCommand(
+  line: string,
+  { cwd, env }: { cwd: string; env: Record<string, string> },
+): Promise<string> {
   const [, unset] = /^unset (\w+)$/.exec(line) ?? []
   if (unset !== undefined) delete env[unset] // The variable also stays unset for later lines.
-  if (inProcessPattern.test(line)) {
-    const [, ...tokens] = line.match(/('[^']*'|"[^"]*"|[^ ])+/g) ?? []
-    const argv = tokens.map((token) => token.replace(/'([^']*)'|"([^"]*)"/g, '$1$2'))
-    return (await run(argv, { env, connection: 'real' })).shown
-  }
-  const child = spawn('bash', ['-c', `exec 2>&1\n${line}`], { env })
+  const child = spawn('bash', ['-c', `exec 2>&1\n${line}`], { cwd, env })
   child.stdin.end()
   const chunks: Buffer[] = []
   for await (const chunk of child.stdout) chunks.push(chunk)

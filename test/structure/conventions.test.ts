@@ -53,6 +53,10 @@ const bans: readonly Ban[] = [
       'it is wrong in a deleted working directory, so use src/platform/files/absolute-path.ts',
     appliesTo: (file) => isSource(file) && file.name !== 'src/platform/files/absolute-path.ts',
   },
+  {
+    pattern: /\bprocess\.chdir\b/,
+    advice: 'test files share a worker, so give `cwd` to a child process',
+  },
   { pattern: /\bconsole\./, advice: 'write through the command context', appliesTo: isSource },
   {
     pattern: /\bprocess\.(env|argv|std\w+)\b/,

@@ -1,6 +1,6 @@
 // This module gives the two clients of the golden tests one interface. etcdctl runs as a process.
 // tsctl runs in this process on in-memory streams, unless a case needs a process: for a terminal,
-// or to run a child command that shares its output.
+// for relative file names, or to run a child command that shares its output.
 import { spawn } from 'node:child_process'
 import { PassThrough, Writable } from 'node:stream'
 import { argToBytes } from '../../../src/cli/framework/command.js'
@@ -16,7 +16,7 @@ export interface LaunchOptions {
   /** The arguments, encoded as `bytes()` expects them. */
   argv: readonly string[]
   env: Readonly<Record<string, string>>
-  /** The directory for relative file names. It is also the working directory of this process. */
+  /** The directory for relative file names. */
   cwd: string
   isTerminal: boolean
   /** True if the command starts child processes that share its output streams. */
@@ -54,7 +54,9 @@ export const etcdctl: GoldenClient = {
 export const tsctl: GoldenClient = {
   name: 'tsctl',
   start(launch) {
-    const needsProcess = binary !== undefined || launch.isTerminal || launch.runsCommands
+    const usesFiles = launch.argv.includes('snapshot')
+    const needsProcess =
+      binary !== undefined || usesFiles || launch.isTerminal || launch.runsCommands
     return needsProcess ? startProcess(programArgv(), launch) : startInProcess(launch)
   },
 }

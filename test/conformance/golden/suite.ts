@@ -47,13 +47,11 @@ export function describeGolden(client: GoldenClient, server: ServerKind): void {
   const groupRuns = selectedGroups.map(createGroup)
 
   describe(pair, options, () => {
-    const home = process.cwd()
     let cwd: string
     let workersDone: Promise<unknown>
     beforeAll(async () => {
       // Commands refer to files in this directory. Only one group creates any.
       cwd = await mkdtemp(path.join(tmpdir(), 'golden-'))
-      process.chdir(cwd)
       const queue = groupRuns.filter(({ scenes }) => !requirementsOf(scenes, client).skip)
       const workers = Array.from({ length: groupsAtOnceMax }, async () => {
         for (let group = queue.shift(); group !== undefined; group = queue.shift()) {
@@ -64,7 +62,6 @@ export function describeGolden(client: GoldenClient, server: ServerKind): void {
     })
     afterAll(async () => {
       await workersDone
-      process.chdir(home)
       await rm(cwd, { recursive: true, force: true })
     })
 
