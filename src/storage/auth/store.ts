@@ -99,8 +99,13 @@ export class AuthStore {
     return this.isEnabled ? { user: root, revision: this.#revision } : undefined
   }
 
-  /** Replaces the whole state with records that were read from the database. */
+  /**
+   * Replaces the whole state with records that were read from the database. A snapshot from the
+   * leader takes the place of log entries, so this invalidates tokens as `disable()`,
+   * `deleteUser()` and `changePassword()` would have.
+   */
   restore({ enabled, revision, users, roles }: AuthRecords): void {
+    const previousUsers = [...this.#users]
     this.#enabled = enabled
     this.#revision = Math.max(revision, 1)
     this.#users.clear()
@@ -108,6 +113,9 @@ export class AuthStore {
     this.#permissionCache.clear()
     for (const user of users) this.#users.set(user.name.toString(), user)
     for (const role of roles) this.#roles.set(role.name.toString(), role)
+    if (!this.isEnabled) this.tokens.invalidateAll()
+    for (const [name, { password }] of previousUsers)
+      if (!this.#users.get(name)?.password.equals(password)) this.tokens.invalidateUser(name)
   }
 
   /** Returns the state to store in the database, with users and roles sorted by name. */
