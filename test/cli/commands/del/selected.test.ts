@@ -139,6 +139,20 @@ test.each([
   expect(await listKeys()).toHaveLength(jobs.length)
 })
 
+test.each([
+  ['--where value.stat=done', 'no value has the field value.stat, but one has "state"'],
+  ['--where value.State=done', 'no value has the field value.State, but one has "state"'],
+  ['--where value.stat=done --dry-run', 'no value has the field value.stat'],
+  ['--where value.state=do*', 'no row has the text do*'],
+])('%s is a warning, and an error with --strict', async (flags, problem) => {
+  await store(jobs)
+  const lenient = await tsctl(`del /j/ --prefix ${flags}`)
+  expect(`${lenient.code} ${lenient.stderr}`).toContain(`0 ${problem}`)
+  const strict = await tsctl(`del /j/ --prefix ${flags} --strict`)
+  expect(`${strict.code} ${strict.stderr}`).toContain(`1 ${lenient.stderr}Error: --strict makes`)
+  expect(await listKeys()).toHaveLength(jobs.length)
+})
+
 test('deletes leased keys, and prints the number in each format', async () => {
   await store(jobs)
   await tsctl('put /j/leased 1 --ttl 6000')
