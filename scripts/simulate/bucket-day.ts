@@ -85,7 +85,8 @@ const journal = {
   checkIsOnlyWriter: async () => {},
   async discardSnapshot() {},
 }
-new BackupMonitor(journal, { store, clock, signal, log: silentLog }).start()
+// The tasks never finish. If one fails, the unhandled rejection ends this script.
+void Promise.all(new BackupMonitor(journal, { store, clock, signal, log: silentLog }).start())
 let revision = 1
 for (let second = 0; second < 86_400; second++) {
   for (let remaining = random(2 * Number(values.changes) + 1); remaining > 0; remaining--) {

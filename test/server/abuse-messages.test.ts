@@ -180,7 +180,8 @@ describe('well-formed requests with absurd fields', () => {
   let fatalError: Error | undefined
   beforeAll(async () => {
     server = await startEmbedded()
-    server.server.failed.then((error) => {
+    // `failed` resolves with the error, and never rejects.
+    void server.server.failed.then((error) => {
       fatalError = error
     })
     ground = await connectToServer(server.port)

@@ -243,7 +243,8 @@ export class SimulatedMember {
       fetchMembers: ({ id }) => network.askMembers({ id: recovered.memberId, life }, id),
     })
     this.running = Object.assign(running, { member, service: member.service })
-    member.failed.then((error) => this.#onError(life, error))
+    // `failed` resolves with the error, and never rejects.
+    void member.failed.then((error) => this.#onError(life, error))
     member.start([this.url])
     this.#note(() => `runs, snapshot ${recovered.snapshotIndex}, log ${recovered.log.lastIndex()}`)
   }

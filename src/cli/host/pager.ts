@@ -49,9 +49,10 @@ function redirectToPager(command: string, io: Io, output: OutputState): void {
     // pipe to the pager, which stops the command. The process stays alive until the user closes the
     // pager.
     const stopCatching = io.onInterrupt(closePipe)
-    closed = new Promise((resolve) => pager.on('close', () => resolve()))
-    closed.then(stopCatching)
-    closed.then(closePipe)
+    closed = new Promise((resolve) => pager.on('close', resolve)).then(() => {
+      stopCatching()
+      closePipe()
+    })
     pager.stdin.on('error', closePipe)
     return pager.stdin
   }
@@ -60,7 +61,7 @@ function redirectToPager(command: string, io: Io, output: OutputState): void {
   const pipe = new Writable({
     write(data: Buffer, _encoding, done) {
       pagerInput ??= open()
-      pagerInput.then((stream) => stream.write(data, done))
+      pagerInput.then((stream) => stream.write(data, done)).catch(done)
     },
   })
   const closePipe = (): void => {

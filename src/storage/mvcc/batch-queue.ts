@@ -220,7 +220,8 @@ export class WakeScheduler {
 
   /** Schedules `wake` to be called asynchronously. It must not throw. */
   add(wake: () => void): void {
-    if (this.#pending.length === 0) Promise.resolve().then(this.#run)
+    // The promise cannot reject. Node's queueMicrotask() would create an async resource each time.
+    if (this.#pending.length === 0) void Promise.resolve().then(this.#run)
     this.#pending.push(wake)
   }
 

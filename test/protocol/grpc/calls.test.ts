@@ -327,10 +327,9 @@ describe('back-pressure', () => {
     let sent = 0
     let blocked: Promise<void> | undefined
     while (blocked === undefined) {
-      const writable = stream.write(message)
       sent++
       let isDone = false
-      writable.then(() => {
+      const writable = stream.write(message).then(() => {
         isDone = true
       })
       for (let i = 0; i < 200 && !isDone; i++) await new Promise((r) => setImmediate(r))
