@@ -27,7 +27,12 @@ import {
   UsageError,
 } from '../framework/command.js'
 import { readContextBackupHealth } from '../framework/sources/context-backup.js'
-import { cellText, type TextColumn, toTextColumn } from '../output/columns/column.js'
+import {
+  cellText,
+  defaultColumns,
+  type TextColumn,
+  toTextColumn,
+} from '../output/columns/column.js'
 import { formatBorderlessTable } from '../output/tables/borderless-table.js'
 import { createTableCellRenderer } from '../output/tables/table-cells.js'
 import { loadTerminal, type Terminal } from '../output/terminal.js'
@@ -183,7 +188,7 @@ const cellFormatter = createTableCellRenderer({ hex: false })
  * table does not fit the terminal, the problems move to lines below it.
  */
 function formatStatusTable(rows: readonly StatusRow[], terminal: Terminal | undefined) {
-  const columns = statusColumns
+  const columns = defaultColumns(statusColumns)
     .filter(({ name }) => name !== 'id')
     .filter(({ isOptional, value }) => !isOptional || rows.some((row) => value(row) !== undefined))
     .map((column) =>

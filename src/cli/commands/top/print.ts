@@ -9,7 +9,7 @@
 import { formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
 import type { CommandContext } from '../../framework/command.js'
 import { requireFormat } from '../../framework/flags/supported-formats.js'
-import { booleanKind, type Column } from '../../output/columns/column.js'
+import { booleanKind, type Column, toRowObject } from '../../output/columns/column.js'
 import { formatJson, type Value } from '../../output/columns/value.js'
 import { formatYaml } from '../../output/formats/yaml.js'
 import { loadTerminal } from '../../output/terminal.js'
@@ -106,24 +106,25 @@ async function printFindings(ctx: CommandContext, findings: readonly TopFinding[
   }
 }
 
-const toRecord = <Row>(columns: readonly Column<Row>[], row: Row): Record<string, Value> =>
-  Object.fromEntries(columns.map(({ name, value }) => [name, value(row)]))
-
 /** Public format: the report in json and yaml. */
 const toDocument = (report: Report): Value => ({
   from: new Date(report.endTime - report.durationMs).toISOString(),
   to: new Date(report.endTime).toISOString(),
   seconds: Math.round(report.durationMs) / 1000,
-  members: report.members.map((row) => toRecord(memberDataColumns, row)),
-  calls: report.calls.map((row) => toRecord(callDataColumns, row)),
-  prefixes: report.prefixes.map((row) => toRecord(prefixDataColumns, row)),
-  dominantKeys: report.dominantKeys.map((row) => toRecord(keyDataColumns, row)),
-  findings: report.findings.map((row) => ({ kind: row.kind, ...toRecord(findingColumns, row) })),
+  members: report.members.map((row) => toRowObject(memberDataColumns, row)),
+  calls: report.calls.map((row) => toRowObject(callDataColumns, row)),
+  prefixes: report.prefixes.map((row) => toRowObject(prefixDataColumns, row)),
+  dominantKeys: report.dominantKeys.map((row) => toRowObject(keyDataColumns, row)),
+  findings: report.findings.map((row) => ({ kind: row.kind, ...toRowObject(findingColumns, row) })),
   examined: report.examined,
   notMeasured: report.notMeasured,
 })
 
 type FlatRow = Readonly<Record<string, Value>>
+
+/** Includes the named-only columns, because `flatColumns` decides what is printed. */
+const toRecord = <Row>(columns: readonly Column<Row>[], row: Row): Record<string, Value> =>
+  Object.fromEntries(columns.map(({ name, value }) => [name, value(row)]))
 
 const toFlatRows = (report: Report): FlatRow[] => [
   ...report.members.map((row) => ({ kind: 'member', ...toRecord(memberDataColumns, row) })),

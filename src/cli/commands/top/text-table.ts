@@ -1,6 +1,6 @@
 // This module lays out a table of `top` as lines without borders, for the report and the screen.
 
-import { type Column, cellText, columnTitle } from '../../output/columns/column.js'
+import { type Column, cellText, columnTitle, defaultColumns } from '../../output/columns/column.js'
 import { fitColumns, shortenKeys } from '../../output/tables/fitting.js'
 import { createTableCellRenderer } from '../../output/tables/table-cells.js'
 import { minorNamesOf, type Omissions } from '../../output/tables/table-fitting.js'
@@ -28,7 +28,7 @@ export function layOutTable<Row>(
   { width = Number.POSITIVE_INFINITY, hex }: TableOptions,
 ): { lines: string[]; omissions: Partial<Omissions> } {
   const renderer = createTableCellRenderer({ hex })
-  const demands = columns.map((column, index) => {
+  const demands = defaultColumns(columns).map((column, index) => {
     const title = columnTitle(column)
     const cells = rows.map((row) => cellText(column, row, renderer) || '-')
     return {

@@ -3,6 +3,7 @@
 // --exit-code.
 
 import type { RowQuery } from '../../output/columns/column.js'
+import { defaultColumns } from '../../output/columns/column.js'
 import { loadFormat } from '../../output/format.js'
 import type { Notice } from '../../output/notice.js'
 import {
@@ -17,7 +18,7 @@ import {
   tabSeparated,
   UnsupportedFormatError,
 } from '../../output/result.js'
-import { defaultColumns, selectRows } from '../../output/selection/select-rows.js'
+import { selectRows } from '../../output/selection/select-rows.js'
 import type { FieldReaderOptions } from '../../output/selection/value-fields.js'
 import { loadPaint, noPaint, renderSpans } from '../../output/text/colors.js'
 import type { ValueDecoder } from '../../output/text/decode.js'

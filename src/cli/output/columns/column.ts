@@ -139,6 +139,17 @@ export const columnOfFlag = <Row>(column: Column<Row>, isSet = false): Column<Ro
   isNamedOnly: !isSet,
 })
 
+/** Returns the columns that are printed without --columns. */
+export const defaultColumns = <Row>(columns: readonly Column<Row>[]): readonly Column<Row>[] =>
+  columns.filter(({ isNamedOnly }) => !isNamedOnly)
+
+/** Returns the values of the default columns by name, for nesting a row in another value. */
+export const toRowObject = <Row>(
+  columns: readonly Column<Row>[],
+  row: Row,
+): Record<string, Value> =>
+  Object.fromEntries(defaultColumns(columns).map(({ name, value }) => [name, value(row)]))
+
 /** A column with the escaped text of all its cells. */
 export interface TextColumn {
   readonly name: string
@@ -209,6 +220,8 @@ export function renderValue(value: Value, renderer: CellRenderer): string {
 
 const renderer = { bytes: String, text: (text: string) => text }
 
-/** Formats a row for the simple format: one line of comma-separated cells. */
-export const formatRowLine = <Row>(columns: readonly Column<Row>[], row: Row): string =>
-  `${columns.map((column) => cellText(column, row, renderer)).join(', ')}\n`
+/** Formats a row for the simple format: the cells of the default columns, separated by commas. */
+export function formatRowLine<Row>(columns: readonly Column<Row>[], row: Row): string {
+  const cells = defaultColumns(columns).map((column) => cellText(column, row, renderer))
+  return `${cells.join(', ')}\n`
+}

@@ -5,10 +5,16 @@ import { type Change, isEncodedEvent, KeyValueView } from '../../../protocol/etc
 import { previewBytes, type ValueChange, type ValueComparer } from '../changes/value-change.js'
 import { eventName, progressRevision } from '../formats/response-text.js'
 import type { ResultOf } from '../result.js'
-import { defaultColumns } from '../selection/select-rows.js'
 import { maxCellLength } from '../text/display-text.js'
 import { humanSize, zeroPaddedId } from '../text/numbers.js'
-import { type Column, columnOfPart, idKind, renderStoredValue, requestedColumn } from './column.js'
+import {
+  type Column,
+  columnOfPart,
+  idKind,
+  renderStoredValue,
+  requestedColumn,
+  toRowObject,
+} from './column.js'
 import { type Decode, parseInteger, type Value } from './value.js'
 
 /** The options that determine how stored values are printed. */
@@ -94,9 +100,7 @@ export function toKeyValueObject(
   kv: KeyValue,
   settings: KeyValueSettings,
 ): Readonly<Record<string, Value>> {
-  const row = toKeyValueRow(kv)
-  const columns = defaultColumns(keyValueColumns(settings))
-  return Object.fromEntries(columns.map(({ name, value }) => [name, value(row)]))
+  return toRowObject(keyValueColumns(settings), toKeyValueRow(kv))
 }
 
 /** A watch event or progress notification as a row. */

@@ -1,4 +1,4 @@
-// This module defines the columns of `member list`, which match those of etcdctl.
+// This module defines the columns of `member list`. The default columns match those of etcdctl.
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import { booleanKind, type Column, idKind, listKind } from './column.js'
@@ -25,7 +25,17 @@ export const memberColumns: readonly Column<Member>[] = [
     fit: { defaultCell: 'false' },
     value: ({ isLearner }) => isLearner,
   },
+  // The distinct hosts of the peer and client URLs, without scheme and port.
+  {
+    name: 'hosts',
+    kind: listKind,
+    isNamedOnly: true,
+    value: ({ peerURLs, clientURLs }) => [...new Set([...peerURLs, ...clientURLs].map(hostOf))],
+  },
 ]
+
+const hostOf = (url: string): string =>
+  url.replace(/^\w+:\/\/|:\d+\/?$/g, '').replace(/^\[(.*)\]$/, '$1')
 
 function urlsColumn(
   name: string,

@@ -10,7 +10,6 @@ import type {
   AlarmMember,
   AuthRoleGetResponse,
   LeaseTimeToLiveResponse,
-  Member,
 } from '../../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import { isOpenEnd } from '../../../protocol/etcd/key-order.js'
@@ -142,7 +141,7 @@ const definitions: {
   [K in Exclude<RowResultKind, SingleRowKind>]: TableDefinition<ResultOf<K>, unknown>
 } = {
   memberList: table({
-    columns: () => [...memberColumns, hostsColumn],
+    columns: () => memberColumns,
     rows: ({ response }) => response.members,
     withRows: (result, members) => withResponse(result, { members }),
   }),
@@ -225,17 +224,6 @@ const definitions: {
     rows: ({ user, response }) => [{ user, roles: response.roles }],
   }),
 }
-
-/** The distinct hosts of a member's peer and client URLs, without scheme and port. */
-const hostsColumn: Column<Member> = {
-  name: 'hosts',
-  kind: listKind,
-  isNamedOnly: true,
-  value: ({ peerURLs, clientURLs }) => [...new Set([...peerURLs, ...clientURLs].map(hostOf))],
-}
-
-const hostOf = (url: string): string =>
-  url.replace(/^\w+:\/\/|:\d+\/?$/g, '').replace(/^\[(.*)\]$/, '$1')
 
 export const healthColumns: readonly Column<EndpointHealth>[] = [
   endpointColumn,
@@ -339,7 +327,7 @@ function leaseListColumns({
     leaseIdColumn,
     ...columns.map((column) => ({
       ...columnOfPart(column, ({ detail }: LeaseRow) => detail),
-      isNamedOnly: !showsDetails || column.name === 'grantedTtl',
+      isNamedOnly: column.isNamedOnly || !showsDetails || column.name === 'grantedTtl',
     })),
   ]
 }

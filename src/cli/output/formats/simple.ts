@@ -29,7 +29,6 @@ import type {
   ResultKind,
   ResultOf,
 } from '../result.js'
-import { defaultColumns } from '../selection/select-rows.js'
 import { noPaint, type Paint, renderSpans, type Span } from '../text/colors.js'
 import { spacePaddedId, zeroPaddedId } from '../text/numbers.js'
 import { formatRangeChunks, keyValuesOf } from './raw-range-simple.js'
@@ -144,8 +143,7 @@ const resultWriters: { [K in TextKind]: (out: OutputBuffer, result: ResultOf<K>)
   memberRemove: (out, result) => out.text(formatMemberChange(result, 'removed from')),
   memberUpdate: (out, result) => out.text(formatMemberChange(result, 'updated in')),
   memberPromote: (out, result) => out.text(formatMemberChange(result, 'promoted in')),
-  endpointStatus: (out, result) =>
-    writeRows(out, defaultColumns(statusColumnsOf(result)), result.rows),
+  endpointStatus: (out, result) => writeRows(out, statusColumnsOf(result), result.rows),
   endpointHashKv: (out, result) => writeRows(out, hashKvColumns, result.rows),
   moveLeader: (out, { fromId, toId }) =>
     out.text(`Leadership transferred from ${hexId(fromId)} to ${hexId(toId)}\n`),

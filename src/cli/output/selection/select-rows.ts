@@ -1,7 +1,7 @@
 // This module applies --columns and --where to the columns that a command offers. Every format that
 // prints rows uses it. Conditions and the fields of values need more code, which is loaded lazily
 // as a `RowQuery`.
-import { type Column, columnTitle, type RowFilter } from '../columns/column.js'
+import { type Column, columnTitle, defaultColumns, type RowFilter } from '../columns/column.js'
 import { type FormatSettings, UnsupportedFormatError } from '../result.js'
 
 export interface RowSelection<Row> extends Pick<RowFilter<Row>, 'matches' | 'describeMismatch'> {
@@ -49,9 +49,6 @@ const noFilter: RowFilter<unknown> = {
   matches: () => true,
   describeMismatch: () => undefined,
 }
-
-export const defaultColumns = <Row>(columns: readonly Column<Row>[]): readonly Column<Row>[] =>
-  columns.filter(({ isNamedOnly }) => !isNamedOnly)
 
 const hasColumn = (columns: readonly Column<never>[], wanted: string): boolean =>
   columns.some(({ name }) => name === wanted || name.startsWith(`${wanted}.`))
