@@ -9,5 +9,6 @@ import { commandsPage } from './commands.js'
 test('the command reference is up to date (npm run manual)', async () => {
   const file = path.join(import.meta.dirname, '../../docs/reference/commands.md')
   const text = readFileSync(file, 'utf8')
-  expect(await commandsPage(text)).toBe(text)
+  const advice = 'after a change of a command, run `npm run build && npm run manual -- COMMAND`'
+  expect(await commandsPage(text), advice).toBe(text)
 })

@@ -1,7 +1,8 @@
 // Reads the examples of a page of the manual, and compares their output with the page.
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect } from 'vitest'
+import { expectGolden } from '../support/runner/golden.js'
 import { findExamples, replaceTranscripts } from './examples.js'
 import { maskVariableParts } from './transcript.js'
 
@@ -25,10 +26,10 @@ export function compareOrUpdate(page: string, printed: readonly string[]): void 
   expect(setupOutput.join(''), `the set-up of ${page}`).not.toMatch(/^Error: /m)
   const actual = documented.map((shown, index) => shown && printed[index])
   const masked = (text: string | undefined) => text && maskVariableParts(text)
-  if (process.env.UPDATE_GOLDEN) {
-    const changed = actual.map((text, index) =>
-      masked(text) === masked(documented[index]) ? undefined : text,
-    )
-    writeFileSync(path.join(root, page), replaceTranscripts(textOf(page), changed))
-  } else expect(actual.map(masked), page).toEqual(documented.map(masked))
+  expect(printed, `the outputs of the examples of ${page}`).toHaveLength(documented.length)
+  // An example that differs only in its variable parts, such as IDs, keeps its recorded text.
+  const changed = actual.map((text, index) =>
+    masked(text) === masked(documented[index]) ? undefined : text,
+  )
+  expectGolden(replaceTranscripts(textOf(page), changed), path.join(root, page))
 }

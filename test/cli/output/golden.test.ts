@@ -2,7 +2,7 @@
 // fixtures/golden/output/KIND.txt. UPDATE_GOLDEN=1 rewrites the files; review each changed line
 // before committing it.
 
-import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import path from 'node:path'
 import { expect, test } from 'vitest'
@@ -10,10 +10,10 @@ import { loadFormat } from '../../../src/cli/output/format.js'
 import { type FormatName, formatNames, type Result } from '../../../src/cli/output/result.js'
 import { noPaint, renderSpans } from '../../../src/cli/output/text/colors.js'
 import { checkout } from '../../support/programs/program.js'
+import { expectGolden } from '../../support/runner/golden.js'
 import { samples } from './samples.js'
 
 const folder = new URL('../../../fixtures/golden/output/', import.meta.url)
-const isUpdate = process.env.UPDATE_GOLDEN === '1'
 
 type LoadFormat = typeof loadFormat
 
@@ -72,15 +72,15 @@ async function goldenText(load: LoadFormat, kind: string): Promise<string> {
 }
 
 test.each(Object.keys(samples))('%s matches its golden file', async (kind) => {
-  const file = new URL(`${kind}.txt`, folder)
-  const text = await goldenText(loadFormat, kind)
-  if (isUpdate) writeFileSync(file, text)
-  expect(existsSync(file) ? readFileSync(file, 'utf8') : '').toBe(text)
+  expectGolden(await goldenText(loadFormat, kind), new URL(`${kind}.txt`, folder))
 })
 
 test.each(Object.keys(samples))('%s matches its golden file in the build', async (kind) => {
   const expected = readFileSync(new URL(`${kind}.txt`, folder), 'utf8')
-  expect(await goldenText(builtFormatFor(), kind)).toBe(expected)
+  expect(
+    await goldenText(builtFormatFor(), kind),
+    'the output of dist/, which `npm run build` updates',
+  ).toBe(expected)
 })
 
 test('rejects an unknown format name, and matches names exactly', async () => {

@@ -1,12 +1,9 @@
-// Runs and updates golden scripts, which have this format:
+// Runs golden scripts, which have this format:
 //
 //     # a comment
 //     command arg key=value key=(a b)
 //     ----
 //     expected output, up to the next empty line
-//
-// With UPDATE_GOLDEN=1, the expected output is replaced by the current output of the commands.
-import { readFileSync, writeFileSync } from 'node:fs'
 
 export interface Command {
   /** The line number of the command, for error messages. */
@@ -15,45 +12,26 @@ export interface Command {
   args: string[]
   /** The `key=value` arguments. `key=(a b)` is parsed as ['a', 'b']. */
   values: ReadonlyMap<string, string[]>
-  expected: string
 }
 
-export interface Outcome {
-  command: Command
-  printed: string
-}
-
-/**
- * Runs every command of a script. The caller compares the printed output with the expected output.
- */
-export function runScript(path: string, run: (command: Command) => string[]): Outcome[] {
-  const lines = readFileSync(path, 'utf8').split('\n')
-  const outcomes: Outcome[] = []
+/** Runs every command of a script, and returns the script with the output that they printed. */
+export function runScript(script: string, run: (command: Command) => string[]): string {
+  const lines = script.split('\n')
   const rewritten: string[] = []
   for (let at = 0; at < lines.length; at++) {
     const text = lines[at] ?? ''
     rewritten.push(text)
     if (text === '' || text.startsWith('#')) continue
-    const expected: string[] = []
     const line = at + 1
-    if (lines[at + 1] !== '----') throw new Error(`${path}:${line}: no ---- after the command`)
-    for (at += 2; at < lines.length && lines[at] !== ''; at++) expected.push(lines[at] ?? '')
-    const command = { ...parseCommand(text), line, expected: expected.join('\n') }
-    const printed = run(command).join('\n') || 'ok'
-    outcomes.push({ command, printed })
+    if (lines[at + 1] !== '----') throw new Error(`line ${line}: no ---- after the command`)
+    while (at < lines.length && lines[at] !== '') at++
+    const printed = run({ ...parseCommand(text), line }).join('\n') || 'ok'
     rewritten.push('----', printed, '')
   }
-  if (process.env.UPDATE_GOLDEN === '1') {
-    writeFileSync(path, `${rewritten.join('\n').trimEnd()}\n`)
-    return outcomes.map(({ command, printed }) => ({
-      command: { ...command, expected: printed },
-      printed,
-    }))
-  }
-  return outcomes
+  return `${rewritten.join('\n').trimEnd()}\n`
 }
 
-function parseCommand(text: string): Omit<Command, 'line' | 'expected'> {
+function parseCommand(text: string): Omit<Command, 'line'> {
   const tokens: string[] = []
   const values = new Map<string, string[]>()
   for (const [part] of text.matchAll(/[^\s=]+=\([^)]*\)|\S+/g)) {

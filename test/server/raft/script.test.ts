@@ -1,7 +1,7 @@
 // Runs every golden script in fixtures/raft. UPDATE_GOLDEN=1 rewrites their expected output.
-import { readdirSync } from 'node:fs'
-import { fileURLToPath } from 'node:url'
-import { expect, test } from 'vitest'
+import { readdirSync, readFileSync } from 'node:fs'
+import { test } from 'vitest'
+import { expectGolden } from '../../support/runner/golden.js'
 import { runScript } from './datadriven.js'
 import { ScriptCluster } from './script-cluster.js'
 
@@ -10,9 +10,8 @@ const folder = new URL('../../../fixtures/raft/', import.meta.url)
 for (const name of readdirSync(folder).filter((file) => file.endsWith('.txt'))) {
   test(`script ${name}`, () => {
     const cluster = new ScriptCluster()
-    const path = fileURLToPath(new URL(name, folder))
-    for (const { command, printed } of runScript(path, (each) => cluster.run(each))) {
-      expect(printed, `${name}:${command.line}`).toBe(command.expected)
-    }
+    const file = new URL(name, folder)
+    const actual = runScript(readFileSync(file, 'utf8'), (command) => cluster.run(command))
+    expectGolden(actual, file)
   })
 }

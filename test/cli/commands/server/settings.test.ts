@@ -1,6 +1,6 @@
 // Tests that the list of server settings covers every etcd release and matches the manual.
 // UPDATE_GOLDEN=1 regenerates the page of the manual.
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { parseConfigFile } from '../../../../src/cli/commands/server/config-file.js'
 import {
@@ -15,6 +15,7 @@ import {
   helpPlaceholder,
 } from '../../../../src/cli/commands/server/setting-values.js'
 import { settingGroups, settings } from '../../../../src/server/settings.js'
+import { expectGolden } from '../../../support/runner/golden.js'
 
 const file = (name: string): URL => new URL(`../../../../${name}`, import.meta.url)
 const readFixtureList = (list: string): string[] =>
@@ -43,10 +44,7 @@ describe.each(['3.5', '3.6', '3.7'])('the settings of etcd %s', (release) => {
 const allNames = ({ flag, former = [] }: SettingDescription): string[] => [flag, ...former]
 
 test('the settings tables in the manual are up to date', () => {
-  const page = file('docs/reference/server-flags.md')
-  const text = pageText()
-  if (process.env.UPDATE_GOLDEN === '1') writeFileSync(page, text)
-  expect(readFileSync(page, 'utf8')).toBe(text)
+  expectGolden(pageText(), file('docs/reference/server-flags.md'))
 })
 
 const zeroIsDefault = Object.values(settings)

@@ -2,7 +2,6 @@
 // fixtures/browse/SIZE.txt. UPDATE_GOLDEN=1 rewrites the files; review each before committing it.
 // The data comes from a running server, and a screen is captured once all its requests have
 // completed.
-import { readFileSync, writeFileSync } from 'node:fs'
 import { PassThrough } from 'node:stream'
 import { expect, test } from 'vitest'
 import { loadPaint, noPaint } from '../../../../src/cli/output/text/colors.js'
@@ -16,6 +15,7 @@ import { Terminal } from '../../../../src/cli/ui/terminal/terminal.js'
 import { update } from '../../../../src/cli/ui/terminal/update.js'
 import { renderFrame } from '../../../../src/cli/ui/terminal/view.js'
 import { tsctl } from '../../../conformance/tools.js'
+import { expectGolden } from '../../../support/runner/golden.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { startWebUiServer, type WebUiServer } from '../../../support/servers/web-ui-server.js'
@@ -99,8 +99,6 @@ test('every screen matches its golden file, with and without color', async () =>
       if (coloredSizes.includes(size)) expect(renderScreen(state, true)).toBe(text)
       screens.push(`--- ${name}\n${text.replaceAll(server.endpoint, 'localhost:2379')}\n`)
     }
-    const file = new URL(`${size.columns}x${size.rows}.txt`, folder)
-    if (process.env.UPDATE_GOLDEN === '1') writeFileSync(file, screens.join(''))
-    expect(screens.join('')).toBe(readFileSync(file, 'utf8'))
+    expectGolden(screens.join(''), new URL(`${size.columns}x${size.rows}.txt`, folder))
   }
 })
