@@ -3,6 +3,7 @@
 //   cli/fast-path.cjs   runs the simplest commands without the full CLI
 //   cli/main.cjs        the full CLI, split into a chunk at every `import()`
 //   cli/cache-VERSION/  V8's code caches for those files, valid for the Node that ran the build
+//   chunk-modules.json  the source files in each chunk, for the tests; it is not published
 //   page.cjs            the web UI, for running the CLI from its source
 //   index.js, ...       the entry points that programs import
 //
@@ -64,11 +65,23 @@ async function bundleForNode(input, codeSplitting) {
   // bin/chunk-loader.js reads a chunk as Latin-1, which would silently change any other character.
   const notAscii = chunks.find(({ code }) => !isAscii(Buffer.from(code)))
   if (notAscii !== undefined) throw new Error(`${notAscii.fileName} is not ASCII`)
+  return chunks
 }
 
-function bundle() {
+function writeChunkModules(chunks) {
+  const fromRoot = (file) => path.relative(root, file).replaceAll(path.sep, '/')
+  // The modules that plugins generate have no path.
+  const entries = chunks.map(({ fileName, moduleIds }) => [
+    fileName,
+    moduleIds.filter(path.isAbsolute).map(fromRoot),
+  ])
+  const text = JSON.stringify(Object.fromEntries(entries), undefined, 2)
+  fs.writeFileSync(path.join(staging, 'chunk-modules.json'), text)
+}
+
+async function bundle() {
   const fastPath = 'src/cli/fast-path/start.ts'
-  return Promise.all([
+  const [cliChunks, fastPathChunks] = await Promise.all([
     bundleForNode({ main: 'src/cli/main.ts' }, { groups: cliGroups() }),
     bundleForNode({ 'fast-path': fastPath }, { groups: fastPathGroups(fastPath) }),
     writePage(path.join(staging, 'page.cjs')),
@@ -78,6 +91,7 @@ function bundle() {
       cjs: { ...commonJs, ...importMetaUrl },
     }),
   ])
+  writeChunkModules([...cliChunks, ...fastPathChunks])
 }
 
 /** V8's flags in NODE_OPTIONS, such as a heap limit, would make the caches invalid without them. */

@@ -1,13 +1,17 @@
 // These tests keep the start of the built command fast without measuring time: V8 must accept the
-// code caches, and a command may load only so much code.
+// code caches, and a short command must not load the large parts that it does not use.
 import { execFile, spawnSync } from 'node:child_process'
-import { cpSync, mkdtempSync, rmSync } from 'node:fs'
+import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { checkout } from '../support/programs/program.js'
-import { recordChunks, withoutAcceptedCache } from '../support/programs/recorded-start.js'
+import {
+  type LoadedChunk,
+  recordChunks,
+  withoutAcceptedCache,
+} from '../support/programs/recorded-start.js'
 import { startEmbedded } from '../support/servers/embedded.js'
 
 const script = path.join(checkout, 'bin/tsctl.js')
@@ -19,43 +23,91 @@ beforeAll(async () => {
 })
 afterAll(() => server[Symbol.asyncDispose]())
 
-/**
- * The most code that each command may load, in kilobytes and in files. Both are a little above
- * what it needs. Each 30 kB, and each three files, add a millisecond. If a command exceeds its
- * budget, load the new code with `import()` where it is needed.
- */
-const budgets: readonly [command: string, kilobytes: number, files: number][] = [
-  ['version', 327, 5],
-  ['get k --prefix', 355, 7],
-  ['get k -w json', 366, 9],
-  ['put k v --prev-kv', 347, 7],
-  ['del other --prefix', 346, 7],
-  ['watch k --rev=1 --count=1', 385, 15],
-  ['lease grant 60', 342, 7],
-  ['role list', 359, 8],
-  ['endpoint health', 349, 8],
-  ['member list -w table', 423, 12],
-  ['endpoint status -w table', 406, 11],
-  ['ls', 369, 17],
+/** The source files in each chunk of the build. */
+const modulesByChunk: Record<string, string[]> = JSON.parse(
+  readFileSync(path.join(checkout, 'dist/chunk-modules.json'), 'utf8'),
+)
+
+/** No short command may load a module whose path begins with one of these. */
+const lazyModules = [
+  ...['src/server/', 'src/storage/', 'src/sdk/', 'src/protocol/grpc/server/'],
+  ...['src/data/backup/', 'src/data/snapshot/', 'src/data/mirror/', 'src/data/kubernetes/'],
+  ...['src/data/keyspace/plans/', 'src/data/keyspace/import/', 'src/data/keyspace/export/'],
+  ...['src/connection/diagnosis/', 'src/connection/concurrency/'],
+  ...['src/cli/ui/', 'src/cli/framework/manual/', 'src/cli/framework/completion/'],
+  ...['node_modules/@aws-sdk/', 'node_modules/@smithy/', 'node_modules/@noble/'],
+  ...['node_modules/yaml/', 'node_modules/diff/', 'node_modules/yauzl/'],
+  ...['node_modules/chalk/', 'node_modules/ora/', 'node_modules/cross-spawn/'],
+  ...['node_modules/ws/', 'node_modules/socks/', 'node_modules/https-proxy-agent/'],
 ]
 
-test.each(budgets)('`%s` loads at most %i kB in %i files, all cached', async (line, kB, files) => {
-  const chunks = await recordChunks(script, line.split(' '), server)
+/** Only a command that prints a table may load these. */
+const tableModules = ['src/cli/output/tables/', 'node_modules/cli-table3/']
+
+/** The fast path must not load these either. */
+const fullCliModules = [
+  'src/cli/commands/',
+  'src/connection/',
+  'src/protocol/etcd/gen/',
+  'node_modules/',
+]
+
+/**
+ * The ceilings catch large code that the lists do not name. Each is about 15% above the largest
+ * command of its kind. Loading 30 kB takes about a millisecond.
+ */
+const loadedBytesMax = { fastPath: 38_500, fullCli: 485_000 }
+
+function expectFastStart(
+  chunks: readonly LoadedChunk[],
+  { forbidden, bytesMax }: { forbidden: readonly string[]; bytesMax: number },
+): void {
+  const advice = 'load code with import() where it is needed; see dist/chunk-modules.json'
+  const unwanted = chunks
+    .flatMap(({ chunk }) => modulesByChunk[chunk] ?? expect.unreachable(`${chunk} is unknown`))
+    .filter((file) => forbidden.some((prefix) => file.startsWith(prefix)))
   const loadedBytes = chunks.reduce((sum, { sourceBytes }) => sum + sourceBytes, 0)
-  expect(chunks.map(({ chunk }) => chunk)).toContain('main.cjs')
+  expect.soft(unwanted, advice).toEqual([])
+  expect.soft(loadedBytes, advice).toBeLessThanOrEqual(bytesMax)
   expect.soft(withoutAcceptedCache(chunks)).toEqual([])
-  expect.soft(loadedBytes).toBeLessThanOrEqual(kB * 1000)
-  expect.soft(chunks.length).toBeLessThanOrEqual(files)
+}
+
+test('every forbidden path matches a module of the build', () => {
+  const files = Object.values(modulesByChunk).flat()
+  const unmatched = [...lazyModules, ...tableModules, ...fullCliModules].filter(
+    (prefix) => !files.some((file) => file.startsWith(prefix)),
+  )
+  expect(unmatched).toEqual([])
 })
 
-test('the fast path loads at most 34 kB, all cached', async () => {
+test.each([
+  'version',
+  'get k --prefix',
+  'get k -w json',
+  'put k v --prev-kv',
+  'del other --prefix',
+  'watch k --rev=1 --count=1',
+  'lease grant 60',
+  'role list',
+  'endpoint health',
+  'member list -w table',
+  'endpoint status -w table',
+  'ls',
+])('`%s` loads no large unused code, and uses the caches', async (line) => {
+  const chunks = await recordChunks(script, line.split(' '), server)
+  expect(chunks.map(({ chunk }) => chunk)).toContain('main.cjs')
+  const forbidden = line.endsWith('-w table') ? lazyModules : [...lazyModules, ...tableModules]
+  expectFastStart(chunks, { forbidden, bytesMax: loadedBytesMax.fullCli })
+})
+
+test('the fast path does not load the full CLI, and uses the caches', async () => {
   const chunks = await recordChunks(script, ['get', 'k', `--endpoints=${server.endpoint}`])
   // On a busy machine, the fast path may time out and load the full CLI afterwards.
   const fullCliIndex = chunks.findIndex(({ chunk }) => chunk === 'main.cjs')
   const fastChunks = fullCliIndex < 0 ? chunks : chunks.slice(0, fullCliIndex)
   expect(fastChunks[0]?.chunk).toBe('fast-path.cjs')
-  expect(withoutAcceptedCache(fastChunks)).toEqual([])
-  expect(fastChunks.reduce((sum, { sourceBytes }) => sum + sourceBytes, 0)).toBeLessThan(34_000)
+  const forbidden = [...lazyModules, ...tableModules, ...fullCliModules]
+  expectFastStart(fastChunks, { forbidden, bytesMax: loadedBytesMax.fastPath })
 })
 
 test('a command that has limited the growth of its heap still uses the caches', async () => {
