@@ -13,7 +13,7 @@ import {
   MessageType,
 } from '../../src/protocol/etcd/gen/raft.js'
 import type { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
-import { Node } from '../../src/server/node.js'
+import { Node, type NodeDeps } from '../../src/server/node.js'
 import { RequestIds } from '../../src/server/proposer.js'
 import { RawNode } from '../../src/server/raft/raw-node.js'
 import { MemoryStorage } from '../../src/server/raft/storage.js'
@@ -69,7 +69,11 @@ class NodeHarness implements AsyncDisposable {
   readonly #raft: RawNode
 
   /** `uncommitted` has the types of the entries that follow the stored commit index. */
-  constructor({ voters = [self, other, third], uncommitted = [] as EntryType[] } = {}) {
+  constructor({
+    voters = [self, other, third],
+    uncommitted = [] as EntryType[],
+    snapshots = {} as Partial<Pick<NodeDeps, 'saveSnapshot' | 'applySnapshot'>>,
+  } = {}) {
     const log = new MemoryStorage()
     const conf_state = ConfState.fromPartial({ voters })
     log.applySnapshot({ data: Buffer.alloc(0), metadata: { conf_state, index: 1, term: 1 } })
@@ -108,6 +112,7 @@ class NodeHarness implements AsyncDisposable {
       send: (messages: readonly Message[]) => void this.#sent.push(...messages),
       saveSnapshot: async () => {},
       applySnapshot: async () => {},
+      ...snapshots,
       onLeader: () => {},
       onReadOnly: () => {},
       onApplied: () => {},
@@ -414,6 +419,32 @@ test('a membership change is applied only after its commit index is durable', as
   harness.disk.waiting.shift()?.()
   await settled()
   expect(harness.applied.slice(1)).toEqual([{ index: 3, durableCommit: 3 }])
+})
+
+test('a snapshot is saved, committed in the WAL, applied and acknowledged in that order', async () => {
+  const started: string[] = []
+  let finishStep = (): void => {}
+  const step = (name: string) => () => {
+    started.push(name)
+    return new Promise<void>((resolve) => (finishStep = resolve))
+  }
+  const snapshots = { saveSnapshot: step('save'), applySnapshot: step('apply') }
+  await using harness = new NodeHarness({ snapshots })
+  const conf_state = ConfState.fromPartial({ voters: [self, other, third] })
+  const snapshot = { data: Buffer.alloc(0), metadata: { conf_state, index: 9, term: 2 } }
+  harness.receive(MessageType.MsgSnap, { snapshot })
+  const states = []
+  for (let count = 0; count < 3; count++) {
+    const responses = await harness.countSent(MessageType.MsgAppResp)
+    states.push({ started: [...started], commit: harness.disk.durableCommit, responses })
+    finishStep()
+  }
+  expect(states).toEqual([
+    { started: ['save'], commit: 0, responses: 0 },
+    { started: ['save', 'apply'], commit: 9, responses: 0 },
+    { started: ['save', 'apply'], commit: 9, responses: 1 },
+  ])
+  expect(harness.node.appliedIndex).toBe(9)
 })
 
 describe('with a full disk', () => {

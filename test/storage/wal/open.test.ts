@@ -3,9 +3,10 @@
 
 import { expect, test } from 'vitest'
 import type { Entry } from '../../../src/protocol/etcd/gen/raft.js'
-import { NoSpaceError, WalBrokenError } from '../../../src/storage/errors.js'
+import { DataDirLostError, NoSpaceError, WalBrokenError } from '../../../src/storage/errors.js'
 import { createWal, openWal, prepareWal } from '../../../src/storage/wal/open.js'
 import { readWalSnapshots } from '../../../src/storage/wal/reader.js'
+import { captureLog } from '../../support/capture-log.js'
 import {
   type Disk,
   dir,
@@ -281,6 +282,20 @@ test('a new log contains its initial records as soon as it exists', async () => 
   await opened.wal.save(undefined, [entry(3)], true)
   await opened.wal.close()
   expect(await readBack(disk)).toEqual(entries(1, 3))
+})
+
+test.each([
+  ['logs a failure of its last sync', new Error('input/output error'), 1],
+  ['does not log the loss of the data directory again', new DataDirLostError('removed'), 0],
+])('close() %s', async (_what, error, lineCount) => {
+  const disk = await emptyDisk()
+  const lines: string[] = []
+  const log = captureLog((line) => lines.push(line))
+  const wal = await createWal(dir, metadata, { ...disk.options, log })
+  await wal.save(state(0), [entry(1)], false)
+  disk.files.onSync = () => Promise.reject(error)
+  await wal.close()
+  expect(lines.filter((line) => line.includes('could not be saved'))).toHaveLength(lineCount)
 })
 
 test('a prepared log is only a temporary file until it is published', async () => {
