@@ -1,8 +1,13 @@
-// Tests when a leader compacts automatically and what it logs, using a manual clock.
+// Tests when a leader compacts automatically and what it logs, and how the compacted records are
+// removed, using a manual clock.
 import { expect, test } from 'vitest'
 import { silentLog } from '../../src/platform/log.js'
 import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
-import { startAutoCompaction } from '../../src/server/compactor.js'
+import { CompactionRemover, startAutoCompaction } from '../../src/server/compactor.js'
+import { MemberStats } from '../../src/server/metrics/member-stats.js'
+import { recordsPerStep } from '../../src/storage/mvcc/compaction.js'
+import { Store } from '../../src/storage/mvcc/store.js'
+import { timeUntil } from '../connection/pass-time.js'
 import { createManualClock } from '../support/clocks/manual-clock.js'
 
 const minute = 60_000
@@ -67,4 +72,21 @@ test('a failed compaction is logged and retried', async () => {
   await advance(35 * minute)
   expect(requestedRevisions).toEqual([100, 100, 100])
   expect(warnings).toContain('failed auto periodic compaction')
+})
+
+test('the removal of many records pauses, so that requests are served in between', async () => {
+  const store = new Store()
+  const key = Buffer.from('k')
+  for (let count = 0; count < recordsPerStep + 10; count++) {
+    const txn = store.begin()
+    txn.put(key, key, 0n)
+    txn.end()
+  }
+  store.compact(store.revision)
+  const platform = { clock: createManualClock(), log: silentLog }
+  const removal = new CompactionRemover(store, platform, new MemberStats(platform, 100)).remove()
+  await new Promise(setImmediate)
+  expect(store.canRemoveCompacted).toBe(true)
+  await timeUntil(platform.clock, removal)
+  expect(store.recordCount).toBe(1)
 })

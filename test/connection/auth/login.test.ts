@@ -2,11 +2,12 @@
 // needs it, and that a token which may be from before a restore is replaced.
 
 import { expect, test } from 'vitest'
-import { waitForLogin } from '../../../src/connection/auth/login.js'
+import { isAwaitingPassword, Login, waitForLogin } from '../../../src/connection/auth/login.js'
 import type { ConnectDeps, Connection } from '../../../src/connection/connect.js'
 // The connection loads this lazily, which would take an unknown number of turns of the event loop.
 import '../../../src/connection/auth/token-check.js'
 import { replaceCalls } from '../../../src/connection/channel/replace-calls.js'
+import { Secret } from '../../../src/platform/secret.js'
 import { AuthenticateResponse, WatchResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import type { Channel } from '../../../src/protocol/grpc/client/channel.js'
 import { createManualClock } from '../../support/clocks/manual-clock.js'
@@ -165,6 +166,37 @@ async function readAfterReconnect(server: FakeServer): Promise<string[]> {
 test('a token is replaced after a reconnect', async () => {
   await using server = await startServer('old', 'new')
   expect(await readAfterReconnect(server)).toEqual(['Authenticate', 'Range new'])
+})
+
+test('a password that has changed since the last login is reported as wrong', async () => {
+  await using server = await startServer('old', wrongPassword)
+  expect(await failure(readAfterReconnect(server))).toMatchObject({ code: 'authFailed' })
+})
+
+test('a password command has a minute to print the new password', async () => {
+  const clock = createManualClock()
+  const password = new Secret('old')
+  let isChanged = false
+  const login = new Login({
+    endpoints: [],
+    isPinned: false,
+    user: { name: 'root', password, refreshPassword: async () => ({ password }) },
+    clock,
+    shared: {},
+    async send() {
+      if (isChanged) throw status('invalidArgument', wrongPassword.details)
+      return Buffer.from(AuthenticateResponse.encode({ header: undefined, token: 't' }).finish())
+    },
+    getLossCount: () => 0,
+  })
+  await login.attemptFor()
+  isChanged = true
+  const isAwaiting = async () => isAwaitingPassword(await failure(login.attemptFor()))
+  expect(await isAwaiting()).toBe(true)
+  clock.advance(59_999)
+  expect(await isAwaiting()).toBe(true)
+  clock.advance(1)
+  expect(await isAwaiting()).toBe(false)
 })
 
 test('without a leader, a read after a reconnect uses the old token', async () => {

@@ -128,6 +128,17 @@ describe('on a cluster with administrators', () => {
   })
 })
 
+test('a permission is widened to readwrite in place, before any other is revoked', async () => {
+  const { changes: setUp } = await plan('roles: { a: [read: /old/, read: /x/] }')
+  const grants = setUp.flatMap((change) => (change.kind === 'grant' ? [change.grant] : []))
+  const state = { ...empty, roles: new Map([['a', grants]]) }
+  const { changes } = await plan('roles: { a: [readwrite: /x/] }', state)
+  expect(changes).toMatchObject([
+    { kind: 'changeGrant', before: 'read', grant: { access: 'readwrite' }, needsRevoke: false },
+    { kind: 'revoke', grant: { key: Buffer.from('/old/') } },
+  ])
+})
+
 test('the JSON Schema has exactly the fields of the parser', () => {
   const file = path.join(import.meta.dirname, '../../../schemas/access.schema.json')
   const schema = JSON.parse(readFileSync(file, 'utf8'))

@@ -344,6 +344,14 @@ test('reads, hashes and restarts match the model for any history', () => {
   )
 })
 
+test('skipped revisions count as compacted, because their changes are unknown', () => {
+  const store = new Store()
+  put(store, 'a', '1')
+  store.skipTo(10)
+  expect([store.revision, store.compactRevision]).toEqual([10, 10])
+  expect(put(store, 'a', '2')).toMatchObject({ main: 11, version: 2 })
+})
+
 test('hashing and compacting a few large records takes several steps', () => {
   const store = new Store()
   const value = 'v'.repeat(bytesPerStep / 4)

@@ -214,3 +214,12 @@ test('an export has a header with its prefix and count, rows with TTLs, and an e
   expect(lines[1]).toMatchObject({ key: 'a', value: '1', ttl: 300 })
   expect(lines[2]).toEqual({ end: 1 })
 })
+
+test('--prune refuses to replace keys with copies that repeat the prefix', async () => {
+  await etcd.put('/shop/mode', 'live')
+  const file = await writeTempFile('repeated.yaml', 'shop:\n  mode: test\n')
+  expect(await tsctl('import', file, '--to-prefix', '/shop/', '--prune', '--yes')).toMatch(
+    /^1 .*would replace \/shop\/mode with \/shop\/shop\/mode/,
+  )
+  expect(await allKeys()).toEqual(['/shop/mode=live'])
+})
