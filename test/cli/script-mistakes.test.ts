@@ -4,6 +4,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { freePorts } from '../support/network/free-ports.js'
 import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
 import { startEmbeddedCluster } from '../support/servers/embedded-cluster.js'
+import { readStoredState } from '../support/servers/stored-state.js'
 import { type ContextsFixture, withContexts } from './framework/contexts/with-contexts.js'
 import { lastLine, type RunOptions } from './framework/run.js'
 
@@ -23,15 +24,11 @@ async function outputOf(line: string, options?: RunOptions) {
 }
 
 async function expectRefusal(line: string, code: number, message: string) {
-  const readState = async () => [
-    await outputOf("get '' --prefix"),
-    await outputOf('member list'),
-    contexts.text(),
-  ]
-  const before = await readState()
+  const readState = () => [readStoredState(server), contexts.text()]
+  const before = readState()
   const result = await tsctl(line)
   expect([result.code, result.stderr]).toEqual([code, expect.stringContaining(message)])
-  expect(await readState()).toEqual(before)
+  expect(readState()).toEqual(before)
   return result
 }
 

@@ -4,6 +4,7 @@ import { mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
+import { readStoredState } from '../support/servers/stored-state.js'
 import { runWithFastPath } from './fast-path/run.js'
 import { type ContextsFixture, withContexts } from './framework/contexts/with-contexts.js'
 import { lastLine, type RunOptions } from './framework/run.js'
@@ -66,10 +67,8 @@ afterAll(async () => {
   await other[Symbol.asyncDispose]()
 })
 
-const readState = async () => [
-  await outputOf("get '' --prefix -w jsonl"),
-  await outputOf('lease list'),
-  await outputOf('user list'),
+const readState = () => [
+  readStoredState(server),
   contexts.text(),
   readdirSync(contexts.folder, { recursive: true }).sort(),
 ]
@@ -122,10 +121,10 @@ test.each([
   ['endpoint status --endpoints BOTH', 'clusters'],
   ['auth who-can read /app', 'authentication is disabled'],
 ])('`%s` fails, and changes nothing', async (line, notice) => {
-  const before = await readState()
+  const before = readState()
   const { code, stderr } = await tsctl(line, strict)
   expect([code, stderr]).toEqual([1, expect.stringContaining(notice)])
-  expect(await readState()).toEqual(before)
+  expect(readState()).toEqual(before)
 })
 
 test('the error names the switch, and what accepts the mistake', async () => {
@@ -233,8 +232,8 @@ describe.each([
   test.each(['get /app/', 'del /app/', 'put /fast @DIR/value', '--context typo get /old/a'])(
     'fails at `%s`',
     async (line) => {
-      const before = await readState()
-      expect([(await fast(line)).code, await readState()]).toEqual([1, before])
+      const before = readState()
+      expect([(await fast(line)).code, readState()]).toEqual([1, before])
     },
   )
 })

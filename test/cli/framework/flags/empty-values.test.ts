@@ -6,6 +6,7 @@ import { registry } from '../../../../src/cli/commands/registry.js'
 import { resolveCommand } from '../../../../src/cli/framework/arguments/resolve-command.js'
 import { globalFlags } from '../../../../src/cli/framework/flags/global-flags.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { readStoredState } from '../../../support/servers/stored-state.js'
 import { type ContextsFixture, connectOptionsFor, withContexts } from '../contexts/with-contexts.js'
 
 /** Valid arguments, where `x` for each of them is not. DIR is a temporary folder. */
@@ -95,12 +96,7 @@ const tsctl = (args: readonly string[]) =>
     { connection: 'real', stdin: 'password\n' },
   )
 
-async function readState() {
-  const state: unknown[] = [contexts.text(), readdirSync(contexts.folder)]
-  for (const line of ['get k -w json', 'auth export', 'member list', 'lease list'])
-    state.push(`${(await tsctl(split(line))).stdout}`)
-  return state
-}
+const readState = () => [readStoredState(server), contexts.text(), readdirSync(contexts.folder)]
 
 let initialState: unknown
 
@@ -111,7 +107,7 @@ beforeAll(async () => {
   )
   for (const line of ['put k old', 'role add x', 'user add x:x', 'snapshot save DIR/snapshot.db'])
     expect((await tsctl(split(line))).code).toBe(0)
-  initialState = await readState()
+  initialState = readState()
 })
 afterAll(async () => {
   contexts[Symbol.dispose]()
@@ -125,13 +121,11 @@ test('the search finds global flags, the flags of subcommands, and arguments', (
 })
 
 test.each(cases)('$subject is refused if it is empty', async ({ subject, argv, flag }) => {
-  const { code, stderr, dialled } = await tsctl(argv)
+  const { code, stderr } = await tsctl(argv)
   expect(code, stderr).toBeGreaterThan(0)
   if (flag === undefined || !stderr.includes(flag))
     expect(stderr).toMatch(otherRefusals[subject] ?? emptinessPattern)
-  // Most values are refused by their parser, before anything could change.
-  if (dialled.length > 0 || !stderr.includes('invalid argument'))
-    expect(await readState()).toEqual(initialState)
+  expect(readState()).toEqual(initialState)
 })
 
 test.each(globalFlags.filter(({ parse }) => parse.emptyMeaning === 'not given'))(

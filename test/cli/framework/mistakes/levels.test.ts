@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { readStoredState } from '../../../support/servers/stored-state.js'
 import { runWithFastPath } from '../../fast-path/run.js'
 import { type ContextsFixture, withContexts } from '../contexts/with-contexts.js'
 import { liveRun } from '../live-run.js'
@@ -27,23 +28,21 @@ async function outputOf(level: string, line: string, options?: RunOptions) {
   return `${stdout}`
 }
 
+let resetRevision = 0
+
 async function resetKeys() {
+  if (readStoredState(server).revision === resetRevision) return
   await outputOf('', "del '' --prefix")
   const keys = ['/app/a', '/staging/shop/v2/image', '/prod/shop/v1/image', '/jobs/2025-11']
   await outputOf('', `txn ${keys.map((key) => `--then 'put ${key} {"state":"done"}'`).join(' ')}`)
+  resetRevision = readStoredState(server).revision
 }
-
-const readState = async () => [
-  await outputOf('', "get '' --prefix -w jsonl"),
-  await outputOf('', 'role get app'),
-  await outputOf('', 'member list'),
-]
 
 async function expectRefusal(level: string, line: string, options?: RunOptions) {
   await resetKeys()
-  const before = await readState()
+  const before = readStoredState(server)
   const result = await tsctl(level, line, options)
-  expect(await readState()).toEqual(before)
+  expect(readStoredState(server)).toEqual(before)
   return `${result.code} ${result.stderr}`
 }
 
