@@ -120,8 +120,8 @@ const bans: readonly Ban[] = [
     appliesTo: (file) => isSource(file) && file.name !== 'src/protocol/grpc/server/server.ts',
   },
   { pattern: /[\w)\]]!(?=[.;,)\]}\s]|$)(?!\s*=)/, advice: 'check for undefined' },
-  { pattern: /^\s*(export\s+)?(const\s+)?enum\b/, advice: 'use an object or a union of literals' },
-  { pattern: /^\s*(export\s+)?namespace\s+[\w$.]+\s*\{/, advice: 'use a module' },
+  { pattern: /^ *(export\s+)?(const\s+)?enum\b/, advice: 'use an object or a union of literals' },
+  { pattern: /^ *(export\s+)?namespace\s+[\w$.]+\s*\{/, advice: 'use a module' },
 ]
 
 /** A bare Error is a bug, or imitates a system error by its `code`. */
@@ -139,9 +139,12 @@ function bareErrors({ name, text }: SourceFile): string[] {
 }
 
 function bannedConstructs(file: SourceFile): string[] {
-  const lines = withoutCommentsAndLiterals(file.text).split('\n')
+  const code = withoutCommentsAndLiterals(file.text)
+  const lines = code.split('\n')
+  // Searching the whole text first is much faster, because nearly every file has no match.
   return bans
     .filter(({ appliesTo }) => appliesTo?.(file) ?? true)
+    .filter(({ pattern }) => new RegExp(pattern, 'm').test(code))
     .flatMap(({ pattern, advice }) =>
       lines.flatMap((line, index) => {
         const [match] = pattern.exec(line) ?? []

@@ -64,8 +64,10 @@ const token = new RegExp(
     String.raw`"(?:[^"\\\n]|\\.)*"`,
     // A template literal may contain another one, but no deeper nesting.
     '`(?:[^`\\\\$]|\\\\[\\s\\S]|\\$(?!\\{)|\\$\\{(?:[^`{}]|`[^`]*`|\\{[^{}]*\\})*\\})*`',
-    // A slash starts a regular expression where an operand is expected.
-    String.raw`(?<=[(,=:[!&|?{};+\n]\s*|\breturn\s)\/(?:[^/\\\n[]|\\.|\[(?:[^\]\\\n]|\\.)*\])+\/\w*`,
+    // A slash starts a regular expression where an operand is expected. The lookbehind follows the
+    // slash, so that it is not tried at every character.
+    String.raw`\/(?<=(?:[(,=:[!&|?{};+\n]\s*|\breturn\s)\/)` +
+      String.raw`(?:[^/\\\n[]|\\.|\[(?:[^\]\\\n]|\\.)*\])+\/\w*`,
   ].join('|'),
   'g',
 )
@@ -73,4 +75,4 @@ const token = new RegExp(
 const blankToken = (match: string): string =>
   /^\/[/*]/.test(match) ? spaces(match) : `${match[0]}${spaces(match.slice(1, -1))}${match.at(-1)}`
 
-const spaces = (text: string): string => text.replace(/[^\n]/g, ' ')
+const spaces = (text: string): string => text.replace(/.+/g, (line) => ' '.repeat(line.length))
