@@ -4,16 +4,17 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node'
 import { compiledSource } from './test/support/runner/compiled-source.js'
 import { SummaryReporter } from './test/support/runner/summary-reporter.js'
 import { isolateTestEnvironment } from './test/support/runner/test-environment.js'
-import { listTestFiles, suffixes, suffixOf } from './test/support/runner/tiers.js'
+import { listTestFiles, tierOf, tiers, tiersOmittedBy } from './test/support/runner/tiers.mjs'
+import { selectUsing } from './test/support/runner/using.js'
 
 /**
  * Starts the files that take longest first, so that no worker is still running one after the others
- * have finished. vitest orders the files of one suffix by their size.
+ * have finished. vitest orders the files of one tier by their size.
  */
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const rank = ({ moduleId }: TestSpecification): number => suffixes.indexOf(suffixOf(moduleId))
-    return (await super.sort(files)).sort((a, b) => rank(a) - rank(b))
+    const rank = ({ moduleId }: TestSpecification): number => tiers.indexOf(tierOf(moduleId))
+    return (await super.sort(files)).sort((a, b) => rank(b) - rank(a))
   }
 }
 
@@ -21,7 +22,7 @@ isolateTestEnvironment()
 
 // Starting a process copies the page tables of the worker. With huge pages for glibc's allocator,
 // that takes a fifth of the time.
-process.env.GLIBC_TUNABLES ??= 'glibc.malloc.hugetlb=1'
+process.env.GLIBC_TUNABLES = 'glibc.malloc.hugetlb=1'
 
 /** V8's defaults suit a long-running server. A worker runs much code, and most of it briefly. */
 const workerFlags = [
@@ -44,10 +45,10 @@ const workersMax = 16
  * A core serves several workers, because tests spend much of their time waiting for a deadline, the
  * disk or another process. VITEST_MAX_WORKERS overrides the result.
  */
-function countWorkers({ perCore }: { perCore: number }): number {
+function countWorkers(): number {
   const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY)
   const byMemory = Math.floor(memoryBytes / workerMemoryBytes)
-  return Math.max(1, Math.min(Math.ceil(availableParallelism() * perCore), byMemory, workersMax))
+  return Math.max(1, Math.min(Math.ceil(availableParallelism() * 2.5), byMemory, workersMax))
 }
 
 /** Watch mode must import the source itself, so that vitest sees which tests an edit affects. */
@@ -60,18 +61,21 @@ const isSingleRun =
  */
 const timeoutMs = isSingleRun ? 300_000 : 30_000
 
-/** The mode names a tier of test/support/runner/tiers.ts. */
+/** The mode selects tiers, as test/support/runner/tiers.mjs defines. */
 export default defineConfig(({ mode }) => ({
   plugins: isSingleRun ? [compiledSource] : [],
   test: {
-    include: listTestFiles({ mode, using: process.env.USING }).map((name) => `test/${name}`),
+    include: ['test/**/*.test.ts'],
+    exclude: tiersOmittedBy(mode).map((tier) => `**/*.${tier}.test.ts`),
+    ...(process.env.USING && selectUsing(listTestFiles(mode), process.env.USING)),
+    tags: [{ name: 'etcd' }],
     env: { TEST_TIER: mode },
     setupFiles: ['test/support/s3/aws-isolation.mjs', 'test/support/runner/setup.ts'],
     pool: 'forks',
     // Without isolation, a worker reuses the modules that it has loaded. Each test must close what
     // it opens.
     isolate: false,
-    maxWorkers: countWorkers({ perCore: mode === 'unit' ? 1.5 : 2.5 }),
+    maxWorkers: countWorkers(),
     reporters: isSingleRun ? [new SummaryReporter()] : ['default'],
     execArgv: workerFlags,
     testTimeout: timeoutMs,

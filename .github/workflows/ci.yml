@@ -56,10 +56,11 @@ jobs:
           node-version: ${{ matrix.node.build }}
       - run: npm ci
       - run: npm start
-      - if: runner.os == 'macOS'
+      - if: runner.os != 'Windows'
         run: npm test
-      - if: runner.os != 'macOS'
-        run: npm run test:unit
+      - if: runner.os == 'Windows'
+        run: npx vitest run --mode quick
+        env: { USING: nothing }
       # The pinned npm does not support Node 20.5, and the smoke test installs nothing.
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:

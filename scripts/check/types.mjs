@@ -9,7 +9,7 @@ import path from 'node:path'
 import { root } from '../../packaging/options.mjs'
 
 // tsc prints paths relative to its working directory, in which links are resolved.
-const project = realpathSync(process.argv[2] ?? path.join(root, 'tsconfig.source.json'))
+const project = realpathSync(process.argv[2] ?? path.join(root, 'tsconfig.scripts.json'))
 const tsc = path.join(root, 'node_modules/typescript/bin/tsc')
 
 // tsc uses four checkers by default. They repeat part of the work, which pays only on four cores.

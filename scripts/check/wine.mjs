@@ -1,4 +1,4 @@
-// `npm run check:wine -- NODE_FOLDER` runs `npm start`, smoke-test.mjs and `npm run test:unit` with
+// `npm run check:wine -- NODE_FOLDER` runs `npm start`, smoke-test.mjs and the unit tests with
 // Windows' Node under Wine, in a fresh copy of this checkout. NODE_FOLDER contains node.exe and
 // npm.cmd. It needs a registry, for the packages that are built for Windows.
 //
@@ -22,8 +22,9 @@ const checkout = path.join(prefix, 'drive_c', 'my projects', 'tsctl')
 const outputOf = (file, ...args) => execFileSync(file, args, { cwd: root, encoding: 'utf8' }).trim()
 const env = {
   ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^npm_/i.test(name))),
-  // Wine is slow, so the tests get the longer timeout.
   CI: 'true',
+  // This selects the tests that start no process or server.
+  USING: 'nothing',
   WINEPREFIX: prefix,
   WINEDEBUG: '-all',
   WINEPATH: `Z:${nodeFolder.replaceAll('/', '\\')}`,
@@ -85,8 +86,8 @@ try {
   fillNpmCache()
   runInWine('npm start')
   runInWine('node scripts/check/smoke-test.mjs')
-  // This is `npm run test:unit`. Wine's cmd.exe leaves npm's vitest.cmd early and reports success.
-  runInWine('node node_modules/vitest/vitest.mjs run --mode unit')
+  // Wine's cmd.exe leaves npm's vitest.cmd early and reports success.
+  runInWine('node node_modules/vitest/vitest.mjs run --mode quick')
 } finally {
   // This ends only the processes of our own Wine prefix.
   spawnSync('wineserver', ['--kill'], { env })

@@ -1,10 +1,12 @@
 // This script regenerates docs/reference/commands.md, either in full (`npm run manual`) or for some
-// commands (`npm run manual -- get put`). It needs a build, because it runs the examples.
+// commands (`npm run manual -- get put`). It builds first, because it runs the examples.
 import '../../test/support/s3/aws-isolation.mjs'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
+import { ensureBuilt } from '../../packaging/prepare.mjs'
 import { commandsPage } from '../../test/docs/commands.js'
 
+ensureBuilt()
 const file = path.join(import.meta.dirname, '../../docs/reference/commands.md')
 const existingText = existsSync(file) ? readFileSync(file, 'utf8') : ''
 const commandNames = process.argv.slice(2)

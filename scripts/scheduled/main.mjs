@@ -1,4 +1,4 @@
-// This script runs the checks that take too long for `npm test`. It continues after a failed step,
+// This script runs the checks that take too long for CI. It continues after a failed step,
 // ends with a table, and exits with 1 if a step failed. .github/workflows/scheduled.yml runs it.
 //
 //     npm run test:scheduled -- [--short] [--seed N] [--servers FOLDER] [STEP...]

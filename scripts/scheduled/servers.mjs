@@ -1,7 +1,7 @@
 // This module builds the releases of etcd and kine that CI and the scheduled run test against.
 //
 // Servers that are already in the folder, as 3.6.18/etcd, etcdctl and etcdutl or kine-0.17.6/kine,
-// are used as they are, and KINE can name a kine elsewhere.
+// are used as they are.
 import { spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
@@ -34,13 +34,12 @@ export function ensureEtcd(serversDir, release) {
   })
 }
 
-/** Returns the path of kine, which it builds if necessary. Its SQLite needs a C compiler. */
+/** Returns the folder with kine, which it builds if necessary. Its SQLite needs a C compiler. */
 export function ensureKine(serversDir) {
-  const dir = ensureFolder(path.join(serversDir, `kine-${kineRelease}`), (workDir, binDir) => {
+  return ensureFolder(path.join(serversDir, `kine-${kineRelease}`), (workDir, binDir) => {
     const env = { GOBIN: binDir, CGO_ENABLED: '1' }
     runGo(['install', `github.com/k3s-io/kine@v${kineRelease}`], { cwd: workDir, env })
   })
-  return path.join(dir, 'kine')
 }
 
 /** Builds beside `dir` and then renames, so that an interrupted build is not taken as complete. */

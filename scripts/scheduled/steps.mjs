@@ -71,9 +71,7 @@ export function defineSteps({ seed, isShort, serversDir }) {
     },
     {
       name: 'kine',
-      prepare: () => [
-        vitest([], { USING: 'kine', KINE: process.env.KINE ?? ensureKine(serversDir) }),
-      ],
+      prepare: () => [{ ...vitest([], { USING: 'kine' }), programsDir: ensureKine(serversDir) }],
     },
     { name: 'drills', prepare: () => sized([newest], minors).flatMap(drills) },
     {

@@ -80,6 +80,19 @@ for (const [name, tool, serve] of selected) {
       expect(await runAs('user0:123', 'role', 'get', 'role0')).toMatchObject(ok(expectedOutput))
     })
 
+    test('revokes access, and deletes the user and the role', async () => {
+      const asRoot = (line: string) => runAs('root:secret', ...line.split(' '))
+      await asRoot('role revoke-permission role0 foo')
+      const denied = fails('etcdserver: permission denied')
+      expect(await runAs('user0:123', 'get', 'foo')).toMatchObject(denied)
+      await asRoot('user revoke-role user0 role0')
+      expect(await asRoot('user get user0')).toMatchObject(ok('User: user0\nRoles:\n'))
+      for (const kind of ['user', 'role']) {
+        await asRoot(`${kind} delete ${kind}0`)
+        expect(await asRoot(`${kind} list`)).toMatchObject(ok('root\n'))
+      }
+    })
+
     test('allows anonymous access after authentication is disabled', async () => {
       const off = await runAs('root:secret', 'auth', 'disable')
       expect(off).toMatchObject(ok('Authentication Disabled\n'))

@@ -6,7 +6,7 @@ import { generateKeyPairSync } from 'node:crypto'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { beforeEach, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { Permission_Type as Type } from '../../src/protocol/etcd/gen/auth.js'
 import { type Fields, type Method, TokenClient } from '../server/token-client.js'
 import { repetitions } from '../support/runner/repetitions.js'
@@ -18,7 +18,7 @@ import {
 } from '../support/servers/cluster.js'
 import { startCluster } from '../support/servers/embedded-cluster.js'
 import { isEtcdSince } from '../support/servers/etcd-version.js'
-import { etcdSkipReason, skipsEtcd } from '../support/servers/real-etcd.js'
+import { needsEtcdIf } from '../support/servers/real-etcd.js'
 
 const flags = [
   ...['--heartbeat-interval=50', '--election-timeout=1000', '--bcrypt-cost=4'],
@@ -143,9 +143,12 @@ async function startThree(program: Program, extraFlags: readonly string[] = []) 
 type Three = readonly [ClusterMember, ClusterMember, ClusterMember]
 const all = <T>(outcome: T): T[] => [outcome, outcome, outcome]
 
-describe.concurrent.each(programs)('authentication on three members of %s', (program) => {
-  beforeEach(({ skip }) => skip(program === 'etcd' && skipsEtcd, etcdSkipReason))
+for (const program of programs) {
+  const title = `authentication on three members of ${program}`
+  describe.concurrent(title, needsEtcdIf(program === 'etcd'), () => defineTests(program))
+}
 
+function defineTests(program: Program) {
   test('a token is valid on every member until that member restarts', async () => {
     await using cluster = await startThree(program)
     await using users = new AuthClients(cluster)
@@ -247,7 +250,7 @@ describe.concurrent.each(programs)('authentication on three members of %s', (pro
       expect(await callLearner(method, fields, ann)).toBe(notForLearners[program])
     }
   })
-})
+}
 
 test.concurrent('a JWT survives a member restart and is valid until the auth store changes', async () => {
   const dir = await mkdtemp(path.join(tmpdir(), 'cluster-jwt-'))

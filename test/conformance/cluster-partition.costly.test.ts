@@ -24,7 +24,7 @@ import {
 } from '../support/servers/cluster.js'
 import { put, readValue } from '../support/servers/cluster-calls.js'
 import { isEtcdSince } from '../support/servers/etcd-version.js'
-import { etcdSkipReason, skipsEtcd } from '../support/servers/real-etcd.js'
+import { needsEtcdIf } from '../support/servers/real-etcd.js'
 
 const flags = ['--heartbeat-interval=50', '--election-timeout=500']
 const reason = namespacesSkipReason()
@@ -84,10 +84,9 @@ type KvMethod = 'Put' | 'Range'
 const key = Buffer.from('k')
 
 describe.concurrent('a partition', skipWhen(reason !== undefined, reason ?? ''), () => {
-  test.for<Program>(['tsctl', 'etcd'])(
-    'isolates the leader of %s while the majority keeps serving',
-    async (program, { skip }) => {
-      skip(program === 'etcd' && skipsEtcd, etcdSkipReason)
+  for (const program of ['tsctl', 'etcd'] as const) {
+    const title = `isolates the leader of ${program} while the majority keeps serving`
+    test(title, needsEtcdIf(program === 'etcd'), async () => {
       const dir = await mkdtemp(path.join(tmpdir(), 'partition-'))
       using machines = startMachines(3)
       try {
@@ -120,6 +119,6 @@ describe.concurrent('a partition', skipWhen(reason !== undefined, reason ?? ''),
       } finally {
         await rm(dir, { recursive: true, force: true })
       }
-    },
-  )
+    })
+  }
 })

@@ -85,7 +85,7 @@ async function openSide(server: AsyncDisposable & { readonly endpoint: string })
 describeWithKine('on kine', () => {
   let kine: Awaited<ReturnType<typeof openSide>>
   let etcd: typeof kine
-  /** KINE may name an older release, which may also refuse a range that is not a directory. */
+  /** The PATH may have an older release, which may also refuse a range that is not a directory. */
   let hasKeyRanges: boolean | undefined
 
   beforeAll(async () => {

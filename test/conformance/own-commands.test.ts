@@ -1,14 +1,18 @@
-// Runs every command that etcdctl lacks once against the installed etcd, which may have fewer
-// RPCs than the bundled server.
+// Runs every command that etcdctl lacks once against the bundled server, and once against the
+// installed etcd, which may have fewer RPCs.
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { registry } from '../../src/cli/commands/registry.js'
 import { liveRun } from '../cli/framework/live-run.js'
 import { run } from '../cli/framework/run.js'
-import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
+import { ignoreStalls } from '../support/clocks/stalls.js'
+import { startEmbedded } from '../support/servers/embedded.js'
+import { describeWithEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
 import { startWebUiServer } from '../support/servers/web-ui-server.js'
+
+ignoreStalls()
 
 /** The command lines in the order in which they run, with a part of their output. */
 const commands: readonly [line: string, output: string][] = [
@@ -27,6 +31,7 @@ const commands: readonly [line: string, output: string][] = [
   ['find copied --deleted', 'copied/a'],
   ['rollback copied --deleted', '1 written'],
   ['env app -- true', ''],
+  ['run -- true', ''],
   ['status', 'healthy'],
   ['doctor', 'ok'],
   ['top --for 100ms', 'default leader'],
@@ -45,14 +50,13 @@ const commands: readonly [line: string, output: string][] = [
 const omitted: Readonly<Record<string, string>> = {
   'backup follow': 'it runs before the table',
   'mirror follow': 'it runs before the table',
-  'auth import': 'test/cli/commands/auth/import.test.ts runs it on etcd',
+  'auth import': 'it has its own test below',
   'auth token': 'it has its own test below',
   ui: 'it has its own test below',
-  browse: 'it needs a terminal, and makes the same calls as ui',
-  'member replace': 'test/cli/commands/member/replace.slow.test.ts runs it on an etcd cluster',
+  browse: 'it has its own test below',
+  'member replace': 'test/cli/commands/member/replace.test.ts runs it on an etcd cluster',
   context: 'it contacts no server',
   server: 'it is a server',
-  run: 'it starts its own server',
 }
 
 test('every command of our own is listed', async () => {
@@ -69,24 +73,29 @@ test('every command of our own is listed', async () => {
   expect(names.filter((name) => !(name in omitted) && !isRun(name))).toEqual([])
 })
 
-describeWithEtcd('on etcd', () => {
-  let etcd: RealEtcd
+type Server = AsyncDisposable & { endpoint: string }
+
+describe('on the bundled server', () => defineTests(() => startEmbedded({ storage: 'memory' })))
+describeWithEtcd('on etcd', () => defineTests(startRealEtcd))
+
+function defineTests(startServer: () => Promise<Server>) {
+  let server: Server
   let folder: string
   const env = () => ({
-    ETCDCTL_ENDPOINTS: etcd.endpoint,
+    ETCDCTL_ENDPOINTS: server.endpoint,
     EDITOR: 'echo two >',
     PATH: process.env.PATH ?? '',
   })
-  const tsctl = (line: string) =>
+  const tsctl = (line: string, stdin = '{"a":"1"}') =>
     run(
       line
         .split(' ')
-        .map((arg) => arg.replace('FOLDER', folder).replace(/^URL$/, `http://${etcd.endpoint}`)),
-      { connection: 'real', env: env(), stdin: '{"a":"1"}' },
+        .map((arg) => arg.replace('FOLDER', folder).replace(/^URL$/, `http://${server.endpoint}`)),
+      { connection: 'real', env: env(), stdin },
     )
 
   beforeAll(async () => {
-    etcd = await startRealEtcd()
+    server = await startServer()
     folder = await mkdtemp(path.join(tmpdir(), 'own-commands-'))
     await tsctl('put app/a one')
     await tsctl('role add reader')
@@ -96,7 +105,7 @@ describeWithEtcd('on etcd', () => {
     agent.interrupt()
     expect(await agent.code, agent.stderr()).toBe(0)
     const mirror = liveRun(
-      ['mirror', 'follow', 'app', 'standby', '--to', `http://${etcd.endpoint}`],
+      ['mirror', 'follow', 'app', 'standby', '--to', `http://${server.endpoint}`],
       env(),
     )
     await mirror.waitForOutput(/following the source/)
@@ -104,21 +113,35 @@ describeWithEtcd('on etcd', () => {
     expect(await mirror.code, mirror.stderr()).toBe(0)
   })
   afterAll(async () => {
-    await etcd[Symbol.asyncDispose]()
+    await server[Symbol.asyncDispose]()
     await rm(folder, { recursive: true })
   })
 
   test('ui', async () => {
-    await using ui = await startWebUiServer(['ui', '--endpoints', etcd.endpoint])
+    await using ui = await startWebUiServer(['ui', '--endpoints', server.endpoint])
     expect(JSON.stringify(await ui.call('access', {}))).toContain('reader')
   })
 
+  test('browse', async () => {
+    const terminal = { isTerminal: true, hasScreen: true, hasKeyboard: true }
+    const screen = liveRun(['browse'], env(), terminal)
+    await screen.waitForOutput(/standby/)
+    screen.type('q')
+    expect(await screen.code).toBe(0)
+  })
+
+  test('auth import', async () => {
+    const { code, stderr } = await tsctl('auth import - --yes', 'roles: { writer: [write: log/] }')
+    expect(code, stderr).toBe(0)
+    expect(`${(await tsctl('role get writer')).stdout}`).toMatch(/KV Write:\n\t\[log\//)
+  })
+
   test('auth token', async () => {
-    await using secured = await startRealEtcd()
-    for (const line of ['user add root:pw', 'user grant-role root root', 'auth enable'])
-      await secured.etcdctl(line.split(' '))
+    await using secured = await startServer()
     const runWith = (args: string[], variables: Record<string, string>) =>
       run([...args, '--endpoints', secured.endpoint], { connection: 'real', env: variables })
+    for (const line of ['user add root:pw', 'user grant-role root root', 'auth enable'])
+      await runWith(line.split(' '), {})
     const { stdout } = await runWith(['auth', 'token'], { ETCDCTL_USER: 'root:pw' })
     const put = await runWith(['put', 'a', '1'], { ETCDCTL_AUTH_JWT_TOKEN: `${stdout}`.trim() })
     expect([put.code, put.stderr]).toEqual([0, ''])
@@ -126,7 +149,7 @@ describeWithEtcd('on etcd', () => {
   })
 
   test('history on a cluster that has never been written to', async () => {
-    await using empty = await startRealEtcd()
+    await using empty = await startServer()
     const args = ['--endpoints', empty.endpoint, 'history', 'a']
     const { code, stderr } = await run(args, { connection: 'real' })
     expect(code, stderr).toBe(0)
@@ -136,4 +159,4 @@ describeWithEtcd('on etcd', () => {
     const { code, stdout, stderr } = await tsctl(line)
     expect([code, stdout.toString()], stderr).toEqual([0, expect.stringContaining(output)])
   })
-})
+}

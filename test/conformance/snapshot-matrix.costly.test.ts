@@ -1,6 +1,6 @@
 // These tests check that snapshots are interchangeable between tools and servers. Either server
 // holds the data, either CLI saves it, both CLIs inspect the file, either CLI restores it, and
-// either server starts on the result. All sixteen combinations must give the same state. `npm test`
+// either server starts on the result. All sixteen combinations must give the same state. CI
 // runs the two in which every step changes between etcd's programs and ours.
 import { cp, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

@@ -1,15 +1,15 @@
 // These tests follow the tutorial's steps in which a lease expires, in real time.
 import { test } from 'vitest'
-import { etcdSkipReason, skipsEtcd } from '../support/servers/real-etcd.js'
+import { needsEtcdIf } from '../support/servers/real-etcd.js'
 import { etcdctl } from './tools.js'
 import { combinations, ok, realEtcd } from './tutorial-servers.js'
 
 // These tests wait for real leases, so they run at the same time. The TTLs outlast a stall of the
 // machine, and the lease that is kept alive would otherwise be the first to expire.
-test.concurrent.for(combinations)(
-  'an expired lease deletes its keys, and a lease that is kept alive does not: %s',
-  async ([, client, serve], { expect, skip }) => {
-    skip(skipsEtcd && (client === etcdctl || serve === realEtcd), etcdSkipReason)
+for (const [name, client, serve] of combinations) {
+  const title = 'an expired lease deletes its keys, and a lease that is kept alive does not'
+  const needs = needsEtcdIf(client === etcdctl || serve === realEtcd)
+  test.concurrent(`${title}: ${name}`, needs, async ({ expect }) => {
     await using server = await serve()
     const env = { ETCDCTL_ENDPOINTS: server.endpoint }
     const run = (...args: string[]) => client.run(args, env)
@@ -32,5 +32,5 @@ test.concurrent.for(combinations)(
     await run('lease', 'revoke', keptLeaseId)
     await keepAlive.waitForOutput(/expired or revoked/)
     await keepAlive.end()
-  },
-)
+  })
+}

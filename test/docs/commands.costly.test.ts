@@ -9,6 +9,6 @@ import { commandsPage } from './commands.js'
 test('the command reference is up to date (npm run manual)', async () => {
   const file = path.join(import.meta.dirname, '../../docs/reference/commands.md')
   const text = readFileSync(file, 'utf8')
-  const advice = 'after a change of a command, run `npm run build && npm run manual -- COMMAND`'
+  const advice = 'after a change of a command, run `npm run manual -- COMMAND`'
   expect(await commandsPage(text), advice).toBe(text)
 })

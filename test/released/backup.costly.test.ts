@@ -117,7 +117,7 @@ const describeWithBucket = repetitions<typeof describeWithS3>({
 
 const withBackup = releases.filter(({ folder }) => existsSync(path.join(folder, 'backup.json')))
 
-/** SEED selects the release that `npm test` checks thoroughly. */
+/** SEED selects the release that CI checks thoroughly. */
 const sampledRelease = withBackup[Number(process.env.SEED ?? 1) % withBackup.length]
 
 /** These command lines read every file of a backup, and its newest state. */

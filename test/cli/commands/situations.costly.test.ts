@@ -12,7 +12,7 @@ ignoreStalls()
 
 const quick = situations.filter(({ isQuick }) => isQuick)
 
-// doctor/database.test.ts has the findings and the remedies for a full database too.
+// doctor/database.costly.test.ts has the findings and the remedies for a full database too.
 const selected = repetitions({
   always: quick.filter(({ finding }) => finding === 'none' || finding.problem !== 'noSpace'),
   all: quick,

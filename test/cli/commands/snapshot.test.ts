@@ -279,7 +279,7 @@ const terminalWithoutDelay = {
 }
 
 test('Ctrl-C during save leaves no file', async () => {
-  await using server = await startEmbedded()
+  await using server = await startEmbedded({ storage: 'memory' })
   const value = 'v'.repeat(1_000_000)
   await using connection = await connected(server.endpoint)
   for (let index = 0; index < 40; index++) {

@@ -11,7 +11,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { binary } from '../../support/programs/program.js'
 import type { SkipOptions } from '../../support/runner/skipping.js'
 import { needsEtcdBefore } from '../../support/servers/etcd-version.js'
-import { needsEtcd } from '../../support/servers/real-etcd.js'
+import { needsEtcdIf } from '../../support/servers/real-etcd.js'
 import { type GoldenClient, needsTerminal, tsctl } from './clients.js'
 import { type Comparable, expectedComparable, toComparable } from './comparison.js'
 import { type ClientServerPair, deviations } from './deviations.js'
@@ -36,14 +36,21 @@ const groupsAtOnceMax = 4
 /** The slowest groups start first, so that none is still running alone at the end. */
 const slow = ['member', 'auth', 'endpoint', 'lock_elect', 'misc', 'watch']
 
-const quick = groups.filter((name) => !slow.includes(name))
+const fast = groups.filter((name) => !slow.includes(name))
 
-/** With the single executable every command is a process, so only the quick groups run. */
-const selectedGroups = binary === undefined ? [...slow, ...quick] : quick
+/** With the single executable every command is a process, so only the fast groups run. */
+export const allGroups = binary === undefined ? [...slow, ...fast] : fast
 
-export function describeGolden(client: GoldenClient, server: ServerKind): void {
+/** These groups test the main commands on one member, and start no process. */
+export const quickGroups = ['put', 'get', 'del', 'txn', 'lease', 'lease_list', 'compaction']
+
+export function describeGolden(
+  client: GoldenClient,
+  server: ServerKind,
+  selectedGroups = allGroups,
+): void {
   const pair: ClientServerPair = `${client.name} with ${server}`
-  const options = client.name === 'etcdctl' || server === 'etcd' ? needsEtcd : {}
+  const options = needsEtcdIf(client.name === 'etcdctl' || server === 'etcd')
   const groupRuns = selectedGroups.map(createGroup)
 
   describe(pair, options, () => {
@@ -77,6 +84,7 @@ export function describeGolden(client: GoldenClient, server: ServerKind): void {
       })
     }
 
+    if (selectedGroups === quickGroups) return
     test('at least 99% of the outcomes match the recording', () => {
       const count = groups.flatMap(casesWithSetup).length
       expect(Object.keys(deviations[pair]).length).toBeLessThanOrEqual(count / 100)

@@ -92,7 +92,7 @@ export const direct: Route = {
   }),
 }
 
-/** `npm test` uses each of these routes. */
+/** CI uses each of these routes. */
 export const basicRoutes: readonly Route[] = [
   direct,
   {

@@ -8,7 +8,7 @@ export interface Scenario {
   readonly name: string
   /** The commands that the scenario covers. It fails unless it runs each through the route. */
   readonly commands: readonly string[]
-  /** Set if the scenario takes seconds, which keeps it out of the sample of `npm test`. */
+  /** Set if the scenario takes seconds, which keeps it out of the sample of CI. */
   readonly isSlow?: true
   /** Set if the scenario creates root and enables authentication itself, with any login. */
   readonly enablesAuth?: true

@@ -89,7 +89,7 @@ describe('the diagnosis table', () => {
     const coveredProblems = new Set(scenarios.flatMap(({ get, doctor }) => [get, doctor]))
     // The first two need a real network, and the third is the fallback for unknown errors.
     // The others are tested in test/cli/commands/doctor/, as are the variants for a full database.
-    // The problems of a backup are tested in backup-health.test.ts and context-backup.test.ts.
+    // A backup's problems are tested in backup-health.test.ts and context-backup.costly.test.ts.
     // scripts/check/health.ts creates the faults of single members on real etcd clusters.
     // Those that follow a restore are tested in incomplete-restore*.test.ts.
     // Those that depend on how credentials are given are tested in hints/login-causes.test.ts.
@@ -98,9 +98,9 @@ describe('the diagnosis table', () => {
     // The HTTP statuses of a proxy are tested in ../http-proxy.test.ts.
     // A request that a proxy does not forward is tested in test/conformance/routes/.
     // Silent members behind a tunnel are tested in hints/route-remedies.test.ts.
-    // A cluster of which no member responds is tested in status.test.ts.
-    // A range that is only partly permitted is tested in hints/grant-commands.test.ts.
-    // Those that come from metrics are tested in doctor/metrics.test.ts.
+    // A cluster of which no member responds is tested in status.costly.test.ts.
+    // A range that is only partly permitted is tested in hints/grant-commands.costly.test.ts.
+    // Those that come from metrics are tested in doctor/metrics.costly.test.ts.
     const otherSteps: readonly string[] = ['backup', 'consistency', ...metricSteps]
     const clusterSigns = signs.filter((sign) => {
       const { step, variantOf = '' } = diagnosisTable[sign]

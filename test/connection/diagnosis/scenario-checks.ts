@@ -4,7 +4,7 @@
 import { describe, expect, test } from 'vitest'
 import type { Symptom } from '../../../src/connection/diagnosis/diagnosis.js'
 import type { Run } from '../../cli/framework/run.js'
-import { etcdSkipReason, skipsEtcd } from '../../support/servers/real-etcd.js'
+import { needsEtcdIf } from '../../support/servers/real-etcd.js'
 import { applyRemedy } from './apply-remedy.js'
 import { explanationPattern } from './explanation-patterns.js'
 import { runIn, type Scenario, ScenarioResources, type ScenarioSetup } from './scenario.js'
@@ -36,8 +36,7 @@ export function describeScenarios(
     for (const scenario of scenarios) {
       const { name, args = ['get', 'k'], get, needsEtcd, isUnprivileged = false } = scenario
       // In parallel, the scenarios would make each other's servers look slow.
-      test(name, async ({ skip }) => {
-        skip(Boolean(needsEtcd) && skipsEtcd, etcdSkipReason)
+      test(name, needsEtcdIf(needsEtcd === true), async () => {
         await using resources = new ScenarioResources()
         const setup = { isUnprivileged, ...(await scenario.setUp(resources)) }
         const line = await checkExplanation(scenario, setup)

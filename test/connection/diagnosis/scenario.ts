@@ -132,7 +132,7 @@ export async function pem(...names: string[]): Promise<string> {
 const nobodyId = 65_534
 
 /**
- * Loading the system's authorities takes most of the time of a command with TLS, so `npm test`
+ * Loading the system's authorities takes most of the time of a command with TLS, so CI
  * replaces them with one that has signed none of the scenarios' certificates.
  */
 const authorityEnv = repetitions<Record<string, string>>({

@@ -4,7 +4,8 @@ import { spawnSync } from 'node:child_process'
 import { parse as parseWithDotenv } from 'dotenv'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { caseCount, joined, slightlyBroken } from './generated-text.js'
+import { repetitions } from '../../support/runner/repetitions.js'
+import { joined, slightlyBroken } from './generated-text.js'
 import { readSettings } from './read-settings.js'
 
 // No token, even after a typing error, lets the shell redirect, substitute or find a command.
@@ -58,7 +59,7 @@ const needsShell = 'Windows has no sh'
 
 test('files for a shell give the values of sh', async ({ skip }) => {
   skip(process.platform === 'win32', needsShell)
-  const files = fc.sample(shellFile, caseCount({ always: 40, all: 100 }))
+  const files = fc.sample(shellFile, repetitions({ always: 40, all: 100 }))
   const results = readWithShell(files)
   for (const [index, file] of files.entries()) {
     const { values, problems } = await readSettings(file, '.env')
@@ -69,7 +70,7 @@ test('files for a shell give the values of sh', async ({ skip }) => {
 })
 
 test('files for dotenv give the values of dotenv', async () => {
-  for (const file of fc.sample(dotenvFile, caseCount({ always: 40, all: 100 })))
+  for (const file of fc.sample(dotenvFile, repetitions({ always: 40, all: 100 })))
     expect(await readSettings(file, '.env'), file).toEqual({
       values: parseWithDotenv(file),
       problems: [],
@@ -79,7 +80,7 @@ test('files for dotenv give the values of dotenv', async () => {
 test('broken files give the values of sh or dotenv, a warning or a refusal', async ({ skip }) => {
   skip(process.platform === 'win32', needsShell)
   const broken = slightlyBroken(fc.oneof(shellFile, dotenvFile), [...'\\"\'\n #=t'])
-  const files = fc.sample(broken, caseCount({ always: 60, all: 200 }))
+  const files = fc.sample(broken, repetitions({ always: 60, all: 200 }))
   const results = readWithShell(files)
   for (const [index, file] of files.entries()) {
     const { values = {}, problems } = await readSettings(file, '.env')

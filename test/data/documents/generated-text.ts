@@ -1,6 +1,5 @@
 // This module has generators of text for the tests that compare a parser with another one.
 import fc from 'fast-check'
-import { repetitions } from '../../support/runner/repetitions.js'
 
 const surrogates = { first: 0xd800, count: 0x800 }
 
@@ -34,7 +33,3 @@ export const slightlyBroken = (
       characters.splice(index, inserted === '' ? 1 : removedCount, inserted)
       return characters.join('')
     })
-
-/** The number of generated files. `CASES=100000 npx vitest run FILE` tries more. */
-export const caseCount = (counts: { always: number; all: number }): number =>
-  Number(process.env.CASES ?? repetitions(counts))

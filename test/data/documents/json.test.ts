@@ -1,7 +1,8 @@
 // Compares the reading of `.json` files with `JSON.parse`.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { caseCount, joined, slightlyBroken } from './generated-text.js'
+import { repetitions } from '../../support/runner/repetitions.js'
+import { joined, slightlyBroken } from './generated-text.js'
 import { readSettings } from './read-settings.js'
 
 const text = joined(fc.constantFrom(...'ab1 \\"\'\n\t#:,{[é😀\u2028'), 5)
@@ -40,7 +41,7 @@ test('valid files give the values of JSON.parse', async () => {
     expect(problems).toEqual([])
     expectValuesOf(json, values)
   })
-  await fc.assert(property, { numRuns: caseCount({ always: 40, all: 100 }) })
+  await fc.assert(property, { numRuns: repetitions({ always: 40, all: 100 }) })
 })
 
 test('broken files give the values of JSON.parse, a warning or a refusal', async () => {
@@ -51,7 +52,7 @@ test('broken files give the values of JSON.parse, a warning or a refusal', async
     const withoutTrailingCommas = json.replace(/("(?:[^"\\]|\\.)*")|,(?=\s*[}\]])/gs, '$1')
     expectValuesOf(withoutTrailingCommas, values)
   })
-  await fc.assert(property, { numRuns: caseCount({ always: 80, all: 300 }) })
+  await fc.assert(property, { numRuns: repetitions({ always: 80, all: 300 }) })
 })
 
 test.each([

@@ -4,9 +4,9 @@ import { FAILSAFE_SCHEMA, load, mergeTag, realMapTag } from 'js-yaml'
 import { expect, test } from 'vitest'
 import { type DocumentNode, WrittenProblem } from '../../../src/data/documents/document.js'
 import { parseYaml } from '../../../src/data/documents/yaml.js'
-import { caseCount } from './generated-text.js'
+import { repetitions } from '../../support/runner/repetitions.js'
 
-const numRuns = caseCount({ always: 20, all: 200 })
+const numRuns = repetitions({ always: 20, all: 200 })
 const schema = FAILSAFE_SCHEMA.withTags(mergeTag, realMapTag)
 const refused = Symbol('refused')
 

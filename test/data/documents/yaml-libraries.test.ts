@@ -1,7 +1,7 @@
 // Checks that the files which YAML libraries write are read unchanged, and without likely mistakes.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { caseCount } from './generated-text.js'
+import { repetitions } from '../../support/runner/repetitions.js'
 import { libraryFiles } from './library-yaml.js'
 import { readSettings } from './read-settings.js'
 
@@ -9,5 +9,5 @@ test('what a library writes is read unchanged', async () => {
   const property = fc.asyncProperty(libraryFiles, async ({ text, values }) => {
     expect(await readSettings(text, 'a.yaml')).toEqual({ values, problems: [] })
   })
-  await fc.assert(property, { numRuns: caseCount({ always: 40, all: 600 }), endOnFailure: true })
+  await fc.assert(property, { numRuns: repetitions({ always: 40, all: 600 }), endOnFailure: true })
 })

@@ -121,7 +121,7 @@ describe('the built program', () => {
     ],
     ['an instance role', () => ({}), 'metadata-v2'],
   ]
-  // credential-order.test.ts tests every source in this process.
+  // credential-order.costly.test.ts tests every source in this process.
   const always = sources.filter(([name]) => /^(SSO|an instance role)/.test(name))
   test.each(repetitions({ always, all: sources }))(
     'gets credentials from %s',

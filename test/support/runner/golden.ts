@@ -3,6 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { expect } from 'vitest'
+import { tierOf } from './tiers.mjs'
 
 const root = path.join(import.meta.dirname, '../../..')
 
@@ -18,7 +19,7 @@ export function expectGolden(actual: string, file: string | URL): void {
 
 function describeUpdate(file: string): string {
   const testFile = fromRoot(expect.getState().testPath ?? root)
-  const mode = testFile.includes('.scheduled.') ? '--mode scheduled ' : ''
+  const mode = tierOf(testFile) === 'scheduled' ? '--mode scheduled ' : ''
   const command = `UPDATE_GOLDEN=1 npm test -- ${mode}${testFile}`
   return `the text differs from ${fromRoot(file)}; if that is intended, run \`${command}\``
 }

@@ -40,11 +40,12 @@ export class SummaryReporter extends DefaultReporter {
   }
 
   override reportTestSummary(files: RunnerTestFile[], errors: unknown[], leakCount: number): void {
-    const isFiltered = this.ctx.config.testNamePattern !== undefined
+    const { testNamePattern, tagsFilter } = this.ctx.config
+    const isFiltered = testNamePattern !== undefined || tagsFilter !== undefined
     const skipped = this.ctx.state.getTestModules().flatMap((module) =>
       [...module.children.allTests('skipped')].flatMap((test) => {
         const reason = skipReasonOf(test)
-        // vitest also counts as skipped what `-t` leaves out, and what follows a failed hook.
+        // vitest also counts as skipped what a filter leaves out, and what follows a failed hook.
         if (reason === undefined && (isFiltered || module.state() === 'failed')) return []
         return { file: module.relativeModuleId, reason: reason ?? 'NO REASON IS GIVEN' }
       }),

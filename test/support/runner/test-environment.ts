@@ -4,12 +4,13 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { isolatedEnvironment } from './isolated-environment.mjs'
 
-/** The variables with which a developer controls a run. No other setting reaches a test. */
+/** The variables that control a run. No other setting reaches a test. */
 export const testSettings: readonly string[] = [
-  ...['CI', 'INTEROP', 'USING', 'UPDATE_GOLDEN', 'SECRETS'],
-  ...['SEED', 'RAFT_SEED', 'RUNS', 'CASES', 'SIM_LOG'],
-  ...['TSCTL_BINARY', 'TSCTL_CHECKOUT', 'OTHER_TSCTL', 'CHROMIUM', 'KINE', 'S3_SERVER'],
-  ...['IN_MOUNT_NAMESPACE', 'GLIBC_TUNABLES', 'VITEST', 'VITEST_MAX_WORKERS'],
+  ...['UPDATE_GOLDEN', 'SEED', 'SIM_LOG', 'CHROMIUM', 'VITEST_MAX_WORKERS'],
+  // CI and the scheduled run set these.
+  ...['CI', 'INTEROP', 'USING', 'TSCTL_BINARY', 'S3_SERVER', 'SECRETS'],
+  // vitest and the scripts set these for their own processes.
+  ...['VITEST', 'TSCTL_CHECKOUT', 'IN_MOUNT_NAMESPACE'],
 ]
 
 export function isolateTestEnvironment(): void {

@@ -32,7 +32,7 @@ export const createEmbeddedCluster = (options: ClusterOptions): Promise<ProcessC
 export const startEmbeddedCluster = (options: ClusterOptions): Promise<ProcessCluster> =>
   startProcessCluster(embedded(options))
 
-/** Starts a cluster whose bundled members are embedded in `npm test`, and otherwise processes. */
+/** Starts a cluster whose bundled members are embedded in CI, and otherwise processes. */
 export const startCluster = repetitions({ always: startEmbeddedCluster, all: startProcessCluster })
 
 /** Each flag has the form `--name=value` or `--name`. A later one overrides an earlier one. */

@@ -1,6 +1,6 @@
 // This module starts a real single-member etcd for a test, on free ports and with a temporary data
 // directory. If etcd is not installed, the suites that need it are skipped with that reason; with
-// INTEROP=required (the interop CI job) they fail instead.
+// INTEROP=required, as in CI, they fail instead.
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -12,16 +12,17 @@ import { describe } from 'vitest'
 import { freePorts } from '../network/free-ports.js'
 import { type ServerTlsFiles, serverTlsFlags } from '../network/tls-fixture.js'
 import { findProgram } from '../programs/find-program.js'
-import { skipWhen } from '../runner/skipping.js'
+import { needsInstalled } from '../runner/skipping.js'
 
 export { freePorts } from '../network/free-ports.js'
 
 const isEtcdInstalled = ['etcd', 'etcdctl'].every((name) => findProgram(name) !== undefined)
 
-/** Whether tests that need etcd are skipped. With INTEROP=required they run, and fail. */
-export const skipsEtcd = !isEtcdInstalled && process.env.INTEROP !== 'required'
-export const etcdSkipReason = 'etcd and etcdctl are not installed'
-export const needsEtcd = skipWhen(skipsEtcd, etcdSkipReason)
+/** The options of every test that uses etcd or etcdctl. USING=etcd selects tests by the tag. */
+export const needsEtcd = { ...needsInstalled(isEtcdInstalled, 'etcd'), tags: ['etcd'] }
+
+/** Returns the options of a test that runs once with tsctl, and once with etcd or etcdctl. */
+export const needsEtcdIf = (usesEtcd: boolean) => (usesEtcd ? needsEtcd : {})
 
 /** Declares a suite that needs a real etcd. */
 export function describeWithEtcd(name: string, suite: () => void): void {

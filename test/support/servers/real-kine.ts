@@ -1,6 +1,5 @@
 // This module starts a real kine, the SQL-backed etcd substitute of k3s, on a temporary SQLite
-// database. The program is the one that KINE names, or else `kine` on the PATH. If it is missing,
-// the suites that need it are skipped with that reason.
+// database. If `kine` is not on the PATH, the suites that need it are skipped with that reason.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -12,12 +11,9 @@ import { freePorts } from '../network/free-ports.js'
 import { findProgram } from '../programs/find-program.js'
 import { skipWhen } from '../runner/skipping.js'
 
-const program = process.env.KINE ?? 'kine'
-
-/** Declares a suite that needs a real kine. If KINE is set, the suite is never skipped. */
+/** Declares a suite that needs a real kine. */
 export function describeWithKine(name: string, suite: () => void): void {
-  const isMissing = process.env.KINE === undefined && findProgram(program) === undefined
-  describe(name, skipWhen(isMissing, 'kine is not installed'), suite)
+  describe(name, skipWhen(findProgram('kine') === undefined, 'kine is not installed'), suite)
 }
 
 export interface RealKine extends AsyncDisposable {
@@ -45,7 +41,7 @@ export async function startKine(
     // By default, a compaction leaves the last 1,000 revisions.
     `--compact-min-retain=${minRetain}`,
   ]
-  const child = spawn(program, args, { cwd: dir, env: { PATH: process.env.PATH } })
+  const child = spawn('kine', args, { cwd: dir, env: { PATH: process.env.PATH } })
   const log: string[] = []
   await new Promise<void>((resolve, reject) => {
     createInterface({ input: child.stderr }).on('line', (line) => {

@@ -2,8 +2,7 @@
 // loaded on first use. All rows pass through it, so it also counts them for --count-only and
 // --exit-code.
 
-import type { RowQuery } from '../../output/columns/column.js'
-import { defaultColumns } from '../../output/columns/column.js'
+import { defaultColumns, type RowQuery } from '../../output/columns/column.js'
 import { loadFormat } from '../../output/format.js'
 import type { Notice } from '../../output/notice.js'
 import {

@@ -6,7 +6,6 @@ import path from 'node:path'
 import fc from 'fast-check'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
-import { caseCount } from '../../../data/documents/generated-text.js'
 import { libraryFiles } from '../../../data/documents/library-yaml.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
@@ -237,7 +236,7 @@ test('whatever a YAML library writes is imported unchanged, also with --prune', 
       values[key.slice('/app/'.length)] = `${valueBytes}`
     expect(values).toEqual(file.values)
   })
-  await fc.assert(property, { numRuns: caseCount({ always: 5, all: 60 }), endOnFailure: true })
+  await fc.assert(property, { numRuns: repetitions({ always: 5, all: 60 }), endOnFailure: true })
 })
 
 describe('a prefix of only separators', () => {

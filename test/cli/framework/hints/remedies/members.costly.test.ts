@@ -3,12 +3,12 @@
 import { describe, expect, test } from 'vitest'
 import { eventually, waitForLeader } from '../../../../support/servers/cluster.js'
 import { startCluster } from '../../../../support/servers/embedded-cluster.js'
-import { needsEtcd } from '../../../../support/servers/real-etcd.js'
+import { needsEtcdIf } from '../../../../support/servers/real-etcd.js'
 import { run } from '../../run.js'
 import { commandsFor, paste } from './pasting.js'
 
 for (const program of ['tsctl', 'etcd'] as const)
-  describe(program, program === 'etcd' ? needsEtcd : {}, () => {
+  describe(program, needsEtcdIf(program === 'etcd'), () => {
     const start = async () => {
       const flags = ['--election-timeout=2000']
       const cluster = await startCluster({ programs: [program, program, program], flags })

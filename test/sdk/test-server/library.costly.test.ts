@@ -295,7 +295,7 @@ describe('a program that forgets stop()', () => {
     )
     expect(lines).toHaveLength(1)
     expect(lines[0]).toContain('is told which test it was')
-    expect(lines[0]).toContain('library.test.ts')
+    expect(lines[0]).toContain('library.costly.test.ts')
     await forgotten.stop()
     expect(unstoppedServerWarnings().some((line) => line.includes(`port ${forgotten.port} `))).toBe(
       false,

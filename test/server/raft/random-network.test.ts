@@ -1,10 +1,10 @@
-// Runs random Raft simulations. A failure reports its seed; `RAFT_SEED=42` runs only
+// Runs random Raft simulations. A failure reports its seed; `SEED=42` runs only
 // that seed and includes its trace.
 import { expect, test } from 'vitest'
 import { firstSeeds, repetitions } from '../../support/runner/repetitions.js'
 import { RandomNetwork } from './random-network.js'
 
-const selectedSeed = process.env.RAFT_SEED
+const selectedSeed = process.env.SEED
 const seeds = selectedSeed
   ? [Number(selectedSeed)]
   : firstSeeds(repetitions({ always: 30, all: 300 }))

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 
-const { include } = JSON.parse(fs.readFileSync('tsconfig.source.json', 'utf8'))
+const { include } = JSON.parse(fs.readFileSync('tsconfig.scripts.json', 'utf8'))
 
 function check(files: Record<string, string>) {
   const folder = fs.mkdtempSync(path.join(tmpdir(), 'tsctl-types-'))

@@ -23,7 +23,7 @@ import {
   startProcessCluster,
   waitForLeader,
 } from '../../../support/servers/cluster.js'
-import { etcdSkipReason, skipsEtcd } from '../../../support/servers/real-etcd.js'
+import { needsEtcd, needsEtcdIf } from '../../../support/servers/real-etcd.js'
 import { withContexts } from '../../framework/contexts/with-contexts.js'
 import { lastLine, type Run, run } from '../../framework/run.js'
 
@@ -44,8 +44,13 @@ const flags = ['--strict-reconfig-check=false', '--heartbeat-interval=50']
 
 const programs = repetitions<Program[]>({ always: ['etcd'], all: ['tsctl', 'etcd'] })
 
-test.for(programs)('replaces a dead member of a %s cluster', async (program, { skip }) => {
-  skip(program === 'etcd' && skipsEtcd, etcdSkipReason)
+for (const program of programs) {
+  test(`replaces a dead member of a ${program} cluster`, needsEtcdIf(program === 'etcd'), () =>
+    replaceDeadMember(program),
+  )
+}
+
+async function replaceDeadMember(program: Program) {
   cluster = await startProcessCluster({ programs: [program, program, program], flags })
   const [first, second, third] = cluster.members
   const tsctl = (...args: string[]) =>
@@ -105,10 +110,9 @@ test.for(programs)('replaces a dead member of a %s cluster', async (program, { s
     '"m2",false',
     '"m3",false',
   ])
-})
+}
 
-test('--data-dir empties only the stopped directory of the named member', async ({ skip }) => {
-  skip(skipsEtcd, etcdSkipReason)
+test('--data-dir empties only the stopped directory of the named member', needsEtcd, async () => {
   cluster = await startProcessCluster({ programs: ['etcd', 'etcd', 'etcd'], flags })
   const [first, , third] = cluster.members
   if (first === undefined || third === undefined) throw new Error('the cluster lacks members')

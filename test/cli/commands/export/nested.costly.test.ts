@@ -7,7 +7,8 @@ import fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { displayText } from '../../../../src/cli/output/text/display-text.js'
 import { Etcd } from '../../../../src/sdk/client/client.js'
-import { anyCharacter, caseCount } from '../../../data/documents/generated-text.js'
+import { anyCharacter } from '../../../data/documents/generated-text.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { run } from '../../framework/run.js'
 
@@ -155,7 +156,7 @@ test('import finds no drift in the export of any keys, or the export refuses and
       expect(imported, exported.stdout).toEqual(noDrift)
     },
   )
-  await fc.assert(property, { numRuns: caseCount({ always: 8, all: 25 }) })
+  await fc.assert(property, { numRuns: repetitions({ always: 8, all: 25 }) })
 })
 
 test.each([

@@ -296,7 +296,7 @@ function declareTests(
       expect(await auth(['export'])).toBe(exported)
     })
     await fc.assert(property, {
-      numRuns: Number(process.env.RUNS ?? repetitions({ always: 2, all: 5 })),
+      numRuns: repetitions({ always: 2, all: 5 }),
     })
   })
 }

@@ -3,8 +3,8 @@
 
 import { ignoreStalls } from '../support/clocks/stalls.js'
 import { tsctl } from './golden/clients.js'
-import { describeGolden } from './golden/suite.js'
+import { describeGolden, quickGroups } from './golden/suite.js'
 
 ignoreStalls()
 
-describeGolden(tsctl, 'bundled')
+describeGolden(tsctl, 'bundled', quickGroups)

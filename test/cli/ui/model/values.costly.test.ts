@@ -24,7 +24,8 @@ afterAll(async () => {
 async function show(key: string, before: Buffer | string, after: Buffer | string) {
   await etcd.put(key, before)
   await etcd.put(key, after)
-  const { revision } = await ui.call('start', {})
+  // The UI learns of a new revision from its watch, which may lag.
+  const { revision } = server.server.service.store
   const [from, at] = [String(revision - 1), String(revision)]
   const { lines } = await ui.call('difference', { key, from, to: at })
   return {

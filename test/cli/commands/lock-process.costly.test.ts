@@ -10,12 +10,7 @@ import { startServer as startBundled } from '../../../src/sdk/test-server/librar
 import { etcdctl } from '../../conformance/tools.js'
 import { programArgv } from '../../support/programs/program.js'
 import { repetitions } from '../../support/runner/repetitions.js'
-import {
-  describeWithEtcd,
-  etcdSkipReason,
-  skipsEtcd,
-  startRealEtcd,
-} from '../../support/servers/real-etcd.js'
+import { describeWithEtcd, needsEtcdIf, startRealEtcd } from '../../support/servers/real-etcd.js'
 import { run } from '../framework/run.js'
 
 const [program = '', ...programArgs] = programArgv()
@@ -62,7 +57,7 @@ function processTests(startServer: () => Promise<RunningServer>): void {
     expect([await firstLine, (await ended).code]).toEqual([expected, 0])
   })
 
-  // child-process.test.ts sends SIGTERM to `lock` too.
+  // child-process.costly.test.ts sends SIGTERM to `lock` too.
   const signals = repetitions<NodeJS.Signals[]>({ always: ['SIGINT'], all: ['SIGINT', 'SIGTERM'] })
   test.each(signals)('forwards %s to the command', async (signal) => {
     const trap = `trap 'exit 9' ${signal.slice(3)}; echo ready; while :; do sleep 0.02; done`
@@ -99,11 +94,9 @@ function processTests(startServer: () => Promise<RunningServer>): void {
     expect(remaining.stdout.toString()).toBe('')
   })
 
-  const waiters = ['tsctl', 'etcdctl']
-  test.for(waiters)(
-    'the lock of a killed holder passes to %s after the TTL',
-    async (waiter, { skip }) => {
-      skip(waiter === 'etcdctl' && skipsEtcd, etcdSkipReason)
+  for (const waiter of ['tsctl', 'etcdctl']) {
+    const title = `the lock of a killed holder passes to ${waiter} after the TTL`
+    test(title, needsEtcdIf(waiter === 'etcdctl'), async () => {
       const ttlSeconds = server.clock === undefined ? 2 : 600
       const holder = start(['lock', 'n', `--ttl=${ttlSeconds}`], server.endpoint)
       await holder.firstLine
@@ -115,8 +108,8 @@ function processTests(startServer: () => Promise<RunningServer>): void {
       const next =
         waiter === 'tsctl' ? run(args, { env, connection: 'real' }) : etcdctl.run(args, env)
       expect((await next).code).toBe(0)
-    },
-  )
+    })
+  }
 }
 
 describe('lock as a process, on the bundled server', () => processTests(() => startBundled()))

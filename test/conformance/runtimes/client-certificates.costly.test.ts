@@ -1,5 +1,6 @@
 // These tests start the server on both runtimes, with certificates that BoringSSL treats otherwise
-// than OpenSSL. test/protocol/grpc/tls/client-chain.test.ts has the chains that must be rejected.
+// than OpenSSL. test/protocol/grpc/tls/client-chain.costly.test.ts has the chains that must be
+// rejected.
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
