@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import path from 'node:path'
 import type { Program } from './processes.js'
 
-const lastRelease = '0b9eb9bf'
+const lastRelease = '3efe6837'
 const root = path.join(import.meta.dirname, '../..')
 
 export interface OtherBuild {
