@@ -13,13 +13,13 @@ const vitest = (args, env = {}) => ({
 
 /** The seeds of each simulation, in a short and in a full run. */
 const seedCounts = {
-  sim: [20, 3000],
-  'sim:backup': [10, 2000],
-  'sim:times': [10, 1000],
-  'sim:mirror': [20, 2000],
-  'sim:leases': [200, 5000],
-  'sim:renewals': [50, 2000],
-  'sim:failover': [50, 2000],
+  cluster: [20, 3000],
+  backup: [10, 2000],
+  times: [10, 1000],
+  mirror: [20, 2000],
+  leases: [200, 5000],
+  renewals: [50, 2000],
+  failover: [50, 2000],
 }
 
 /**
@@ -31,8 +31,8 @@ export function defineSteps({ seed, isShort, serversDir }) {
   const etcdDir = (minor) => ensureEtcd(serversDir, etcdReleases[minor])
   const withEtcd = (minor, commands) =>
     commands.map((command) => ({ ...command, programsDir: etcdDir(minor) }))
-  const seeded = (script, count, ...args) => ({
-    argv: npmRun(script, '--seed', seed, '--seeds', count, ...args),
+  const seeded = (name, count, ...args) => ({
+    argv: npmRun('sim', name, '--seed', seed, '--seeds', count, ...args),
   })
   const drills = (minor) => {
     const etcdOf = (other) => path.join(etcdDir(other), 'etcd')
@@ -42,9 +42,9 @@ export function defineSteps({ seed, isShort, serversDir }) {
       3.7: () => ['--downgrade-to', etcdOf('3.6')],
     }[minor]
     return withEtcd(minor, [
-      seeded('sim:salvage', sized(5, 300)),
-      seeded('sim:stopped-member', 1, ...sized(['--kind', 'torn'], otherRelease())),
-      seeded('sim:recovery', ...sized([1, '--no-guides'], [48])),
+      seeded('salvage', sized(5, 300)),
+      seeded('stopped-member', 1, ...sized(['--kind', 'torn'], otherRelease())),
+      seeded('recovery', ...sized([1, '--no-guides'], [48])),
     ])
   }
   const minors = Object.keys(etcdReleases)
@@ -77,7 +77,7 @@ export function defineSteps({ seed, isShort, serversDir }) {
     {
       name: 'simulations',
       prepare: () =>
-        Object.entries(seedCounts).map(([script, counts]) => seeded(script, sized(...counts))),
+        Object.entries(seedCounts).map(([name, counts]) => seeded(name, sized(...counts))),
     },
     {
       name: 'secrets',

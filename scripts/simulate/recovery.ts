@@ -1,7 +1,7 @@
 // This script damages members of real etcd clusters, and follows what `doctor --from` prints and
 // what the guides say, each twice in a row. It needs a build.
 //
-//     npm run sim:recovery -- --seeds 48   runs each of the 48 scenarios once, and the guides
+//     npm run sim -- recovery --seeds 48   runs each of the 48 scenarios once, and the guides
 //
 //     --seed N          the first seed, which also selects the scenario
 //     --etcd PROGRAM    the etcd of the members, or `tsctl`

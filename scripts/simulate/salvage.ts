@@ -1,7 +1,7 @@
 // This script damages and salvages one data directory per seed, and prints the seeds that fail.
 //
-//     npm run sim:salvage -- --seeds 1000   runs seeds 1 to 1000 and counts their outcomes
-//     npm run sim:salvage -- --seed 42      runs one seed and prints its damage and its report
+//     npm run sim -- salvage --seeds 1000   runs seeds 1 to 1000 and counts their outcomes
+//     npm run sim -- salvage --seed 42      runs one seed and prints its damage and its report
 //
 //     --etcd PROGRAM      the etcd that writes and opens the directories
 //     --workloads DIR     stores and reuses the recordings, which makes a seed exactly repeatable

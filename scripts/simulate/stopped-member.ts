@@ -1,7 +1,7 @@
 // This script compares `doctor --from` with what a server does on the directory, for healthy
 // members and for faults, and follows each printed remedy. It needs a build.
 //
-//     npm run sim:stopped-member -- --seeds 5   runs every kind with the seeds 1 to 5
+//     npm run sim -- stopped-member --seeds 5   runs every kind with the seeds 1 to 5
 //
 //     --seed N                the first seed
 //     --kind PATTERN          runs only the kinds whose name matches

@@ -1,5 +1,5 @@
 // These mutations put bugs of earlier releases back into the source, to show that the backup
-// simulation detects them. `npm run sim:backup -- --mutations` builds and runs each.
+// simulation detects them. `npm run sim -- backup --mutations` builds and runs each.
 
 import type { SourceMutation } from '../source-mutation.js'
 

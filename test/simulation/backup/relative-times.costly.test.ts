@@ -1,4 +1,4 @@
-// Simulates relative times with a few seeds. `npm run sim:times -- --seeds 2000` runs many.
+// Simulates relative times with a few seeds. `npm run sim -- times --seeds 2000` runs many.
 import { expect, test } from 'vitest'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { simulateRelativeTimes } from './relative-times.js'

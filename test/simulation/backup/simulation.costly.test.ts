@@ -1,4 +1,4 @@
-// Runs a few seeds of the backup simulation. `npm run sim:backup -- --seeds 2000` runs many.
+// Runs a few seeds of the backup simulation. `npm run sim -- backup --seeds 2000` runs many.
 import { expect, test } from 'vitest'
 import { firstSeeds, repetitions } from '../../support/runner/repetitions.js'
 import { simulateBackup } from './simulation.js'

@@ -1,4 +1,4 @@
-// This module lists the bugs that `npm run sim:failover -- --mutations` injects, one at a time.
+// This module lists the bugs that `npm run sim -- failover --mutations` injects, one at a time.
 import type { SourceMutation } from '../source-mutation.js'
 
 const mutations: readonly SourceMutation[] = [

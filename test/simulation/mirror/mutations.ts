@@ -1,5 +1,5 @@
 // These mutations put bugs into the mirror, to show that its simulation detects them.
-// `npm run sim:mirror -- --mutations` builds and runs each.
+// `npm run sim -- mirror --mutations` builds and runs each.
 import type { SourceMutation } from '../source-mutation.js'
 
 export const mirrorMutations: readonly SourceMutation[] = [

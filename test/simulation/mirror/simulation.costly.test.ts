@@ -1,4 +1,4 @@
-// Runs a few seeds of the mirror simulation. `npm run sim:mirror -- --seeds 2000` runs many.
+// Runs a few seeds of the mirror simulation. `npm run sim -- mirror --seeds 2000` runs many.
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { firstSeeds, repetitions } from '../../support/runner/repetitions.js'

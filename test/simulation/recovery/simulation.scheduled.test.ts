@@ -1,4 +1,4 @@
-// Runs one scenario of the recovery drill, and one guide. `npm run sim:recovery` runs them all.
+// Runs one scenario of the recovery drill, and one guide. `npm run sim -- recovery` runs them all.
 import { expect, test } from 'vitest'
 import { describeWithEtcd } from '../../support/servers/real-etcd.js'
 import { drillRecovery } from './drill.js'

@@ -1,4 +1,4 @@
-// Runs a few seeds of this simulation. `npm run sim:renewals -- --seeds 2000` runs many.
+// Runs a few seeds of this simulation. `npm run sim -- renewals --seeds 2000` runs many.
 import { expect, test } from 'vitest'
 import { firstSeeds, repetitions } from '../../support/runner/repetitions.js'
 import { bundledSimulation } from '../source-mutation.js'

@@ -1,4 +1,4 @@
-// Runs the seeds of one workload. `npm run sim:salvage -- --seeds 1000` runs many.
+// Runs the seeds of one workload. `npm run sim -- salvage --seeds 1000` runs many.
 import { beforeAll, expect, test } from 'vitest'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { describeWithEtcd } from '../../support/servers/real-etcd.js'

@@ -1,4 +1,4 @@
-// Runs one seed of the quickest kinds. `npm run sim:stopped-member` runs all kinds.
+// Runs one seed of the quickest kinds. `npm run sim -- stopped-member` runs all kinds.
 import { expect, test } from 'vitest'
 import { describeWithEtcd } from '../../support/servers/real-etcd.js'
 import { findSkipReason, minorVersionOf } from './requirements.js'
