@@ -1,5 +1,5 @@
 // This script runs the benchmarks that compare tsctl with etcd and etcdctl (`npm run bench`).
-// Arguments select benchmarks: `npm run bench -- get server`. The results never fail a test. If
+// Arguments select benchmarks: `npm run bench -- latency etcd-tool`. The results never fail a test. If
 // etcd is not installed, the benchmarks that need it are reported as skipped.
 //
 // The mixed loads take minutes and gigabytes, so they run only if they are named. --megabytes,
@@ -42,15 +42,9 @@ import { isInstalled } from './harness/processes.js'
 import { bundledServer, startServer } from './harness/servers.js'
 import type { MixedLoadOptions } from './load/mixed-load.js'
 import { benchEtcdTool } from './server/etcd-tool.js'
-import {
-  benchCluster,
-  benchFollowerLoad,
-  benchKeepAlives,
-  benchServerLoad,
-} from './server/loads.js'
+import { benchCluster, benchFollowerLoad } from './server/loads.js'
 import { benchLogins } from './server/logins.js'
 import { benchMixedLoad, benchMixedLoadOnCluster } from './server/mixed.js'
-import { benchLargePuts, benchWatchers } from './server/service-loads.js'
 import { benchTerminalUi } from './ui/terminal-ui.js'
 import { benchWebUi } from './ui/web-ui.js'
 
@@ -63,12 +57,8 @@ interface Benchmark {
 const benchmarks: Readonly<Record<string, Benchmark>> = {
   get: { run: benchShortCommands, needsEtcd: false },
   latency: { run: benchLatency, needsEtcd: true },
-  server: { run: benchServerLoad, needsEtcd: true },
   follower: { run: benchFollowerLoad, needsEtcd: true },
   logins: { run: benchLogins, needsEtcd: true },
-  keepalives: { run: benchKeepAlives, needsEtcd: true },
-  watchers: { run: benchWatchers, needsEtcd: true },
-  'large-puts': { run: benchLargePuts, needsEtcd: true },
   'etcd-tool': { run: benchEtcdTool, needsEtcd: true },
   mixed: { run: benchMixedLoad, needsEtcd: true, runsOnlyByName: true },
   'mixed-cluster': { run: benchMixedLoadOnCluster, needsEtcd: false, runsOnlyByName: true },

@@ -1,21 +1,16 @@
-// These benchmarks measure the rate, latency and processor time of puts, reads, transactions and
-// keep-alives, on one member and on three. All servers sync their writes.
+// These benchmarks send a load to one member of three, which they choose by its role. The loads of
+// `etcd-tool.ts` are spread over all members instead. All servers sync their writes.
 import type { BenchContext } from '../core-benchmarks.js'
 import type { Print } from '../harness/comparison.js'
-import {
-  etcd,
-  type LoadTarget,
-  type ServerKind,
-  serverOf,
-  startServer,
-} from '../harness/servers.js'
+import { etcd, type LoadTarget, type ServerKind, serverOf } from '../harness/servers.js'
 import { startThreeMembers } from '../harness/three-members.js'
 import { compareRounds, findSides, type RowFormat } from '../harness/turns.js'
 import { type Load, LoadGenerator, type LoadMetrics } from '../load/load.js'
 
-const oneMemberSchedule = { rounds: 16, warmUpSeconds: 1, runSeconds: 3 }
 /** Three members share the cores with their compiler threads, so they warm up slowly. */
-const threeMemberSchedule = { rounds: 4, warmUpSeconds: 5, runSeconds: 4 }
+const warmUpSeconds = 5
+const runSeconds = 4
+const rounds = 4
 
 /**
  * The servers take turns of this length, because the speed of a shared machine changes within
@@ -24,53 +19,42 @@ const threeMemberSchedule = { rounds: 4, warmUpSeconds: 5, runSeconds: 4 }
  */
 const turnSeconds = 0.2
 
-const basicLoads = (['put', 'range', 'txn'] as const).map((kind) => ({ kind, inFlight: 128 }))
-const keepAlives: Load = { kind: 'keepalive', inFlight: 128 }
-
-export const benchServerLoad = ({ print }: BenchContext): Promise<void> =>
-  compareLoads(basicLoads, { print, ...oneMemberSchedule, start: startServer })
-
-export const benchKeepAlives = ({ print }: BenchContext): Promise<void> =>
-  compareLoads([keepAlives], { print, ...oneMemberSchedule, start: startServer })
-
 export async function benchFollowerLoad({ print }: BenchContext): Promise<void> {
-  const loads = [...basicLoads, keepAlives]
+  const kinds = ['put', 'range', 'txn', 'keepalive'] as const
+  const loads = kinds.map((kind): Load => ({ kind, inFlight: 128 }))
   print('through a follower of three members with TLS; the processor time is that of all three')
   await compareLoads(loads, {
     print,
-    ...threeMemberSchedule,
     start: (kind) => startThreeMembers(kind, { role: 'follower', usesTls: true }),
   })
 }
 
 export async function benchCluster({ print }: BenchContext): Promise<void> {
-  const loads = [128, 1].map((inFlight): Load => ({ kind: 'put', inFlight }))
+  const loads: Load[] = [{ kind: 'put', inFlight: 1 }]
   print('to the leader of three members; the processor time is that of all three')
   await compareLoads(loads, {
     print,
-    ...threeMemberSchedule,
     start: (kind) => startThreeMembers(kind, { role: 'leader', usesTls: false }),
   })
 }
 
 interface LoadProcedure {
   print: Print
-  rounds: number
-  warmUpSeconds: number
-  runSeconds: number
   start(kind: ServerKind): Promise<LoadTarget>
 }
 
 /** Every round starts new servers for all sides, and runs one load after the other on them. */
-async function compareLoads(loads: readonly Load[], procedure: LoadProcedure): Promise<void> {
-  const { print, rounds, start } = procedure
+async function compareLoads(
+  loads: readonly Load[],
+  { print, start }: LoadProcedure,
+): Promise<void> {
   const sides = findSides(etcd.program)
   const printRow = await compareRounds({ rounds, sides, print }, async (programs) => {
     const targets: LoadTarget[] = []
     try {
       for (const program of programs) targets.push(await start(serverOf(program)))
       const metrics: LoadMetrics[][] = []
-      for (const load of loads) metrics.push(await measureInTurns(targets, load, procedure))
+      for (const load of loads) metrics.push(await measureInTurns(targets, load))
       return targets.map((_, side) => metrics.map((ofLoad) => ofLoad[side]))
     } finally {
       for (const target of targets) await target[Symbol.asyncDispose]()
@@ -89,11 +73,7 @@ async function compareLoads(loads: readonly Load[], procedure: LoadProcedure): P
 }
 
 /** Returns the metrics of each target. */
-async function measureInTurns(
-  targets: readonly LoadTarget[],
-  load: Load,
-  { warmUpSeconds, runSeconds }: LoadProcedure,
-): Promise<LoadMetrics[]> {
+async function measureInTurns(targets: readonly LoadTarget[], load: Load): Promise<LoadMetrics[]> {
   const generators: LoadGenerator[] = []
   const runAll = async (seconds: number): Promise<LoadMetrics[]> => {
     const isUnfinished = (generator: LoadGenerator) => generator.elapsedSeconds < seconds
