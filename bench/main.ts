@@ -1,13 +1,15 @@
 // This script runs the benchmarks that compare tsctl with etcd and etcdctl (`npm run bench`).
-// Arguments select benchmarks: `npm run bench -- latency etcd-tool`. The results never fail a test. If
-// etcd is not installed, the benchmarks that need it are reported as skipped.
+// Arguments select benchmarks: `npm run bench -- latency etcd-tool`. The results never fail a test.
+// If etcd is not installed, the benchmarks that need it are reported as skipped.
+//
+// `get` is a quick sample of the rows of other benchmarks, so it runs only if it is named.
 //
 // The mixed loads take minutes and gigabytes, so they run only if they are named. --megabytes,
 // --seconds and --compact-every (in seconds) change their size.
 //
 // The baselines are the last release and the first etcd on the PATH. NEWER_ETCDCTL=FILE adds a
 // second etcdctl. TSCTL_CHECKOUT=FOLDER measures the build of another checkout. OTHER_TSCTL=FOLDER
-// names such a build that replaces the last release, and leaves out etcd except in `get`.
+// names such a build that replaces the last release, and leaves out etcd in most rows.
 import '../test/support/s3/aws-isolation.mjs'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { cpus, tmpdir } from 'node:os'
@@ -20,6 +22,7 @@ import { benchFormats } from './commands/formats.js'
 import { benchGrowth } from './commands/growth.js'
 import { benchImportExport } from './commands/imports.js'
 import { benchLatency } from './commands/latency.js'
+import { benchSample } from './commands/sample.js'
 import { benchSelectedDeletion } from './commands/selected-deletion.js'
 import { benchShortCommands } from './commands/short-commands.js'
 import { benchWatchExec } from './commands/watch-exec.js'
@@ -38,6 +41,7 @@ import { benchSalvage } from './data/salvage.js'
 import { benchSnapshotFiles } from './data/snapshot-files.js'
 import { formatComparison, meetsGoal, type Print } from './harness/comparison.js'
 import { loadDataset } from './harness/dataset.js'
+import { ensureOwnBuild } from './harness/own-build.js'
 import { isInstalled } from './harness/processes.js'
 import { bundledServer, startServer } from './harness/servers.js'
 import type { MixedLoadOptions } from './load/mixed-load.js'
@@ -55,7 +59,8 @@ interface Benchmark {
 }
 
 const benchmarks: Readonly<Record<string, Benchmark>> = {
-  get: { run: benchShortCommands, needsEtcd: false },
+  get: { run: benchSample, needsEtcd: false, runsOnlyByName: true },
+  'short-commands': { run: benchShortCommands, needsEtcd: false },
   latency: { run: benchLatency, needsEtcd: true },
   follower: { run: benchFollowerLoad, needsEtcd: true },
   logins: { run: benchLogins, needsEtcd: true },
@@ -117,6 +122,7 @@ async function main(args: string[]): Promise<void> {
     process.exitCode = 1
     return
   }
+  ensureOwnBuild()
   const hasEtcd = isInstalled('etcd') && isInstalled('etcdctl')
   const dir = mkdtempSync(path.join(tmpdir(), 'tsctl-bench-files-'))
   try {

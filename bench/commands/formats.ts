@@ -2,7 +2,7 @@
 // events and as a table. The server is etcd, and etcdctl is the baseline.
 import { checkout } from '../../test/support/programs/program.js'
 import { budgets } from '../budgets.js'
-import type { BenchContext } from '../core-benchmarks.js'
+import type { BenchContext, Extent } from '../core-benchmarks.js'
 import type { Goal } from '../harness/comparison.js'
 import { loadDataset } from '../harness/dataset.js'
 import { findExecutable } from '../harness/last-release.js'
@@ -33,21 +33,26 @@ interface Job {
   readonly memory?: Goal
 }
 
+const watchJson: Job = { command: 'watch', format: 'json', cost: budgets.formats.watchCost }
+
 const jobs: readonly Job[] = [
   { command: 'watch', format: 'simple', cost: budgets.formats.watchCost },
-  { command: 'watch', format: 'json', cost: budgets.formats.watchCost },
+  watchJson,
   { command: 'watch', format: 'table', cost: budgets.formats.watchTableCost },
   { command: 'get', format: 'table', memory: budgets.formats.getTableMemory },
 ]
 
-export async function benchFormats({ print }: BenchContext): Promise<void> {
+export async function benchFormats(
+  { print }: BenchContext,
+  extent: Extent = 'full',
+): Promise<void> {
   const executable = findExecutable({ name: '', folder: checkout })
   if (executable === undefined) print('executable: SKIPPED, `npm run build:binary` makes it')
   await using server = await startServer(etcd)
   await loadDataset(server.port, { prefix, count, textOf: serviceOf })
   await loadDataset(server.port, { prefix: `${prefix}z`, count: 1, textOf: () => endMarker })
   const env = clientEnv(server.port)
-  for (const job of jobs) {
+  for (const job of extent === 'sample' ? [watchJson] : jobs) {
     for (const ours of executable ? [executable, tsctl] : [tsctl]) {
       const turns = { rounds, sides: { ours, theirs: etcdctl }, print }
       const printRow = await takeTurns(turns, (program) => measureJob(program, job, env))

@@ -112,6 +112,25 @@ export async function benchLatency(bench: BenchContext): Promise<void> {
   }
 }
 
+/** Counts the round trips of one read and one write, without timing them. */
+export async function benchRoundTrips(bench: BenchContext): Promise<void> {
+  const { ours, theirs } = findPrograms(bench)
+  await using server = await startServer(withTls(bundledServer))
+  using counter = await startRoundTripCounter(server.tlsPort)
+  const options = { dir: bench.dir, hasLogin: false, moreFlags: longTimeouts }
+  const setting = { counter, counted: createRoute(counter.port, options) }
+  const format = { digits: 0, unit: 'round trips', goal: budgets.latency.roundTrips }
+  for (const commandLine of ['get /app/ --prefix', 'put /other value']) {
+    const count = async (program: Program) => ({
+      name: program.name,
+      samples: [await countRoundTrips(program, commandLine, setting)],
+    })
+    const baseline = await count(theirs)
+    for (const program of ours)
+      bench.print(compareSamples(commandLine, await count(program), baseline, format))
+  }
+}
+
 function findPrograms({ print }: BenchContext): Programs {
   const { NEWER_ETCDCTL: file } = process.env
   const theirs = file === undefined ? etcdctl : { ...etcdctl, argv: [file] }
@@ -155,8 +174,11 @@ async function compareEverydayCommands(
   }
 }
 
-async function countRoundTrips(program: Program, commandLine: string, setting: Setting) {
-  const { counted, counter } = setting
+async function countRoundTrips(
+  program: Program,
+  commandLine: string,
+  { counted, counter }: Pick<Setting, 'counted' | 'counter'>,
+): Promise<number> {
   counter.count = 0
   await measureRun(program, argsOf(program, commandLine, counted), counted)
   return counter.count

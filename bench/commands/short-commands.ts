@@ -10,7 +10,7 @@ import { mkdtempSync } from 'node:fs'
 import path from 'node:path'
 import { checkout } from '../../test/support/programs/program.js'
 import { budgets } from '../budgets.js'
-import type { BenchContext } from '../core-benchmarks.js'
+import type { BenchContext, Extent } from '../core-benchmarks.js'
 import {
   compareSamples,
   formatSamples,
@@ -74,18 +74,29 @@ interface Lineup {
   /** These comparisons have no goal. */
   readonly others: readonly Pair[]
   readonly executables: readonly string[]
+  readonly extent: Extent
 }
 
 /** A pair whose ratio is near its limit gets more rounds, up to this number. */
-const roundsMax = 320
+const roundsMax: Readonly<Record<Extent, number>> = { sample: 96, full: 320 }
+
+/** These stand for the fast path, for the full CLI as it is used in production, and for tables. */
+const sampleLabels: readonly string[] = [
+  'get',
+  'get --prefix, a context and TLS',
+  'member list -w table',
+]
 
 /** Returns the pair as a list, which is empty if one of its programs is missing. */
 const pairOf = (subject: Contender | undefined, baseline: Contender | undefined): Pair[] =>
   subject && baseline ? [[subject, baseline]] : []
 
-export async function benchShortCommands(bench: BenchContext): Promise<void> {
+export async function benchShortCommands(
+  bench: BenchContext,
+  extent: Extent = 'full',
+): Promise<void> {
   const { dir, server, hasEtcd, print } = bench
-  if (!isInstalled('hyperfine')) return print('get: SKIPPED, hyperfine is not installed')
+  if (!isInstalled('hyperfine')) return print('short-commands: SKIPPED, hyperfine is not installed')
   const env = clientEnv(server.port)
   const theirs = [hasEtcd ? 'etcdctl' : undefined, process.env.NEWER_ETCDCTL]
     .filter((file) => file !== undefined)
@@ -113,6 +124,7 @@ export async function benchShortCommands(bench: BenchContext): Promise<void> {
       ...pairOf(onNode, { ...bareNode, argsOf: () => [] }),
     ],
     executables: [executable, releasedExecutable].flatMap((program) => program?.argv ?? []),
+    extent,
   }
 
   await using tlsServer = await startServer(withTls(bundledServer))
@@ -129,6 +141,11 @@ export async function benchShortCommands(bench: BenchContext): Promise<void> {
     ...productionRows,
   ]
 
+  if (extent === 'sample') {
+    for (const row of rows.filter(({ label }) => sampleLabels.includes(label)))
+      await benchRow(bench, row, lineup)
+    return
+  }
   const [launchTimesMs = []] = await timeCommandsMs([['true']], { env, dir })
   print(`the launcher with an empty program: ${formatSamples(launchTimesMs, 2, 'ms')}`)
   if (executable !== undefined && theirs[0] !== undefined) {
@@ -142,7 +159,7 @@ export async function benchShortCommands(bench: BenchContext): Promise<void> {
 async function benchRow(
   { dir, print }: BenchContext,
   row: Row,
-  { held, others, executables }: Lineup,
+  { held, others, executables, extent }: Lineup,
 ): Promise<void> {
   const { label, args, env } = row
   const options = { env, dir, executables, endsAtFirstOutput: args[0] === 'watch' }
@@ -162,7 +179,7 @@ async function benchRow(
   for (const pair of held) {
     const samples = await timeCommandsMs(pair.map(commandOf), {
       ...options,
-      needsMore: (samples) => isUndecided(pairedRatios(samples), goal.atMost),
+      needsMore: (samples) => isUndecided(pairedRatios(samples), goal.atMost, extent),
     })
     print({ ...compare(pair, samples), goal })
   }
@@ -172,8 +189,8 @@ async function benchRow(
   for (const pair of others) print(compare(pair, pair.map(samplesOf)))
 }
 
-const isUndecided = (ratios: readonly number[], limit: number): boolean =>
-  ratios.length < roundsMax && !isClearOfLimit(ratios, limit)
+const isUndecided = (ratios: readonly number[], limit: number, extent: Extent): boolean =>
+  ratios.length < roundsMax[extent] && !isClearOfLimit(ratios, limit)
 
 /** Compares what the setting of `rows` adds to `get --prefix` with what it adds to `get`. */
 async function benchAddedTime(
@@ -195,7 +212,7 @@ async function benchAddedTime(
     env: { PATH: process.env.PATH },
     dir,
     executables: executable.argv,
-    needsMore: ([samples = []]) => samples.length < roundsMax,
+    needsMore: ([samples = []]) => samples.length < roundsMax.full,
   })
   const addedMs = (samples: readonly number[], plain: readonly number[]): number =>
     median(samples.map((ms, index) => ms - (plain[index] ?? Number.NaN)))
