@@ -28,6 +28,12 @@ jobs:
           - simulations
           - secrets
           - install
+          - bare-machine
+          - chaos
+          - diagnosis
+          - limits
+          - last-release
+          - kubernetes
           - benchmark
     runs-on: ubuntu-24.04
     timeout-minutes: 240
@@ -38,7 +44,7 @@ jobs:
       options: --privileged --init
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
-        # The benchmark builds the last release from the history.
+        # Some steps build the last release from the history.
         with: { persist-credentials: false, fetch-depth: 0 }
       - uses: ./.github/actions/setup-node
         with: { node-version: 24 }
@@ -50,9 +56,9 @@ jobs:
       - name: Install the programs that the steps use
         run: |
           apt-get update -qq
-          apt-get install -y -qq busybox-static chromium haproxy hyperfine iproute2 nginx procps tmux
+          apt-get install -y -qq busybox-static chromium haproxy hyperfine iproute2 nginx procps strace tmux
         env: { DEBIAN_FRONTEND: noninteractive }
-      - if: contains(fromJSON('["suite", "executable", "install"]'), matrix.step)
+      - if: contains(fromJSON('["suite", "executable", "install", "kubernetes"]'), matrix.step)
         uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with: { init-shell: none }
       - if: contains(fromJSON('["suite", "executable", "install"]'), matrix.step)

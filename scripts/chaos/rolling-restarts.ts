@@ -1,6 +1,7 @@
 // This script restarts the members of a cluster one after another while clients write through all
 // of them, and prints the failed writes and the longest wait. It needs a build. `etcd` is the one
-// on the PATH.
+// on the PATH. It exits with 1 if a write is lost or applied twice, or if a write fails although
+// all members are tsctl and stop gracefully.
 //
 //     npx tsx scripts/chaos/rolling-restarts.ts [--members tsctl,tsctl,etcd] [--rounds 20] [--kill]
 import '../../test/support/s3/aws-isolation.mjs'
@@ -34,3 +35,5 @@ const result = await runRollingRestarts(cluster, {
   signal: flags.kill ? 'SIGKILL' : 'SIGTERM',
 })
 console.log(JSON.stringify(result, undefined, 2))
+if (!flags.kill && !programs.includes('etcd'))
+  assert.deepEqual(result.failures, {}, 'writes failed')

@@ -6,8 +6,8 @@
 //     STEP        runs only these steps; steps.mjs defines them
 //     --short     runs a small sample of each step
 //     --seed      repeats the run that printed this seed; the default is a new one
-//     --servers   uses FOLDER/VERSION/{etcd,etcdctl,etcdutl} and FOLDER/kine-VERSION/kine, and
-//                 builds what is missing there with Go; the default is .cache/servers
+//     --servers   uses the programs in FOLDER, such as VERSION/etcd, and obtains those that are
+//                 missing there, as servers.mjs describes; the default is .cache/servers
 import '../../test/support/s3/aws-isolation.mjs'
 import { randomInt } from 'node:crypto'
 import path from 'node:path'

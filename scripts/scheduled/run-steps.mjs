@@ -8,7 +8,7 @@ import { createInterface } from 'node:readline'
  * @typedef {object} Command
  * @property {string[]} argv
  * @property {Record<string, string>} [env] additional variables
- * @property {string} [programsDir] a folder to put first on the PATH
+ * @property {string} [programsDir] a folder to put first on the PATH, or several in its syntax
  *
  * @typedef {object} Step
  * @property {string} name

@@ -1,13 +1,24 @@
-// This module builds the releases of etcd and kine that CI and the scheduled run test against.
+// This module obtains the programs that CI and the scheduled run test against: the releases of
+// etcd, its benchmark tool, kine and Kubernetes.
 //
 // Servers that are already in the folder, as 3.6.18/etcd, etcdctl and etcdutl or kine-0.17.6/kine,
 // are used as they are.
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import path from 'node:path'
 
 export const etcdReleases = { 3.5: '3.5.37', 3.6: '3.6.18', 3.7: '3.7.5' }
 const kineRelease = '0.17.6'
+const benchmarkToolRelease = '3.7.3'
+const kubernetesRelease = '1.34'
 
 export class MissingGoError extends Error {}
 
@@ -39,6 +50,45 @@ export function ensureKine(serversDir) {
   return ensureFolder(path.join(serversDir, `kine-${kineRelease}`), (workDir, binDir) => {
     const env = { GOBIN: binDir, CGO_ENABLED: '1' }
     runGo(['install', `github.com/k3s-io/kine@v${kineRelease}`], { cwd: workDir, env })
+  })
+}
+
+/**
+ * Returns the folder with etcd's `benchmark` tool, which it builds if necessary.
+ *
+ * @param {string} serversDir
+ * @returns {string}
+ */
+export function ensureBenchmarkTool(serversDir) {
+  const dir = path.join(serversDir, `benchmark-${benchmarkToolRelease}`)
+  return ensureFolder(dir, (workDir, binDir) => {
+    const go = (...args) => runGo(args, { cwd: workDir, env: { CGO_ENABLED: '0' } })
+    go('mod', 'init', 'local/benchmark')
+    go('mod', 'edit', `-require=go.etcd.io/etcd/v3@v${benchmarkToolRelease}`)
+    go('build', '-mod=mod', '-trimpath', '-o', binDir, 'go.etcd.io/etcd/v3/tools/benchmark')
+  })
+}
+
+/**
+ * Returns the folder with kubectl and the programs of a control plane, which it downloads from
+ * conda-forge if necessary.
+ *
+ * @param {string} serversDir
+ * @returns {string}
+ */
+export function ensureKubernetes(serversDir) {
+  const dir = path.join(serversDir, `kubernetes-${kubernetesRelease}`)
+  return ensureFolder(dir, (workDir, binDir) => {
+    const prefix = path.join(workDir, 'env')
+    const packages = ['server', 'client'].map((name) => `kubernetes-${name}=${kubernetesRelease}`)
+    const args = ['create', '-y', '-q', '-p', prefix, '-c', 'conda-forge', ...packages]
+    const { error, status, stderr } = spawnSync('micromamba', args, { encoding: 'utf8' })
+    if (error?.code === 'ENOENT')
+      throw new Error(`micromamba is not installed; install it, or put Kubernetes into ${dir}`)
+    if (status !== 0)
+      throw new Error(`micromamba ${args.join(' ')} failed:\n${error?.message ?? stderr}`)
+    for (const name of ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubectl'])
+      copyFileSync(path.join(prefix, 'bin', name), path.join(binDir, name))
   })
 }
 

@@ -1,7 +1,13 @@
 // This module defines the steps of the scheduled run. docs/internals/scripts.md describes them.
 import path from 'node:path'
 import { builtExecutable, hostTarget } from '../../packaging/targets.mjs'
-import { ensureEtcd, ensureKine, etcdReleases } from './servers.mjs'
+import {
+  ensureBenchmarkTool,
+  ensureEtcd,
+  ensureKine,
+  ensureKubernetes,
+  etcdReleases,
+} from './servers.mjs'
 
 const npmRun = (script, ...args) => ['npm', 'run', '--silent', script, '--', ...args.map(String)]
 
@@ -9,6 +15,11 @@ const npmRun = (script, ...args) => ['npm', 'run', '--silent', script, '--', ...
 const vitest = (args, env = {}) => ({
   argv: ['npx', 'vitest', 'run', '--mode=scheduled', ...args],
   env,
+})
+
+/** @type {(name: string, ...args: (string | number)[]) => import('./run-steps.mjs').Command} */
+const script = (name, ...args) => ({
+  argv: ['npx', 'tsx', `scripts/${name}.ts`, ...args.map(String)],
 })
 
 /** The seeds of each simulation, in a short and in a full run. */
@@ -29,8 +40,10 @@ const seedCounts = {
 export function defineSteps({ seed, isShort, serversDir }) {
   const sized = (short, full) => (isShort ? short : full)
   const etcdDir = (minor) => ensureEtcd(serversDir, etcdReleases[minor])
-  const withEtcd = (minor, commands) =>
-    commands.map((command) => ({ ...command, programsDir: etcdDir(minor) }))
+  const withEtcd = (minor, commands, ...otherDirs) => {
+    const programsDir = [etcdDir(minor), ...otherDirs].join(path.delimiter)
+    return commands.map((command) => ({ ...command, programsDir }))
+  }
   const seeded = (name, count, ...args) => ({
     argv: npmRun('sim', name, '--seed', seed, '--seeds', count, ...args),
   })
@@ -49,6 +62,8 @@ export function defineSteps({ seed, isShort, serversDir }) {
   }
   const minors = Object.keys(etcdReleases)
   const newest = minors.at(-1)
+  const chaos = (name, ...args) => script(`chaos/${name}`, '--seed', seed, ...args)
+  const servers = sized(['tsctl'], ['tsctl', 'etcd'])
 
   return [
     { name: 'suite', prepare: () => [vitest(sized(['.scheduled.test.ts'], []))] },
@@ -90,8 +105,65 @@ export function defineSteps({ seed, isShort, serversDir }) {
       prepare: () => [{ argv: npmRun('check:install', ...sized([], ['--runtimes'])) }],
     },
     {
+      name: 'bare-machine',
+      prepare: () => [
+        { argv: ['node', 'scripts/check/bare-machine.mjs', 'npm', 'run', 'test:all'] },
+      ],
+    },
+    {
+      name: 'chaos',
+      prepare: () =>
+        withEtcd(newest, [
+          chaos('cluster', '--rounds', sized(5, 200)),
+          script('chaos/rolling-restarts', '--rounds', sized(1, 20)),
+          chaos('lock', '--rounds', sized(1, 20)),
+          ...servers.flatMap((server) => [
+            chaos('client', '--program', server, '--rounds', sized(2, 100)),
+            chaos('backup', '--program', server, '--writes', sized(500, 10_000)),
+          ]),
+          chaos('mirror', ...(isShort ? ['--rounds', 1] : ['--other-etcd', etcdDir(minors[0])])),
+        ]),
+    },
+    {
+      name: 'diagnosis',
+      prepare: () =>
+        withEtcd(newest, [
+          ...servers.map((server) =>
+            script('check/situations', server, '--busy', ...sized(['full of history'], [])),
+          ),
+          script('check/health', 'faults', '--seed', seed, ...sized(['own cluster'], [])),
+          script('check/top', 'disk'),
+          ...sized(
+            [],
+            [script('check/health', 'churn', '--seed', seed), script('check/top', 'flood')],
+          ),
+        ]),
+    },
+    {
+      name: 'limits',
+      prepare: () => [script('check/limits', ...sized(['--only', 'descriptors'], []))],
+    },
+    {
+      name: 'last-release',
+      prepare: () => [
+        { argv: npmRun('build:binary') },
+        script('check/released-examples'),
+        ...withEtcd(newest, [script('check/failover', '--rounds', sized(1, 3))]),
+      ],
+    },
+    {
+      name: 'kubernetes',
+      prepare: () => {
+        const commands = [script('check/kubernetes-drill'), script('check/kubernetes-move')]
+        return withEtcd(newest, commands, ensureKubernetes(serversDir))
+      },
+    },
+    {
       name: 'benchmark',
-      prepare: () => withEtcd(newest, [{ argv: npmRun('bench', ...sized(['start', 'puts'], [])) }]),
+      prepare: () =>
+        isShort
+          ? withEtcd(newest, [{ argv: npmRun('bench', 'start', 'puts') }])
+          : withEtcd(newest, [{ argv: npmRun('bench') }], ensureBenchmarkTool(serversDir)),
       // A shared machine can miss a goal, so the benchmark fails only if it cannot measure.
       notable: /: MISSED$|SKIPPED/,
     },

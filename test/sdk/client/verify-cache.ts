@@ -15,8 +15,8 @@ export interface CacheVerificationOptions {
   start: StartServer
   /** The number of single-key changes to make. */
   changeCount: number
-  /** The most keys that one transaction changes. The default is 100. */
-  perTransaction?: number
+  /** The most keys that one transaction changes. */
+  perTransaction: number
   random: (limit: number) => number
 }
 
@@ -39,7 +39,7 @@ const keyCount = 5000
 const permanentKey = 'live/always'
 
 export async function verifyCache(options: CacheVerificationOptions): Promise<CacheVerification> {
-  const { start, changeCount, perTransaction = 100, random } = options
+  const { start, changeCount, perTransaction, random } = options
   const dir = await mkdtemp(path.join(tmpdir(), 'cache-'))
   const counts = { changes: 0, cuts: 0, compactions: 0, restores: 0 }
   const findings = { comparisons: 0, wrongKeys: 0, gaps: 0 }

@@ -1,5 +1,5 @@
-// Tests the report of `tsctl top` on running servers. scripts/check/top.ts does the same in real
-// time with separate processes.
+// Tests the report of `tsctl top` on running servers. scripts/check/top.ts checks a slow disk and
+// a flood of writes in real time, with separate processes.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parse as parseYaml } from 'yaml'
 import type { Clock } from '../../../../src/platform/time/clock.js'
