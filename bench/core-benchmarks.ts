@@ -32,9 +32,6 @@ export interface BenchContext {
   print: Print
 }
 
-/** Whether a benchmark measures all of its rows, or only those that `npm run bench -- get` shows. */
-export type Extent = 'full' | 'sample'
-
 const heldMs = { digits: 0, unit: 'ms', goal: 'held' } as const
 
 /**

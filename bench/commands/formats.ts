@@ -2,10 +2,10 @@
 // events and as a table. The server is etcd, and etcdctl is the baseline.
 import { checkout } from '../../test/support/programs/program.js'
 import { budgets } from '../budgets.js'
-import type { BenchContext, Extent } from '../core-benchmarks.js'
+import type { BenchContext } from '../core-benchmarks.js'
 import type { Goal } from '../harness/comparison.js'
 import { loadDataset } from '../harness/dataset.js'
-import { findExecutable } from '../harness/last-release.js'
+import { findExecutable, findLastRelease } from '../harness/last-release.js'
 import {
   clientEnv,
   etcdctl,
@@ -22,6 +22,7 @@ const prefix = 'bench/json/'
 const count = 200_000
 const valueBytes = 500
 const rounds = 4
+const sampleRounds = 2
 
 /** The value of the last event. */
 const endMarker = 'the end of the benchmark'
@@ -33,26 +34,25 @@ interface Job {
   readonly memory?: Goal
 }
 
-const watchJson: Job = { command: 'watch', format: 'json', cost: budgets.formats.watchCost }
-
 const jobs: readonly Job[] = [
   { command: 'watch', format: 'simple', cost: budgets.formats.watchCost },
-  watchJson,
+  { command: 'watch', format: 'json', cost: budgets.formats.watchCost },
   { command: 'watch', format: 'table', cost: budgets.formats.watchTableCost },
   { command: 'get', format: 'table', memory: budgets.formats.getTableMemory },
 ]
 
-export async function benchFormats(
-  { print }: BenchContext,
-  extent: Extent = 'full',
-): Promise<void> {
+const sampleJobs: readonly Job[] = [
+  { command: 'get', format: 'simple' },
+  { command: 'watch', format: 'json' },
+]
+
+export async function benchFormats({ print }: BenchContext): Promise<void> {
   const executable = findExecutable({ name: '', folder: checkout })
   if (executable === undefined) print('executable: SKIPPED, `npm run build:binary` makes it')
   await using server = await startServer(etcd)
-  await loadDataset(server.port, { prefix, count, textOf: serviceOf })
-  await loadDataset(server.port, { prefix: `${prefix}z`, count: 1, textOf: () => endMarker })
+  await loadServices(server.port)
   const env = clientEnv(server.port)
-  for (const job of extent === 'sample' ? [watchJson] : jobs) {
+  for (const job of jobs) {
     for (const ours of executable ? [executable, tsctl] : [tsctl]) {
       const turns = { rounds, sides: { ours, theirs: etcdctl }, print }
       const printRow = await takeTurns(turns, (program) => measureJob(program, job, env))
@@ -63,6 +63,28 @@ export async function benchFormats(
       printRow('  peak memory', ({ peakBytes }) => peakBytes / 2 ** 20, mebibytes)
     }
   }
+}
+
+/** Compares the executable's processor time with that of etcdctl and of the last release. */
+export async function benchFormatsSample({ print }: BenchContext): Promise<void> {
+  const ours = findExecutable({ name: '', folder: checkout })
+  if (ours === undefined) return print('large outputs: SKIPPED, the executable is not built')
+  const release = findLastRelease()
+  const sides = { ours, theirs: etcdctl, release: release && findExecutable(release) }
+  await using server = await startServer(etcd)
+  await loadServices(server.port)
+  const env = clientEnv(server.port)
+  for (const job of sampleJobs) {
+    const turns = { rounds: sampleRounds, sides, print }
+    const printRow = await takeTurns(turns, (program) => measureJob(program, job, env))
+    const label = `${job.command} -w ${job.format} in bulk, processor time`
+    printRow(label, ({ cpuMs }) => cpuMs, { digits: 0, unit: 'ms', goal: 'held' })
+  }
+}
+
+async function loadServices(port: number): Promise<void> {
+  await loadDataset(port, { prefix, count, textOf: serviceOf })
+  await loadDataset(port, { prefix: `${prefix}z`, count: 1, textOf: () => endMarker })
 }
 
 function serviceOf(index: number): string {

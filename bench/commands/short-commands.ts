@@ -10,7 +10,7 @@ import { mkdtempSync } from 'node:fs'
 import path from 'node:path'
 import { checkout } from '../../test/support/programs/program.js'
 import { budgets } from '../budgets.js'
-import type { BenchContext, Extent } from '../core-benchmarks.js'
+import type { BenchContext } from '../core-benchmarks.js'
 import {
   compareSamples,
   formatSamples,
@@ -68,6 +68,9 @@ interface Row {
 
 type Pair = readonly [subject: Contender, baseline: Contender]
 
+/** Whether all rows are measured, or only those of `npm run bench -- get`. */
+type Extent = 'full' | 'sample'
+
 interface Lineup {
   /** A build of tsctl and its last release. */
   readonly held: readonly Pair[]
@@ -78,7 +81,8 @@ interface Lineup {
 }
 
 /** A pair whose ratio is near its limit gets more rounds, up to this number. */
-const roundsMax: Readonly<Record<Extent, number>> = { sample: 96, full: 320 }
+const roundsMax: Readonly<Record<Extent, number>> = { sample: 64, full: 320 }
+const roundsMin: Readonly<Record<Extent, number>> = { sample: 16, full: 32 }
 
 /** These stand for the fast path, for the full CLI as it is used in production, and for tables. */
 const sampleLabels: readonly string[] = [
@@ -162,7 +166,13 @@ async function benchRow(
   { held, others, executables, extent }: Lineup,
 ): Promise<void> {
   const { label, args, env } = row
-  const options = { env, dir, executables, endsAtFirstOutput: args[0] === 'watch' }
+  const options = {
+    env,
+    dir,
+    executables,
+    endsAtFirstOutput: args[0] === 'watch',
+    roundsMin: roundsMin[extent],
+  }
   const commandOf = ({ argv, argsOf }: Contender) => [...argv, ...(argsOf?.(row) ?? args)]
   const compare = (
     [subject, baseline]: Pair,

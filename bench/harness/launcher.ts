@@ -9,7 +9,7 @@ import { runTimeoutMs } from './processes.js'
 
 /** A round runs each command once, because a shared machine changes speed within a second. */
 const roundsPerBatch = 8
-const roundsMin = 32
+const defaultRoundsMin = 32
 
 export interface LaunchOptions {
   readonly env: NodeJS.ProcessEnv
@@ -25,6 +25,7 @@ export interface LaunchOptions {
    * of a file in the page cache changes a short command's time by up to a fifth.
    */
   readonly executables?: readonly string[]
+  readonly roundsMin?: number
   /** Returns whether the samples so far are too few. It is called after the minimum of rounds. */
   needsMore?(samples: readonly (readonly number[])[]): boolean
 }
@@ -39,6 +40,7 @@ export async function timeCommandsMs(
 ): Promise<number[][]> {
   const sides = commands.map((argv): Side => ({ argv, samples: [] }))
   const samples = sides.map((side) => side.samples)
+  const { roundsMin = defaultRoundsMin } = options
   const order = [...sides]
   for (let done = 0; done < roundsMin || options.needsMore?.(samples); done += roundsPerBatch)
     await runBatch(order.reverse(), options)
