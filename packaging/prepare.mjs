@@ -30,9 +30,9 @@ export function ensureInstalled() {
   runNpm(`ci ${options} --loglevel=error`, outputToStderr)
 }
 
-/** Builds dist/ unless it is newer than all of its sources. */
+/** Builds dist/ unless the last build is newer than all sources. Other scripts write there too. */
 export function ensureBuilt() {
-  if (newestMtimeMs(path.join(root, 'dist')) > newestSourceMtimeMs()) return
+  if (newestMtimeMs(path.join(root, 'dist/index.js')) > newestSourceMtimeMs()) return
   console.error('building ...')
   runNode('packaging/build.mjs', [], outputToStderr)
 }
