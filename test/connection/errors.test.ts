@@ -1,6 +1,6 @@
 // Tests how the error of a failed call is converted to the error that the caller sees.
 import { expect, test } from 'vitest'
-import { convertCallError, isTokenRejected } from '../../src/connection/errors.js'
+import { convertCallError, isTokenRejected, serverMessageOf } from '../../src/connection/errors.js'
 import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../../src/protocol/grpc/status.js'
 
@@ -62,4 +62,9 @@ test.each([
   ['anything', false],
 ])('%s: is a token rejection: %j', (details, expected) => {
   expect(isTokenRejected(new RpcError(Status.unknown, details))).toBe(expected)
+})
+
+test("the server's own text is found in an error that a proxy has passed on", () => {
+  const passedOn = new RpcError(Status.unknown, 'etcdserver: no leader')
+  expect([passedOn, unreachable].map(serverMessageOf)).toEqual(['etcdserver: no leader', undefined])
 })

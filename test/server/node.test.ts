@@ -447,6 +447,23 @@ test('a snapshot is saved, committed in the WAL, applied and acknowledged in tha
   expect(harness.node.appliedIndex).toBe(9)
 })
 
+test('a leader stops streaming entries to a member that is reported as unreachable', async () => {
+  await using harness = new NodeHarness({ voters: [self, other] })
+  await harness.becomeLeader()
+  harness.receive(MessageType.MsgAppResp, { index: 2 })
+  async function countAppendsOfThreeProposals(): Promise<number> {
+    const before = await harness.countSent(MessageType.MsgApp)
+    for (const text of ['a', 'b', 'c']) {
+      harness.propose(text)
+      await settled()
+    }
+    return (await harness.countSent(MessageType.MsgApp)) - before
+  }
+  expect(await countAppendsOfThreeProposals()).toBe(3)
+  harness.node.reportUnreachable(other)
+  expect(await countAppendsOfThreeProposals()).toBe(1)
+})
+
 describe('with a full disk', () => {
   test('a follower rejects proposals, sends no acknowledgments, and resumes when space is available', async () => {
     await using harness = new NodeHarness()

@@ -295,6 +295,14 @@ test('Ctrl-C during save leaves no file', async () => {
   expect(await readdir(dir)).toEqual([])
 })
 
+test('save --from names the cause of a failure, and leaves no file', async () => {
+  const source = path.join(dir, 'source.db')
+  await writeFile(source, 'not a snapshot')
+  const result = await run(['snapshot', 'save', file, '--from', source])
+  expect([result.code, lastLine(result)]).toEqual([1, expect.stringContaining(source)])
+  expect(await readdir(dir)).toEqual(['source.db'])
+})
+
 test('save removes the partial file if the connection breaks midway', async () => {
   await using server = await startEmbedded()
   await using connection = await connected(server.endpoint)

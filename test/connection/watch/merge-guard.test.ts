@@ -15,6 +15,13 @@ test.for<[string, Step[]]>([
     ],
   ],
   [
+    'a backlog that follows live events',
+    [
+      [1, 5, 5, false],
+      [6, 7, 9, true],
+    ],
+  ],
+  [
     'a busy cluster',
     [
       [1, 8, 9, true],

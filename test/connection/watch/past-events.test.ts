@@ -8,6 +8,7 @@ import { type PastSpan, pastEvents } from '../../../src/connection/watch/past-ev
 import { type Clock, systemClock } from '../../../src/platform/time/clock.js'
 import {
   type DeepPartial,
+  RangeRequest,
   StatusResponse,
   type WatchCreateRequest,
   WatchRequest,
@@ -15,6 +16,7 @@ import {
 } from '../../../src/protocol/etcd/gen/rpc.js'
 import { openEnd } from '../../../src/protocol/etcd/key-order.js'
 import type { KeyRange } from '../../../src/protocol/etcd/key-range.js'
+import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import type { ClientStream } from '../../../src/protocol/grpc/client/channel.js'
 import { MessageQueue } from '../../../src/protocol/grpc/message-queue.js'
 import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
@@ -162,6 +164,26 @@ test('waits for events that arrive after those of the watch that probes for the 
     received.push(...changes.map(({ revision }) => revision))
   }
   expect(received).toEqual(batches.flat())
+})
+
+test('delivers no events after a compaction that an old etcd does not report', async () => {
+  const etcd = fakeOldEtcd(batches)
+  let compactRevision = 0
+  const unary: Calls['unary'] = async (path, request, ...rest) => {
+    const isRange = path.endsWith('/Range')
+    if (isRange && Number(RangeRequest.decode(request).revision) < compactRevision)
+      throw new EtcdError('compacted')
+    return etcd.unary(path, request, ...rest)
+  }
+  const responses = new MessageQueue({ pause() {}, resume() {}, onReturn() {} })
+  const eventAt = (mod_revision: string) => ({ events: [{ kv: { key, mod_revision } }] })
+  for (const message of [{ created: true }, eventAt('5'), eventAt('20')])
+    responses.push(Buffer.from(WatchResponse.encode(WatchResponse.fromPartial(message)).finish()))
+  const stream = opening({ async write() {}, cancel() {}, [Symbol.asyncIterator]: () => responses })
+  const events = pastEvents({ ...etcd, unary, stream }, { range: singleKey, from: 2, to: 20 })
+  expect((await events.next()).value).toMatchObject([{ revision: 5 }])
+  compactRevision = 10
+  await expect(events.next()).rejects.toMatchObject({ compactRevision: 10 })
 })
 
 /**

@@ -238,6 +238,15 @@ test('without space for a new segment, the log continues in the current one', as
   expect((await readBack(disk)).map(({ Index }) => Index)).toEqual([1, 2, 3, 4])
 })
 
+test('a full segment is closed, so that its removal frees its space', async () => {
+  const disk = await emptyDisk({ segmentBytes: 1024 })
+  const wal = await createWal(dir, metadata, disk.options)
+  for (const each of entries(1, 4, { size: 1024 })) await wal.save(state(0), [each], true)
+  await wal.close()
+  expect((await disk.files.list(dir)).length).toBeGreaterThan(3)
+  expect(disk.files.openCount).toBe(0)
+})
+
 test('after a failed sync, all further writes fail with the cause', async () => {
   const disk = await emptyDisk()
   const wal = await createWal(dir, metadata, disk.options)

@@ -40,6 +40,8 @@ export class FakeFiles implements Files {
   readonly counts = { reads: 0, writes: 0, syncs: 0, dirSyncs: 0 }
   /** The remaining free space. Sparse and overwritten bytes consume it too. */
   spaceBytes = Number.POSITIVE_INFINITY
+  /** The number of handles that have not been closed. */
+  openCount = 0
   /** Called before each file sync. If it throws, the sync fails with that error. */
   onSync: (file: string) => void | Promise<void> = () => {}
   readonly #random: (limit: number) => number
@@ -173,6 +175,7 @@ export class FakeFiles implements Files {
   #handle(name: string, file: FakeFile): FileHandle {
     const boot = this.#boot
     let isOpen = true
+    this.openCount++
     const check = () => {
       this.#requirePower()
       if (!isOpen) throw fsError('EBADF', 'bad file descriptor', name)
@@ -218,6 +221,7 @@ export class FakeFiles implements Files {
       close: async () => {
         if (!isOpen) throw fsError('EBADF', 'bad file descriptor', name)
         isOpen = false
+        this.openCount--
       },
       [Symbol.asyncDispose]() {
         return this.close()
