@@ -45,10 +45,10 @@ const workersMax = 16
  * A core serves several workers, because tests spend much of their time waiting for a deadline, the
  * disk or another process. VITEST_MAX_WORKERS overrides the result.
  */
-function countWorkers(): number {
+function countWorkers({ perCore }: { perCore: number }): number {
   const memoryBytes = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY)
   const byMemory = Math.floor(memoryBytes / workerMemoryBytes)
-  return Math.max(1, Math.min(Math.ceil(availableParallelism() * 2.5), byMemory, workersMax))
+  return Math.max(1, Math.min(Math.ceil(availableParallelism() * perCore), byMemory, workersMax))
 }
 
 /** Watch mode must import the source itself, so that vitest sees which tests an edit affects. */
@@ -75,7 +75,8 @@ export default defineConfig(({ mode }) => ({
     // Without isolation, a worker reuses the modules that it has loaded. Each test must close what
     // it opens.
     isolate: false,
-    maxWorkers: countWorkers(),
+    // The quick tests wait less, and each further worker must load and compile the source again.
+    maxWorkers: countWorkers({ perCore: mode === 'quick' ? 1.5 : 2.5 }),
     reporters: isSingleRun ? [new SummaryReporter()] : ['default'],
     execArgv: workerFlags,
     testTimeout: timeoutMs,

@@ -1,16 +1,31 @@
 // `npm test` checks types and style, and runs the quick tests. It also works in a fresh clone. It
 // passes its arguments to vitest. If they select tests, by a path or with `--mode`, only those run.
 import '../test/support/s3/aws-isolation.mjs'
-import { ensureBuilt, ensureInstalled, runNode, runNpm } from '../packaging/prepare.mjs'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { root } from '../packaging/options.mjs'
+import { ensureBuilt, ensureInstalled, runNode } from '../packaging/prepare.mjs'
 
-/** Ends this script with `advice` if the command fails. The command prints its own error. */
-function runStep(command, advice) {
+/** A command that fails has already printed its error. */
+function succeeds(command) {
   try {
     command()
+    return true
   } catch {
-    if (advice) console.error(advice)
-    process.exit(1)
+    return false
   }
+}
+
+function fail(message) {
+  if (message) console.error(message)
+  process.exit(1)
+}
+
+async function runChecks() {
+  console.error('checking types and style ...')
+  const child = spawn('npm run --silent check', { cwd: root, shell: true, stdio: 'inherit' })
+  const [code] = await once(child, 'close')
+  return code === 0
 }
 
 async function readPlan() {
@@ -19,24 +34,19 @@ async function readPlan() {
   try {
     return planTestRun(process.argv.slice(2))
   } catch (error) {
-    console.error(`Error: ${error.message}`)
-    process.exit(1)
+    fail(`Error: ${error.message}`)
   }
 }
 
-runStep(ensureInstalled)
+ensureInstalled()
 const { isDefaultRun, vitestArgs } = await readPlan()
-if (isDefaultRun) {
-  console.log('checking types and style ...')
-  runStep(
-    () => runNpm('run --silent check'),
-    'No test has run. `npm run format` fixes most style errors; `npm run check` checks again.',
-  )
-}
-runStep(ensureBuilt)
-runStep(
-  () => runNode('node_modules/vitest/vitest.mjs', vitestArgs),
-  isDefaultRun && 'To repeat only a file that failed, run:\n  npm test -- FILE',
-)
+// The checks run during the build, which leaves a core idle.
+const checksPassed = isDefaultRun ? runChecks() : true
+const isBuilt = succeeds(ensureBuilt)
+if (!(await checksPassed))
+  fail('No test has run. `npm run format` fixes most style errors; `npm run check` checks again.')
+if (!isBuilt) fail('No test has run, because the build failed.')
+if (!succeeds(() => runNode('node_modules/vitest/vitest.mjs', vitestArgs)))
+  fail(isDefaultRun && 'To repeat only a file that failed, run:\n  npm test -- FILE')
 if (isDefaultRun)
   console.log('The quick tests passed. To run every test that CI runs, use:\n  npm run test:all')

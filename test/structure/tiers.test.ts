@@ -31,7 +31,12 @@ test.each([
 })
 
 test('USING=nothing omits a file that starts a process or a server, or reads the build', () => {
-  const names = ['cli/output/tables/box', 'server/start-up', 'server/rpc/kv', 'cli/output/golden']
+  const names = [
+    'cli/output/tables/box',
+    'packaging/workflows',
+    'server/rpc/kv',
+    'cli/output/golden',
+  ]
   const files = names.map((name) => `test/${name}.test.ts`)
   expect(selectUsing(files, 'nothing').include).toEqual(files.slice(0, 1))
 })

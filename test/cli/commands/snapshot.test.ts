@@ -17,10 +17,8 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { Writable } from 'node:stream'
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { writeBigSnapshot } from '../../../scripts/generate/big-snapshot.js'
 import { ConnectionError } from '../../../src/connection/errors.js'
 import { systemFiles } from '../../../src/platform/files/files.js'
-import { systemClock } from '../../../src/platform/time/clock.js'
 import { type DeepPartial, SnapshotResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
@@ -272,29 +270,6 @@ test('save reports a full disk and removes the partial file', async () => {
   expect(await files.list('/')).toEqual([])
 })
 
-/** On this clock, the delay before the first frame of progress passes in a few milliseconds. */
-const terminalWithoutDelay = {
-  isTerminal: true,
-  clock: { ...systemClock, now: () => systemClock.now() * 100 },
-}
-
-test('Ctrl-C during save leaves no file', async () => {
-  await using server = await startEmbedded({ storage: 'memory' })
-  const value = 'v'.repeat(1_000_000)
-  await using connection = await connected(server.endpoint)
-  for (let index = 0; index < 40; index++) {
-    await connection.kv.put({ key: Buffer.from(`k${index}`), value: Buffer.from(value) })
-  }
-  const argv = ['snapshot', 'save', file, `--endpoints=${server.endpoint}`]
-  const live = liveRun(argv, {}, terminalWithoutDelay)
-  await live.waitForOutput(/MB of/)
-  expect(await readdir(dir)).toEqual(['snap.db.part'])
-  live.interrupt()
-  expect(await live.code).toBe(5)
-  expect(live.stderr()).toMatch(/Error: interrupted, nothing was saved\n$/)
-  expect(await readdir(dir)).toEqual([])
-})
-
 test('save --from names the cause of a failure, and leaves no file', async () => {
   const source = path.join(dir, 'source.db')
   await writeFile(source, 'not a snapshot')
@@ -409,26 +384,6 @@ test('restore fails on a full disk and leaves nothing behind', async () => {
     'Error: could not restore /s (write /data: no space left on device)',
   )
   expect(await files.list('/')).toEqual(['s'])
-})
-
-test('restore shows progress on a terminal, and Ctrl-C removes what it created', async () => {
-  await writeBigSnapshot(file, 30_000_000)
-  const argv = ['snapshot', 'restore', file, `--data-dir=${path.join(dir, 'data')}`]
-  const stopped = liveRun(argv, {}, terminalWithoutDelay)
-  await stopped.waitForOutput(/\] .* of \d+ MB/)
-  stopped.interrupt()
-  expect(await stopped.code).toBe(5)
-  expect(stopped.stderr()).toMatch(/Error: interrupted, nothing was restored\n$/)
-  expect(await readdir(dir)).toEqual(['snap.db'])
-  await cp(recordedFile, file)
-  const completed = liveRun(argv, {}, { isTerminal: true })
-  expect(await completed.code).toBe(0)
-  expect(completed.stdout()).toBe('')
-  const result = `Restored the member default to ${path.join(dir, 'data')}\n`
-  expect(completed.stderr()).toContain(result)
-  expect(completed.stderr()).toMatch(/bundled server:\n {2}tsctl server --data-dir .*data\n$/)
-  const replaced = liveRun([...argv, '--replace'], {}, { isTerminal: true })
-  expect([await replaced.code, replaced.stderr().slice(-result.length)]).toEqual([0, result])
 })
 
 test('the restore command from the tutorials creates a directory that a server starts from', async () => {

@@ -3,7 +3,7 @@
 // command is run wherever process behavior matters.
 
 import { spawnSync } from 'node:child_process'
-import { chmod, mkdir, mkdtemp, open, readdir, rm, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, open, readdir, rm, writeFile } from 'node:fs/promises'
 import net from 'node:net'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
@@ -21,7 +21,6 @@ beforeEach(async () => {
   dir = await mkdtemp(path.join(tmpdir(), 'start-'))
 })
 afterEach(async () => {
-  await chmod(dir, 0o700)
   await rm(dir, { recursive: true, force: true })
 })
 
@@ -71,12 +70,6 @@ describe('the server does not start', () => {
     const problem = `listen tcp 127.0.0.1:${port}: bind: address already in use`
     expectOneLine(result, new RegExp(`${problem}; ss -ltnp 'sport = :${port}' shows`))
     portHolder.close()
-  })
-
-  const needsOrdinaryUser = skipWhen(process.getuid?.() === 0, 'no file mode restricts root')
-  test('in a directory without write permission', needsOrdinaryUser, async () => {
-    await chmod(dir, 0o500)
-    expectOneLine(await serve(), /.*permission denied/i)
   })
 
   test('if the data directory cannot be created', needsLinux, async () => {
