@@ -109,7 +109,7 @@ export function runNode(script, args, options = {}) {
 }
 
 /** Runs npm through the shell, because on Windows it is a batch file. */
-export function runNpm(commandLine, options = {}) {
+function runNpm(commandLine, options = {}) {
   execSync(`npm ${commandLine}`, { cwd: root, stdio: 'inherit', ...options })
 }
 

@@ -1,3 +1,5 @@
+// Tests the progress line of `snapshot save` and `snapshot restore`, and Ctrl-C while it is shown.
+// The snapshots are large, so that the commands are still running then.
 import { cp, mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
