@@ -3,12 +3,19 @@
 
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
+import { registry } from '../../src/cli/commands/registry.js'
+import { needsBash } from '../support/programs/system-programs.js'
 import { commandsPage } from './commands.js'
 
-test('the command reference is up to date (npm run manual)', async () => {
-  const file = path.join(import.meta.dirname, '../../docs/reference/commands.md')
-  const text = readFileSync(file, 'utf8')
-  const advice = 'after a change of a command, run `npm run manual -- COMMAND`'
-  expect(await commandsPage(text), advice).toBe(text)
+const text = readFileSync(
+  path.join(import.meta.dirname, '../../docs/reference/commands.md'),
+  'utf8',
+)
+
+describe('the command reference is up to date (npm run manual)', needsBash, () => {
+  test.each(registry.map(({ name }) => name))('%s', async (name) => {
+    const advice = `after a change of the command, run \`npm run manual -- ${name}\``
+    expect(await commandsPage(text, [name]), advice).toBe(text)
+  })
 })

@@ -435,7 +435,7 @@ describe('errors belong to three classes and have a code and a hint', () => {
     for (const [call, message] of cases) {
       const error = (await errorOf(call())) as Error
       expect(error.message).toMatch(message)
-      expect(error.stack).toMatch(/etcd\.test\.ts/)
+      expect(error.stack).toMatch(/etcd\.costly\.test\.ts/)
     }
   })
 })
