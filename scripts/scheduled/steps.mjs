@@ -107,7 +107,14 @@ export function defineSteps({ seed, isShort, serversDir }) {
     {
       name: 'bare-machine',
       prepare: () => [
-        { argv: ['node', 'scripts/check/bare-machine.mjs', 'npm', 'run', 'test:all'] },
+        {
+          argv: [
+            '.ci/as-new-user',
+            'node',
+            'scripts/check/bare-machine.mjs',
+            ...npmRun('test:all'),
+          ],
+        },
       ],
     },
     {

@@ -2,6 +2,7 @@
 // in a shell against an initially empty server. docs/reference/commands.md and the pages with two
 // clusters have their own tests. UPDATE_GOLDEN=1 writes the actual output into the pages.
 import { test } from 'vitest'
+import { needsBash } from '../support/programs/system-programs.js'
 import { compareOrUpdate, inputsOf, pagesWithProd } from './page-examples.js'
 import { pages } from './pages.js'
 import { recordTranscripts } from './transcript.js'
@@ -13,6 +14,6 @@ const pagesWithExamples = pages.filter(
     inputsOf(page).length > 0,
 )
 
-test.each(pagesWithExamples)('the examples in %s print what is shown', async (page) => {
+test.each(pagesWithExamples)('the examples in %s print what is shown', needsBash, async (page) => {
   compareOrUpdate(page, await recordTranscripts(inputsOf(page)))
 })
