@@ -69,7 +69,8 @@ test('npm test accepts an absolute path', () => {
 })
 
 test.each([
-  [['test/server', 'test/sever'], /^no test file has test\/sever in its path; .*$/],
+  [['test/server', 'test/sever'], /^no test file has test\/sever in its path$/],
+  [['src/server/node.ts'], /^no .*; try: npm test -- test\/server\/node$/],
   [['server/load.'], /^only .*: npm test -- --mode scheduled server\/load\.$/],
 ])('npm test -- %j says in one line that nothing matches', (args, message) => {
   expect(() => planTestRun(args)).toThrow(message)

@@ -2,7 +2,6 @@
 // fixtures/golden/output/KIND.txt. UPDATE_GOLDEN=1 rewrites the files; review each changed line
 // before committing it.
 
-import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import path from 'node:path'
 import { expect, test } from 'vitest'
@@ -76,7 +75,8 @@ test.each(Object.keys(samples))('%s matches its golden file', async (kind) => {
 })
 
 test.each(Object.keys(samples))('%s matches its golden file in the build', async (kind) => {
-  const expected = readFileSync(new URL(`${kind}.txt`, folder), 'utf8')
+  // The test above compares this text with the file, and reports a difference with its remedy.
+  const expected = await goldenText(loadFormat, kind)
   expect(
     await goldenText(builtFormatFor(), kind),
     'the output of dist/, which `npm run build` updates',

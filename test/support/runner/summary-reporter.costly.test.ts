@@ -8,7 +8,7 @@ import { formatSkipped } from './summary-reporter.js'
 
 const moduleOf = (name: string): string => JSON.stringify(path.join(import.meta.dirname, name))
 
-test('a run prints failures and the reasons of skipped tests, and nothing of passed ones', () => {
+function runSmallSuite(...args: string[]) {
   const dir = mkdtempSync(path.join(tmpdir(), 'reporter-'))
   onTestFinished(() => rmSync(dir, { recursive: true }))
   writeFileSync(
@@ -31,11 +31,21 @@ test('a run prints failures and the reasons of skipped tests, and nothing of pas
     `test('wrong', () => { console.log('output of a ' + 'failed test'); expect(1).toBe(2) })`,
   )
   const vitest = path.join(import.meta.dirname, '../../../node_modules/vitest/vitest.mjs')
-  const { status, stdout, stderr } = spawnSync(process.execPath, [vitest, 'run'], {
+  return spawnSync(process.execPath, [vitest, 'run', ...args], {
     cwd: dir,
     env: { PATH: process.env.PATH, NO_COLOR: '1' },
     encoding: 'utf8',
   })
+}
+
+test('a run fails if -t selects no test', () => {
+  const stderr = 'Error: no test with /queit/ in its name has run\n'
+  expect(runSmallSuite('-t', 'queit')).toMatchObject({ status: 1, stderr })
+  expect(runSmallSuite('-t', 'quiet')).toMatchObject({ status: 0, stderr: '' })
+})
+
+test('a run prints failures and the reasons of skipped tests, and nothing of passed ones', () => {
+  const { status, stdout, stderr } = runSmallSuite()
   expect(stderr).toContain('expected 1 to be 2')
   expect(stdout).toContain('output of a failed test')
   expect(stdout).not.toMatch(/quiet|output of a passed test/)

@@ -52,6 +52,11 @@ export class SummaryReporter extends DefaultReporter {
     )
     for (const line of formatSkipped(skipped)) this.log(line)
     super.reportTestSummary(files, errors, leakCount)
+    const isAllSkipped = this.ctx.state.getTestModules().every((it) => it.state() === 'skipped')
+    if (testNamePattern !== undefined && isAllSkipped) {
+      this.error(`Error: no test with ${testNamePattern} in its name has run`)
+      process.exitCode = 1
+    }
   }
 }
 

@@ -31,7 +31,10 @@ function matchesAny(filter, files) {
 }
 
 function describeUnmatched(filter) {
-  return matchesAny(filter, listTestFiles('scheduled'))
-    ? `only longer tests match ${filter}; run them with: npm test -- --mode scheduled ${filter}`
-    : `no test file has ${filter} in its path; the tests of src/NAME.ts are in test/NAME.test.ts`
+  const files = listTestFiles('scheduled')
+  if (matchesAny(filter, files))
+    return `only longer tests match ${filter}; run: npm test -- --mode scheduled ${filter}`
+  const mirror = filter.replace(/^(\.\/)?src\//, 'test/').replace(/(\.test)?\.tsx?$/, '')
+  const advice = matchesAny(mirror, files) ? `; try: npm test -- ${mirror}` : ''
+  return `no test file has ${filter} in its path${advice}`
 }

@@ -15,3 +15,14 @@ test('a member without a name is unstarted, and its ID keeps all 64 bits', () =>
     isLearner: false,
   })
 })
+
+const cellOf = (name: string, member: Partial<Member>) =>
+  memberColumns.find((column) => column.name === name)?.value(Member.fromPartial(member))
+
+test('`hosts` has each host of the URLs once', () => {
+  const member = {
+    peerURLs: ['https://a:2380'],
+    clientURLs: ['https://a:2379', 'http://[::1]:2379'],
+  }
+  expect(cellOf('hosts', member)).toEqual(['a', '::1'])
+})
