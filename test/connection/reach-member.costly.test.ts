@@ -57,7 +57,7 @@ async function listen(server: net.Server, port = 0) {
   }
   onTestFinished(async () => {
     disconnect()
-    await once(server.close(), 'close')
+    await new Promise((resolve) => server.close(resolve))
   })
   return { endpoint: `127.0.0.1:${(server.address() as net.AddressInfo).port}`, disconnect }
 }

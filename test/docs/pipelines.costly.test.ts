@@ -11,6 +11,7 @@ import { parse } from 'yaml'
 import { startServer } from '../../src/sdk/test-server/library.js'
 import { longTimeoutEnv } from '../cli/framework/run.js'
 import { programArgv } from '../support/programs/program.js'
+import { needsBash } from '../support/programs/system-programs.js'
 
 const page = readFileSync(
   path.join(import.meta.dirname, '../../docs/guides/config-from-git.md'),
@@ -108,6 +109,7 @@ const systems = [
 
 test.each(systems)(
   'the steps for %s plan, apply, find drift, and fail without the cluster',
+  needsBash,
   async (_system, prepare) => {
     await using server = await startServer({ config: { bcryptCost: 4 } })
     const runStage = await prepare(server.endpoint)
@@ -146,14 +148,18 @@ async function runPlanStep(tsctlBody: string): Promise<{ log: string; summary: s
   return { log, summary: await readFile(summaryFile, 'utf8') }
 }
 
-test("a plan that exceeds GitHub's limit is cut off in the summary, and whole in the log", async () => {
-  const { log, summary } = await runPlanStep('seq 100000; echo "end of $1"')
-  expect(log).toMatch(/^0\n.*end of import.*end of auth/s)
-  expect(Buffer.byteLength(summary)).toBeLessThanOrEqual(1024 * 1024)
-  expect(summary).toMatch(/^\*\*This plan is cut off.*### Keys/s)
-})
+test(
+  "a plan that exceeds GitHub's limit is cut off in the summary, and whole in the log",
+  needsBash,
+  async () => {
+    const { log, summary } = await runPlanStep('seq 100000; echo "end of $1"')
+    expect(log).toMatch(/^0\n.*end of import.*end of auth/s)
+    expect(Buffer.byteLength(summary)).toBeLessThanOrEqual(1024 * 1024)
+    expect(summary).toMatch(/^\*\*This plan is cut off.*### Keys/s)
+  },
+)
 
-test('the step Plan fails if its first command fails', async () => {
+test('the step Plan fails if its first command fails', needsBash, async () => {
   expect((await runPlanStep('[ "$1" = auth ]')).log).toMatch(/^1\n/)
 })
 

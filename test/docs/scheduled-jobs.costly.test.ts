@@ -11,6 +11,7 @@ import { longTimeoutEnv } from '../cli/framework/run.js'
 import { readCodeBlocks } from '../support/code-blocks.js'
 import { freePorts } from '../support/network/free-ports.js'
 import { findProgram } from '../support/programs/find-program.js'
+import { needsGnuTimeout } from '../support/programs/system-programs.js'
 import { needsInstalled, needsLinux } from '../support/runner/skipping.js'
 import { describeWithS3, type S3Server, startS3Server } from '../support/s3/s3-server.js'
 import { eventually } from '../support/servers/cluster.js'
@@ -160,7 +161,7 @@ describe('on a machine', needsLinux, () => {
     expect(await listBackup(host)).toEqual(old)
   })
 
-  test('the checks of the service', async () => {
+  test('the checks of the service', needsGnuTimeout, async () => {
     await using host = await startJobHost()
     await expectAlertsOnlyWithoutCluster(host, '/backup/prod', {})
   })

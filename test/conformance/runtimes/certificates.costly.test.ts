@@ -8,6 +8,7 @@ import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { serve } from '../../protocol/grpc/harness.js'
 import { startSocksProxy } from '../../support/network/forward-proxies.js'
 import { createIssuer, type Template } from '../../support/network/issue-certificates.js'
+import { needsBash } from '../../support/programs/system-programs.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { onEachRuntime, type Runtime, runScript, runtimes } from './runtimes.js'
 
@@ -203,7 +204,7 @@ async function startServer({ names = 'IP:127.0.0.1', server = {}, client, ...it 
 
 const routes = repetitions({ always: ['directly'], all: ['directly', 'through a proxy'] })
 
-describe.each(routes)('the built program connects %s to a server with', (route) => {
+describe.each(routes)('the built program connects %s to a server with', needsBash, (route) => {
   test.each(Object.entries(cases))('%s', async (_name, it) => {
     const { requests, flags } = await startServer(it)
     await using proxy = route === 'directly' ? undefined : await startSocksProxy()

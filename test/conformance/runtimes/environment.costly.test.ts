@@ -1,8 +1,7 @@
 // These tests start both runtimes in unusual surroundings, and give them unusual commands to run.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { needsLinux } from '../../support/runner/skipping.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
-import { onEachRuntime, runScript } from './runtimes.js'
+import { needsLinuxShell, onEachRuntime, runScript } from './runtimes.js'
 
 let server: EmbeddedServer
 beforeAll(async () => {
@@ -15,7 +14,7 @@ const run = (script: string, env = {}) =>
     runScript(runtime, script, { ETCDCTL_ENDPOINTS: server.endpoint, ...env }),
   )
 
-describe('the built program, in a deleted working directory,', needsLinux, () => {
+describe('the built program, in a deleted working directory,', needsLinuxShell, () => {
   const runInDeleted = (script: string) => run(`mkdir gone; cd gone; rmdir ../gone; ${script}`)
 
   test('runs commands and their children', async () => {
@@ -35,7 +34,7 @@ describe('the built program, in a deleted working directory,', needsLinux, () =>
   })
 })
 
-describe.each(['', 'nohup'])('the built program, started by "%s",', needsLinux, (launcher) => {
+describe.each(['', 'nohup'])('the built program, started by "%s",', needsLinuxShell, (launcher) => {
   const lock = `${launcher} tsctl lock job --`
 
   test('runs a script without #!, by its path and from PATH', async () => {
@@ -62,7 +61,7 @@ describe.each(['', 'nohup'])('the built program, started by "%s",', needsLinux, 
   })
 })
 
-describe('the built program', needsLinux, () => {
+describe('the built program', needsLinuxShell, () => {
   test.each(['UTC-3', '<+0530>-5:30', ':/usr/share/zoneinfo/America/St_Johns'])(
     'agrees with date about the local time with TZ=%s',
     async (TZ) => {

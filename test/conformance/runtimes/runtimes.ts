@@ -7,12 +7,16 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished } from 'vitest'
 import { binary, nodeScript } from '../../support/programs/program.js'
-import { skipWhen } from '../../support/runner/skipping.js'
+import { needsBash, needsScript } from '../../support/programs/system-programs.js'
+import { needsLinux, skipWhen } from '../../support/runner/skipping.js'
 
 export const needsExecutable = skipWhen(
   binary === undefined,
   'TSCTL_BINARY names no single executable',
 )
+
+/** The options of a test whose script uses Linux and a terminal. */
+export const needsLinuxShell = { ...needsBash, ...needsScript, ...needsLinux }
 
 export type Runtime = 'node' | 'executable'
 

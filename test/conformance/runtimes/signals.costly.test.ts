@@ -4,10 +4,15 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { serve } from '../../protocol/grpc/harness.js'
 import { repetitions } from '../../support/runner/repetitions.js'
-import { needsLinux } from '../../support/runner/skipping.js'
 import { withMember } from '../../support/servers/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
-import { needsExecutable, onEachRuntime, type Runtime, startScript } from './runtimes.js'
+import {
+  needsExecutable,
+  needsLinuxShell,
+  onEachRuntime,
+  type Runtime,
+  startScript,
+} from './runtimes.js'
 
 let server: EmbeddedServer
 beforeAll(async () => {
@@ -99,7 +104,7 @@ const endAfter = (
     return end
   })
 
-describe.each(signals)('the built program, after %s', needsLinux, (signal) => {
+describe.each(signals)('the built program, after %s', needsLinuxShell, (signal) => {
   const isIgnored = ignoredSignals.includes(signal)
 
   test.each(['', '--prefix'])('in get k %s', async (flags) => {
@@ -131,7 +136,7 @@ test(
   },
 )
 
-describe('the built program, when its process group receives a hangup,', needsLinux, () => {
+describe('the built program, when its process group receives a hangup,', needsLinuxShell, () => {
   async function endAfterHangup(runtime: Runtime, launch: string) {
     const { script, finish } = await startLock(runtime, launch)
     process.kill(-Number(script.child.pid), 'SIGHUP')

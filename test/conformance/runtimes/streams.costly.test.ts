@@ -1,8 +1,7 @@
 // These tests give both runtimes each kind of standard input and output.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { needsLinux } from '../../support/runner/skipping.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
-import { onEachRuntime, runScript } from './runtimes.js'
+import { needsLinuxShell, onEachRuntime, runScript } from './runtimes.js'
 
 let server: EmbeddedServer
 beforeAll(async () => {
@@ -23,7 +22,7 @@ const run = (script: string) =>
     runScript(runtime, prelude + script, { ETCDCTL_ENDPOINTS: server.endpoint }),
   )
 
-describe('the built program reads', needsLinux, () => {
+describe('the built program reads', needsLinuxShell, () => {
   test.each<[what: string, script: string, stdout: string, stderr?: RegExp]>([
     [
       'a value from the position of a file',
@@ -98,7 +97,7 @@ describe('the built program reads', needsLinux, () => {
 describe.each([
   ['on the fast path', 'get out'],
   ['with the full CLI', 'get out --prefix'],
-])('the built program writes %s', needsLinux, (_path, get) => {
+])('the built program writes %s', needsLinuxShell, (_path, get) => {
   test.each<[what: string, script: string, stdout: string, stderr?: RegExp]>([
     [
       'to a file at its position',
@@ -130,7 +129,7 @@ describe.each([
   })
 })
 
-describe('the built program', needsLinux, () => {
+describe('the built program', needsLinuxShell, () => {
   test('writes an error to a file at its position, and ignores a closed standard error', async () => {
     const script = '{ echo a; tsctl get; echo b; } >f 2>&1; tsctl get 2>&-; echo $?; cat f'
     expect((await run(script)).stdout).toMatch(/^128\na\nError: get command needs .*\nb\n$/)

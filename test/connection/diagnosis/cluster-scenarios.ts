@@ -16,7 +16,7 @@ import { run } from '../../cli/framework/run.js'
 import { fillingFiles } from '../../support/disks/filling-files.js'
 import { eventually, startProcessCluster, withMember } from '../../support/servers/cluster.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
-import { startRealEtcd } from '../../support/servers/real-etcd.js'
+import { needsEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
 import { connected } from '../connecting.js'
 import { startFakeServer } from '../fake-server.js'
 import {
@@ -74,7 +74,7 @@ const onBothServers = (
   {
     ...scenario,
     name: `${scenario.name}, at etcd`,
-    needsEtcd: true as const,
+    needs: needsEtcd,
     setUp: setUp(startEtcd),
   },
 ]

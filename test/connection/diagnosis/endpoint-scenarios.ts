@@ -12,6 +12,7 @@ import type { RunOptions } from '../../cli/framework/run.js'
 import { startConnectProxy, startSocksProxy } from '../../support/network/forward-proxies.js'
 import { freePorts } from '../../support/network/free-ports.js'
 import { tlsFixture } from '../../support/network/tls-fixture.js'
+import { needsOpenssl } from '../../support/programs/system-programs.js'
 import { startFakeServer } from '../fake-server.js'
 import {
   endpointFlags,
@@ -596,6 +597,7 @@ export const endpointScenarios: readonly Scenario[] = [
   },
   {
     name: 'an encrypted key',
+    needs: needsOpenssl,
     get: 'keyEncrypted',
     code: 128,
     doctor: 'keyEncrypted',

@@ -9,7 +9,7 @@ import { tlsFixture } from '../../support/network/tls-fixture.js'
 import { eventually, waitForLeader, withMember } from '../../support/servers/cluster.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 import { createInProcessMembers } from '../../support/servers/in-process-members.js'
-import { startGrpcProxy, startRealEtcd } from '../../support/servers/real-etcd.js'
+import { needsEtcd, startGrpcProxy, startRealEtcd } from '../../support/servers/real-etcd.js'
 import {
   endpointFlags,
   pem,
@@ -203,7 +203,7 @@ export const memberScenarios: readonly Scenario[] = [
     get: 'noClusterBehind',
     waits: true,
     doctor: 'noClusterBehind',
-    needsEtcd: true,
+    needs: needsEtcd,
     async setUp(resources) {
       const etcd = resources.own(await startRealEtcd())
       const proxy = resources.own(await startGrpcProxy(etcd.endpoint))

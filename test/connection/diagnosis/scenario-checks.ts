@@ -4,7 +4,7 @@
 import { describe, expect, test } from 'vitest'
 import type { Symptom } from '../../../src/connection/diagnosis/diagnosis.js'
 import type { Run } from '../../cli/framework/run.js'
-import { needsEtcdIf } from '../../support/servers/real-etcd.js'
+import { needsRoot } from '../../support/runner/skipping.js'
 import { applyRemedy } from './apply-remedy.js'
 import { explanationPattern } from './explanation-patterns.js'
 import { runIn, type Scenario, ScenarioResources, type ScenarioSetup } from './scenario.js'
@@ -34,9 +34,9 @@ export function describeScenarios(
     const lines = new Map<string, Set<Symptom>>()
 
     for (const scenario of scenarios) {
-      const { name, args = ['get', 'k'], get, needsEtcd, isUnprivileged = false } = scenario
+      const { name, args = ['get', 'k'], get, needs, isUnprivileged = false } = scenario
       // In parallel, the scenarios would make each other's servers look slow.
-      test(name, needsEtcdIf(needsEtcd === true), async () => {
+      test(name, { ...needs, ...(isUnprivileged && needsRoot) }, async () => {
         await using resources = new ScenarioResources()
         const setup = { isUnprivileged, ...(await scenario.setUp(resources)) }
         const line = await checkExplanation(scenario, setup)

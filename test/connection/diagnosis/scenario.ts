@@ -9,6 +9,7 @@ import { startServer } from '../../../src/sdk/test-server/library.js'
 import { type Run, type RunOptions, run } from '../../cli/framework/run.js'
 import { tlsFixture } from '../../support/network/tls-fixture.js'
 import { repetitions } from '../../support/runner/repetitions.js'
+import type { SkipOptions } from '../../support/runner/skipping.js'
 
 export interface Scenario {
   readonly name: string
@@ -37,8 +38,8 @@ export interface Scenario {
    * timeouts, or needs a large database.
    */
   readonly isScheduled?: true
-  /** Whether the scenario needs a real etcd. */
-  readonly needsEtcd?: true
+  /** What the machine must have, such as `needsEtcd`. */
+  readonly needs?: SkipOptions
   /**
    * Whether the command runs as an unprivileged user. This affects the whole process while the
    * command runs.

@@ -11,9 +11,13 @@ function needsImplementation(program: string, origin: string): SkipOptions {
 
 export const needsBash = needsInstalled(findProgram('bash') !== undefined, 'bash')
 
+export const needsOpenssl = needsInstalled(findProgram('openssl') !== undefined, 'openssl')
+
 /** `script` gives a command a terminal. */
 export const needsScript = needsImplementation('script', 'util-linux')
 
 export const needsGnuDate = needsImplementation('date', 'GNU coreutils')
+
+export const needsGnuTimeout = needsImplementation('timeout', 'GNU coreutils')
 
 export const needsPs = process.platform === 'darwin' ? {} : needsImplementation('ps', 'procps')

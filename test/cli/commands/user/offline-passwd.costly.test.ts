@@ -82,9 +82,8 @@ test('with a context, the printed command sets the password on all members', asy
       connection: 'real',
     })
   const endpoints = cluster.endpoints.join(',')
-  await tsctl(
-    `context set prod --endpoints ${endpoints} --cacert ${tlsFixture('ca.crt')} --user root`,
-  )
+  const settings = ['--endpoints', endpoints, '--cacert', tlsFixture('ca.crt'), '--user', 'root']
+  await contexts.run(['context', 'set', 'prod', ...settings])
   await tsctl('--context prod user add root:old')
   expect((await tsctl('--context prod auth enable')).code).toBe(0)
   const [member, other] = cluster.members

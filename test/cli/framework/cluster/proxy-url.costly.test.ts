@@ -2,6 +2,7 @@
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import net from 'node:net'
+import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parseFastCommand } from '../../../../src/cli/fast-path/commands.js'
 import { Etcd } from '../../../../src/sdk/client/etcd.js'
@@ -20,7 +21,8 @@ import { type RunOptions, run } from '../run.js'
 ignoreStalls()
 
 const pem = (name: string): string => readFileSync(tlsFixture(`chain/${name}`), 'utf8')
-const cacert = tlsFixture('chain/root.crt')
+/** The path is relative, because `tsctl()` would split a checkout's path at its spaces. */
+const cacert = path.relative('.', tlsFixture('chain/root.crt'))
 const host = 'other.example'
 const hosts = { [host]: '127.0.0.1' }
 const login = { user: 'me', password: 'hunter 2@/' }
