@@ -1,4 +1,4 @@
-// `ClientPort` owns the client listeners of a member. Each URL in `--listen-client-urls` serves
+// `ClientPort` serves the client listeners of a member. Each URL in `--listen-client-urls` serves
 // gRPC, plain HTTP and the JSON gateway, or only gRPC if `--listen-client-http-urls` names separate
 // URLs for HTTP. The URLs in `--listen-metrics-urls` serve Prometheus metrics and health checks.
 //
@@ -8,30 +8,23 @@
 // check of the caller.
 
 import { setMaxListeners } from 'node:events'
-import { errorMessage } from '../platform/error-message.js'
 import type { Clock } from '../platform/time/clock.js'
 import {
   type HttpListener,
   type HttpListenerOptions,
-  listenHttp,
+  serveHttp,
 } from '../protocol/grpc/server/http1.js'
 import {
   createGrpcServer,
   type GrpcServer,
   type Handler,
-  type ListenTarget,
   type OpenCounts,
   type ServerKeepalive,
   type ServerTls,
 } from '../protocol/grpc/server/server.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
-import {
-  ConfigError,
-  type ListenAddress,
-  parseListenAddress,
-  requestOverheadBytes,
-  type ServerConfig,
-} from './config.js'
+import type { BoundPort, BoundPorts } from './bound-ports.js'
+import { requestOverheadBytes, type ServerConfig } from './config.js'
 import { type HttpDeps, handleHttp, handleMetrics, tryHandleUpgrade } from './http/handler.js'
 import { CallMetrics } from './metrics/calls.js'
 import { registerMemberMetrics } from './metrics/member.js'
@@ -86,11 +79,9 @@ export class ClientPort {
    */
   readonly methods: ReadonlyMap<string, Handler>
   readonly #service: ServiceDeps
-  readonly #isBackground: boolean
   readonly #grpc: GrpcServer
   readonly #http: HttpDeps
   readonly #httpListeners: HttpListener[] = []
-  readonly #servedAddresses: { address: string; traffic: string; isTls: boolean }[] = []
   readonly #stopGraceMs: number
   readonly #stopping = new AbortController()
   readonly #hasMemory = () => this.#service.memory.hasCapacityFor('connections')
@@ -109,7 +100,6 @@ export class ClientPort {
       }),
     )
     this.#service = service
-    this.#isBackground = options.isBackground ?? false
     this.#stopGraceMs = options.stopGraceMs ?? stopGraceMsDefault
     // Each call through the JSON gateway listens to this signal.
     setMaxListeners(0, this.#stopping.signal)
@@ -137,44 +127,18 @@ export class ClientPort {
     })
   }
 
-  /**
-   * Opens all listeners and returns the client URLs. Port 0 selects a free port, which the returned
-   * URL contains.
-   */
-  async listen(tls: ServerTls | undefined): Promise<string[]> {
-    const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = this.#service.config
-    const endpoints: string[] = []
-    const sharedUrl = listenClientUrls.find((url) => listenClientHttpUrls.includes(url))
-    if (sharedUrl !== undefined) {
-      const flags = '--listen-client-urls and --listen-client-http-urls'
-      throw new ConfigError(`cannot bind both ${flags} on the same url ${sharedUrl}`)
-    }
-    for (const address of groupByAddress(listenClientUrls)) {
-      const flag = '--listen-client-urls'
-      const { port } = await withFlagError(
-        flag,
-        this.#grpc.listen(toListenTarget(address, flag, tls)),
-      )
-      endpoints.push(...address.urls.map((url) => url.replace(/:0\/?$/, `:${port}`)))
-      this.#recordAddress(address, port, listenClientHttpUrls.length > 0 ? 'grpc' : 'grpc+http')
-    }
-    for (const address of groupByAddress(listenClientHttpUrls)) {
-      const port = await this.#listenHttp('--listen-client-http-urls', address, tls, {
-        onRequest: handleHttp.bind(undefined, this.#http),
-        hasMemory: this.#hasMemory,
-        http1: { onUpgrade: tryHandleUpgrade.bind(undefined, this.#http) },
-      })
-      this.#recordAddress(address, port, 'http')
-    }
-    for (const address of groupByAddress(listenMetricsUrls)) {
-      await this.#listenHttp('--listen-metrics-urls', address, tls, {
-        onRequest: handleMetrics.bind(undefined, this.#http),
-      })
-    }
-    if (this.#isBackground) {
-      for (const listener of [this.#grpc, ...this.#httpListeners]) listener.unref()
-    }
-    return endpoints
+  /** Serves the client ports, beginning with the connections that have waited on them. */
+  serve(ports: BoundPorts): void {
+    const http = this.#http
+    const { clock } = http
+    for (const { listener } of ports.client) this.#grpc.serve(listener)
+    this.#serveHttp(ports.http, {
+      clock,
+      onRequest: handleHttp.bind(undefined, http),
+      hasMemory: this.#hasMemory,
+      http1: { onUpgrade: tryHandleUpgrade.bind(undefined, http) },
+    })
+    this.#serveHttp(ports.metrics, { clock, onRequest: handleMetrics.bind(undefined, http) })
   }
 
   /**
@@ -194,18 +158,6 @@ export class ClientPort {
   /** The counts of what clients currently have open on the gRPC listeners. */
   get open(): OpenCounts {
     return this.#grpc.openCounts
-  }
-
-  /**
-   * Logs the lines that etcd logs at the end of its startup, because start scripts wait for them.
-   */
-  logAddresses(): void {
-    for (const { address, traffic, isTls } of this.#servedAddresses) {
-      const msg = isTls
-        ? 'serving client traffic securely'
-        : 'serving client traffic insecurely; this is strongly discouraged!'
-      this.#service.log.info(msg, { traffic, address })
-    }
   }
 
   /** Closes every connection abruptly. Clients may reconnect immediately. */
@@ -236,41 +188,11 @@ export class ClientPort {
     timer.cancel()
   }
 
-  #recordAddress({ at, isTls, isPlain }: AddressGroup, port: number, traffic: string): void {
-    const address = 'path' in at ? at.path : `${at.host}:${port}`
-    if (isPlain) this.#servedAddresses.push({ address, traffic, isTls: false })
-    if (isTls) this.#servedAddresses.push({ address, traffic, isTls: true })
-  }
-
-  async #listenHttp(
-    flag: string,
-    address: AddressGroup,
-    tls: ServerTls | undefined,
-    service: Omit<HttpListenerOptions, 'clock' | 'log'>,
-  ): Promise<number> {
-    const { log } = this.#service
-    const { clock } = this.#http
-    const listenerOptions = toListenTarget(address, flag, tls)
-    const listener = await withFlagError(
-      flag,
-      listenHttp(listenerOptions, { ...service, clock, log }),
-    )
-    this.#httpListeners.push(listener)
-    log.info('serving http', { flag, urls: address.urls, port: listener.port })
-    return listener.port
-  }
-}
-
-/**
- * Awaits `listening`, and rethrows a failure, such as a port in use, with the name of the flag that
- * configured the address.
- * @throws ConfigError
- */
-async function withFlagError<T>(flag: string, listening: Promise<T>): Promise<T> {
-  try {
-    return await listening
-  } catch (error) {
-    throw new ConfigError(`${flag}: ${errorMessage(error)}`, { cause: error })
+  #serveHttp(ports: readonly BoundPort[], options: HttpListenerOptions): void {
+    for (const { listener, flag, urls } of ports) {
+      this.#httpListeners.push(serveHttp(listener, options))
+      this.#service.log.info('serving http', { flag, urls, port: listener.port })
+    }
   }
 }
 
@@ -299,53 +221,4 @@ function registerHealthMetrics(
     counts.set(key, [{ type, name, status }, (counts.get(key)?.[1] ?? 0) + 1])
   }
   return { noteCheck, noteHealth: (isGood) => void healthCounts[isGood ? 'good' : 'bad']++ }
-}
-
-/**
- * A listen address together with the URLs that share it. An http and an https URL may share a port.
- */
-interface AddressGroup {
-  at: ListenAddress['at']
-  urls: readonly string[]
-  isTls: boolean
-  isPlain: boolean
-}
-
-function groupByAddress(urls: readonly string[]): AddressGroup[] {
-  const groups = new Map<string, AddressGroup>()
-  for (const url of urls) {
-    const { at, isTls } = parseListenAddress(url)
-    // Each URL with port 0 gets a port of its own.
-    const key = 'port' in at && at.port === 0 ? `${groups.size}` : JSON.stringify(at)
-    const existing = groups.get(key)
-    groups.set(key, {
-      at,
-      urls: [...(existing?.urls ?? []), url],
-      isTls: isTls || existing?.isTls === true,
-      isPlain: !isTls || existing?.isPlain === true,
-    })
-  }
-  return [...groups.values()]
-}
-
-/** This is etcd's error text. */
-const metricsTlsRequired =
-  'client TLS key/cert (--cert-file, --key-file) must be provided for metrics secure url'
-
-/**
- * Returns the listener options for an address.
- * @throws ConfigError if a URL requires TLS and none is configured
- */
-function toListenTarget(
-  address: AddressGroup,
-  flag: string,
-  tls: ServerTls | undefined,
-): ListenTarget {
-  const { at, urls, isTls, isPlain } = address
-  if (!isTls) return at
-  if (tls !== undefined) return { ...at, tls, allowsPlaintext: isPlain }
-  const url = urls.find((each) => parseListenAddress(each).isTls)
-  const requirement =
-    flag === '--listen-metrics-urls' ? metricsTlsRequired : 'TLS needs --cert-file and --key-file'
-  throw new ConfigError(`${flag}: ${requirement}, or --auto-tls: ${url}`)
 }

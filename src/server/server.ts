@@ -1,24 +1,16 @@
-// `startServer` assembles one member: it creates every component and supplies its dependencies. It
-// opens the storage first and the listeners last, and they are closed in reverse order. If a step
-// fails, everything that is already open is closed.
+// `startServer` assembles one member: it creates every component and supplies its dependencies.
+// They are closed in reverse order. If a step fails, everything that is already open is closed.
 
 import { GeneralError } from '../platform/operating-error.js'
 import { hexId } from '../protocol/etcd/ids.js'
-import { clusterVersion, etcdVersion } from '../protocol/etcd/version.js'
-import { compareVersions } from '../protocol/etcd/version-numbers.js'
+import { etcdVersion } from '../protocol/etcd/version.js'
 import type { Handler, OpenCounts } from '../protocol/grpc/server/server.js'
-import { openDataDir } from '../storage/data-dir.js'
-import { createTokenProvider } from './auth-tokens.js'
+import { clientEndpoints, logClientAddresses } from './bound-ports.js'
 import { ClientPort, type EmbedOptions } from './client-port.js'
-import {
-  ConfigError,
-  initialClusterMembers,
-  parseListenAddress,
-  type ServerConfig,
-} from './config.js'
+import type { ServerConfig } from './config.js'
 import { createCorruptionCheckDeps, runInitialCorruptionCheck } from './corruption.js'
 import { Member } from './member.js'
-import { fetchPeerMembers, joinCluster } from './membership/join.js'
+import { fetchPeerMembers } from './membership/join.js'
 import { registerPeerMetrics } from './metrics/peers.js'
 import { MetricsRegistry } from './metrics/registry.js'
 import { createTimedWal } from './metrics/timed-wal.js'
@@ -27,15 +19,10 @@ import { HttpTransport } from './peer/http-transport.js'
 import { PeerTraffic } from './peer/traffic.js'
 import type { PeerTransport } from './peer/transport.js'
 import type { Platform } from './platform.js'
-import {
-  bootstrapInMemory,
-  createEmptyState,
-  type RecoveredMember,
-  recoverMember,
-} from './recovery/recover.js'
-import { defragmentAtStart } from './recovery/state-files.js'
+import type { RecoveredMember } from './recovery/recover.js'
 import type { ServiceDeps } from './rpc/service-deps.js'
-import { loadClientTls, loadPeerTls, type PortTls } from './tls/port.js'
+import { prepareMember } from './start-steps.js'
+import type { PortTls } from './tls/port.js'
 
 export interface Server {
   /** The client URLs that the server listens on, each with its actual port. */
@@ -82,24 +69,20 @@ export async function startServer(
     for (const closeResource of closers.splice(0).reverse()) await closeResource()
   }
   try {
+    const { recovered, ports, peerTls } = await prepareMember({ config, platform, options, track })
     const metrics = new MetricsRegistry()
-    const peerPortTls = await loadPeerTls(config, platform)
-    const recovered = await recoverOrBootstrap(config, platform, peerPortTls, track)
-    track(recovered.wal)
-    checkLearners(recovered)
-    checkVersion(recovered)
     recovered.wal = createTimedWal(recovered.wal, metrics, platform)
     const { isBackground = false } = options
-    const network = createPeerNetwork(config, recovered, platform, {
-      identity: peerPortTls,
-      isBackground,
-      metrics,
-    })
+    const network =
+      ports.peer.length === 0
+        ? undefined
+        : createPeerNetwork(config, recovered, platform, { peerTls, isBackground, metrics })
     const member = track(new Member(config, recovered, platform, network))
-    await listenForPeers(config, member.transport, peerPortTls)
+    for (const { listener } of ports.peer) member.transport?.serve(listener)
     const port = track(new ClientPort(member.service, metrics, options))
     port.holdConnectionsUntil(member.ready)
-    const endpoints = await port.listen(options.tls ?? (await loadClientTls(config, platform)))
+    port.serve(ports)
+    const endpoints = clientEndpoints(ports)
     if (config.initialCorruptCheck)
       await runInitialCorruptionCheck(createCorruptionCheckDeps(member.service))
     member.start(advertisedClientUrls(config, endpoints))
@@ -114,7 +97,7 @@ export async function startServer(
       'cluster-id': hexId(clusterId),
       'client-urls': endpoints,
     })
-    port.logAddresses()
+    logClientAddresses(ports, platform.log)
     const kill = async () => {
       member.abandon()
       dropConnections()
@@ -158,57 +141,6 @@ async function waitUntilReady({ ready, failed }: Member, signal?: AbortSignal): 
   ])
 }
 
-async function recoverOrBootstrap(
-  config: ServerConfig,
-  platform: Platform,
-  peerPortTls: PortTls | undefined,
-  track: <T extends { close(): Promise<void> }>(resource: T) => T,
-): Promise<RecoveredMember> {
-  const { files, log } = platform
-  const tokens = await createTokenProvider(config, platform)
-  const newState = (clusterId: bigint) =>
-    createEmptyState(config, clusterId, { ...platform, tokens })
-  if (config.dataDir === undefined) return bootstrapInMemory(config, newState)
-  const { walDir = `${config.dataDir}/member/wal` } = config
-  // Validate the initial cluster of a new member before anything is written. Once a WAL exists, the
-  // membership is recovered from disk instead.
-  if (!(await files.exists(walDir))) initialClusterMembers(config)
-  const dataDir = track(await openDataDir(config.dataDir, { files, log, walDir }))
-  const join = (joinConfig: ServerConfig) => joinCluster(joinConfig, peerPortTls?.dial)
-  const recovered = await recoverMember(config, dataDir, newState, { log, join })
-  const guarded = { ...platform, files: dataDir.guard.files }
-  await defragmentAtStart(config.bootstrapDefragThresholdMegabytes, recovered, guarded)
-  return recovered
-}
-
-/**
- * Checks that the cluster has no more learners than `--max-learners` allows, because members with
- * different limits would disagree on whether a learner was added.
- * @throws ConfigError
- */
-function checkLearners({ state, remotes }: RecoveredMember): void {
-  const { learnerCount, learnersMax } = state.membership
-  const remoteLearnerCount = remotes.filter(({ isLearner }) => isLearner).length
-  if (Math.max(learnerCount, remoteLearnerCount) <= learnersMax) return
-  const problem = 'membership: too many learner members in cluster'
-  throw new ConfigError(`${problem}: --max-learners is ${learnersMax}`)
-}
-
-/**
- * Rejects a cluster version that is newer than this server, because newer members may have written
- * data that it would misread.
- * @throws ConfigError
- */
-function checkVersion({ state }: RecoveredMember): void {
-  const { agreedVersion } = state.membership
-  if (agreedVersion === undefined || compareVersions(agreedVersion, clusterVersion) <= 0) return
-  throw new ConfigError(
-    'invalid downgrade; server version is lower than determined cluster version: ' +
-      `this server is ${clusterVersion} and the cluster is ${agreedVersion}; ` +
-      'downgrade the cluster before you start this member',
-  )
-}
-
 /**
  * Returns the client URLs to advertise: the configured ones, or the actual endpoints if a
  * configured URL has port 0.
@@ -221,22 +153,17 @@ function advertisedClientUrls(
   return hasPortZero ? endpoints : config.advertiseClientUrls
 }
 
-/**
- * Creates the peer network. Returns undefined for a member without peer URLs to listen on, and for
- * one without a data directory, which could not receive a snapshot.
- */
 function createPeerNetwork(
   config: ServerConfig,
   { memberId, clusterId }: RecoveredMember,
   { clock, log }: Platform,
   {
-    identity: peerPortTls,
+    peerTls,
     isBackground,
     metrics,
-  }: { identity: PortTls | undefined; isBackground: boolean; metrics: MetricsRegistry },
-): Network | undefined {
-  if (config.dataDir === undefined || config.listenPeerUrls.length === 0) return undefined
-  const tls = peerPortTls === undefined ? {} : { tls: peerPortTls.dial }
+  }: { peerTls: PortTls | undefined; isBackground: boolean; metrics: MetricsRegistry },
+): Network {
+  const tls = peerTls === undefined ? {} : { tls: peerTls.dial }
   const traffic = new PeerTraffic()
   registerPeerMetrics(metrics, traffic, memberId)
   return {
@@ -257,20 +184,5 @@ function createPeerNetwork(
         traffic,
         handlers,
       }),
-  }
-}
-
-async function listenForPeers(
-  { listenPeerUrls }: ServerConfig,
-  transport: PeerTransport | undefined,
-  peerPortTls: PortTls | undefined,
-): Promise<void> {
-  for (const url of listenPeerUrls) {
-    const { at, isTls } = parseListenAddress(url)
-    if (isTls && peerPortTls === undefined) {
-      const flags = '--peer-cert-file and --peer-key-file, or --peer-auto-tls'
-      throw new ConfigError(`--listen-peer-urls: TLS needs ${flags}: ${url}`)
-    }
-    await transport?.listen(isTls && peerPortTls ? { ...at, tls: peerPortTls.listen } : at)
   }
 }

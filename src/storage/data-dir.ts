@@ -63,8 +63,7 @@ export interface DataDir {
 }
 
 /**
- * Validates and locks a data directory, creates it if necessary, and removes leftover temporary
- * files.
+ * Validates and locks a data directory, and creates its folders if necessary.
  * @throws DataDirError if the directory cannot be used.
  */
 export async function openDataDir(dir: string, options: DataDirOptions): Promise<DataDir> {
@@ -83,7 +82,6 @@ export async function openDataDir(dir: string, options: DataDirOptions): Promise
     const guard = await DirGuard.create({ dir, dbFile, lock, files, log: options.log })
     await checkNotBeingReplaced({ dataDir: dir, walDir }, files)
     await checkNotUsedByEtcd(paths, options)
-    await removeLeftovers(paths, files)
     const contents = await checkComplete(paths, options)
     return { dir, snapDir, walDir, dbFile, ...contents, guard, close: () => guard.close() }
   } catch (error) {
@@ -207,7 +205,7 @@ async function checkNotUsedByEtcd(
 }
 
 /** Removes the partially written files of an interrupted process. */
-async function removeLeftovers({ snapDir }: Paths, files: Files): Promise<void> {
+export async function removeLeftovers({ snapDir, guard: { files } }: DataDir): Promise<void> {
   for (const name of await files.list(snapDir)) {
     if (/^(db\.tmp\.|tmp)/.test(name)) await files.remove(`${snapDir}/${name}`)
   }

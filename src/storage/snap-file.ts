@@ -64,6 +64,10 @@ interface SnapOptions {
   log: Log
 }
 
+interface ReadOptions extends SnapOptions {
+  onDamaged?(file: string): void
+}
+
 /** The number of .snap files to keep, like etcd's --max-snapshots. */
 const snapFilesKept = 5
 
@@ -115,7 +119,7 @@ export async function writeRaftSnapshot(
 export async function findNewestSnapshot(
   dir: string,
   walRecords: readonly SnapshotPosition[],
-  options: SnapOptions,
+  options: ReadOptions,
 ): Promise<SnapFile | undefined> {
   const isInWal = ({ index, term }: SnapshotPosition) =>
     walRecords.some((record) => record.index === index && record.term === term)
@@ -127,12 +131,12 @@ export async function findNewestSnapshot(
 
 /**
  * Returns the newest intact .snap file that `isUsable` accepts (etcd requires its position to match
- * a valid snapshot record in the WAL). Damaged files are renamed to `.snap.broken`.
+ * a valid snapshot record in the WAL). Damaged files are skipped.
  */
 export async function readNewestSnapFile(
   dir: string,
   isUsable: (position: { index: number; term: number }) => boolean,
-  { files, log }: SnapOptions,
+  { files, log, onDamaged }: ReadOptions,
 ): Promise<SnapFile | undefined> {
   for (const name of (await listSnapFiles(dir, files)).reverse()) {
     const file = `${dir}/${name}`
@@ -141,12 +145,19 @@ export async function readNewestSnapFile(
       if (isUsable({ index: snap.index, term: snap.term })) return snap
     } catch (error) {
       if (!(error instanceof CorruptionError)) throw error
-      log.warn('renaming a damaged snapshot file', { path: file, error: error.message })
-      await files.rename(file, `${file}.broken`)
-      await files.syncDir(dir)
+      log.warn('skipping a damaged snapshot file', { path: file, error: error.message })
+      onDamaged?.(file)
     }
   }
   return undefined
+}
+
+/** Renames a damaged .snap file to NAME.broken, as etcd does, unless that would replace a file. */
+export async function setSnapFileAside(file: string, { files, log }: SnapOptions): Promise<void> {
+  const copy = `${file}.broken`
+  if (await files.exists(copy)) return
+  log.warn('renaming a damaged snapshot file', { path: file, copy })
+  await files.rename(file, copy)
 }
 
 /**

@@ -4,6 +4,7 @@
 import { probes } from '../../src/connection/channel/probes.js'
 import { silentLog } from '../../src/platform/log.js'
 import { systemClock } from '../../src/platform/time/clock.js'
+import { Listener } from '../../src/protocol/grpc/server/listener.js'
 import {
   createGrpcServer,
   type ServerCall,
@@ -68,9 +69,11 @@ export async function startFakeServer({
     log: silentLog,
     clock: systemClock,
   })
-  const { port } = await server.listen({ host: '127.0.0.1', port: 0 })
+  const listenerOptions = { clock: systemClock, log: silentLog, servesHttp2: true }
+  const listener = await Listener.open({ host: '127.0.0.1', port: 0 }, listenerOptions)
+  server.serve(listener)
   return {
-    endpoint: `127.0.0.1:${port}`,
+    endpoint: `127.0.0.1:${listener.port}`,
     calls,
     [Symbol.asyncDispose]: () => server.close(0),
   }

@@ -134,7 +134,7 @@ export class SimulatedNetwork {
       },
       sendSnapshot: (message, database) => void this.#sendSnapshot(local, message, database),
       activeSince: (peer) => this.#activeSince(local, peer),
-      listen: async () => ({ port: 0 }),
+      serve: () => {},
       pause: () => {},
       resume: () => {},
       close: async () => {

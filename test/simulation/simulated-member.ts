@@ -13,7 +13,7 @@ import type { MemoryStorage } from '../../src/server/raft/storage.js'
 import {
   createEmptyState,
   type RecoveredMember,
-  recoverMember,
+  readMember,
 } from '../../src/server/recovery/recover.js'
 import type { ServiceDeps } from '../../src/server/rpc/service-deps.js'
 import { openDataDir } from '../../src/storage/data-dir.js'
@@ -228,11 +228,12 @@ export class SimulatedMember {
     const owner = { identity: this.name, isAlive: async () => false }
     const dataDir = await openDataDir('/data', { files, log, owner })
     const join = async () => this.#joined
-    const recovered = await recoverMember(this.#config, dataDir, newState, {
+    const { write, ...planned } = await readMember(this.#config, dataDir, newState, {
       log,
       join,
       segmentBytes: this.#environment.segmentBytes,
     })
+    const recovered = { ...planned, wal: await write() }
     if (this.isDamaged) throw new Error('a corrupted log was accepted as valid')
     this.id = recovered.memberId
     bend(recovered)

@@ -9,7 +9,7 @@ import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { type Files, systemFiles } from '../../src/platform/files/files.js'
 import { type LogFields, silentLog } from '../../src/platform/log.js'
-import { type DataDir, openDataDir } from '../../src/storage/data-dir.js'
+import { type DataDir, openDataDir, removeLeftovers } from '../../src/storage/data-dir.js'
 import { currentProcessOwner, type LockOwner } from '../../src/storage/dir-lock.js'
 import { DataDirError } from '../../src/storage/errors.js'
 import { findFileLockedByEtcd } from '../../src/storage/etcd-lock.js'
@@ -155,7 +155,10 @@ test('deletes the temporary files of a previous process, and no other files', as
     ...names.map((name) => `/data/member/snap/${name}`),
     `/data/member/wal/${walName}`,
   )
-  await (await open(files)).close()
+  const opened = await open(files)
+  expect(await files.list('/data/member/snap')).toEqual(names.toSorted())
+  await removeLeftovers(opened)
+  await opened.close()
   expect(await files.list('/data/member/snap')).toEqual([snapName, 'db', 'x.snap.broken'])
 })
 

@@ -9,6 +9,7 @@ import {
   purgeSnapFiles,
   readNewestSnapFile,
   type SnapFile,
+  setSnapFileAside,
   snapFileName,
   writeSnapFile,
 } from '../../src/storage/snap-file.js'
@@ -122,9 +123,8 @@ test('after a power failure at any step, the file is either complete or absent',
     files.powerFailsAfter(seed % 8)
     await writeSnapFile(dir, fullSnapshot, options).catch(() => {})
     files.crash()
-    const found = await readNewestSnapFile(dir, () => true, options)
+    const found = await readNewestSnapFile(dir, () => true, { ...options, onDamaged: expect.fail })
     expect([undefined, fullSnapshot]).toContainEqual(found)
-    expect((await files.list(dir)).filter((name) => name.endsWith('.broken'))).toEqual([])
   }
 })
 
@@ -142,7 +142,10 @@ test('renames corrupt files to .broken and falls back to an older file', async (
   for (const snap of [at(10), at(20), at(30)]) await writeSnapFile(dir, snap, options)
   await rewriteFile(files, snapFileName(at(30)), (content) => content.subarray(0, 50))
   await rewriteFile(files, snapFileName(at(20)), () => Buffer.alloc(0))
-  expect(await readNewestSnapFile(dir, () => true, options)).toMatchObject({ index: 10 })
+  const damaged: string[] = []
+  const reading = { ...options, onDamaged: (file: string) => damaged.push(file) }
+  expect(await readNewestSnapFile(dir, () => true, reading)).toMatchObject({ index: 10 })
+  for (const file of damaged) await setSnapFileAside(file, options)
   expect(await files.list(dir)).toEqual([
     snapFileName(at(10)),
     `${snapFileName(at(20))}.broken`,

@@ -29,12 +29,14 @@ export interface FileHandle extends AsyncDisposable {
 
 /**
  * `read` opens an existing file read-only, `write` opens an existing file for reading and writing,
- * and `create` creates a new file with mode 0600 and fails if it exists.
+ * and `create` creates a new file with mode 0600 and fails if it exists. `readUncached` bypasses
+ * the page cache on Linux, where a file system may then refuse the file or any read.
  */
-export type OpenMode = 'read' | 'write' | 'create'
+export type OpenMode = 'read' | 'readUncached' | 'write' | 'create'
 
 const openFlags: Record<OpenMode, number> = {
   read: constants.O_RDONLY,
+  readUncached: constants.O_RDONLY | (constants.O_DIRECT ?? 0),
   write: constants.O_RDWR,
   create: constants.O_RDWR | constants.O_CREAT | constants.O_EXCL,
 }

@@ -9,8 +9,8 @@ import type { Log } from '../../platform/log.js'
 import type { Clock } from '../../platform/time/clock.js'
 import { type Message, MessageType } from '../../protocol/etcd/gen/raft.js'
 import { hexId } from '../../protocol/etcd/ids.js'
-import { type HttpListener, listenHttp } from '../../protocol/grpc/server/http1.js'
-import type { ListenTarget } from '../../protocol/grpc/server/server.js'
+import { type HttpListener, serveHttp } from '../../protocol/grpc/server/http1.js'
+import type { Listener } from '../../protocol/grpc/server/listener.js'
 import { sendError, sendJsonError } from './http-io.js'
 import type { PeerIdentity } from './identity.js'
 import { findMemberRoute, type MemberRouteDeps, serveProbing } from './member-routes.js'
@@ -52,7 +52,7 @@ export interface PeerTransportDeps {
   /** The TLS settings for https peer URLs. */
   tls?: PeerTlsSource
   electionTimeoutMs: number
-  /** If true, neither listeners nor streams keep the process alive. Default: false. */
+  /** If true, streams do not keep the process alive. Default: false. */
   isBackground?: boolean
   clock: Clock
   log: Log
@@ -168,10 +168,10 @@ export class HttpTransport implements PeerTransport {
     return this.#peers.get(id)?.activeSinceMs
   }
 
-  async listen(address: ListenTarget): Promise<{ port: number }> {
-    const { clock, log, isBackground = false } = this.#deps
+  serve(listener: Listener): void {
+    const { clock, log } = this.#deps
     const onRequest: RequestListener = (request, response) => {
-      const serving = this.#serve(request, response)
+      const serving = this.#respond(request, response)
       // `close` waits only for snapshot transfers. Other requests may be waiting for a result from
       // the member, and the member stops only after the transport has closed.
       if (request.url === '/raft/snapshot') this.#trackTransfer(serving)
@@ -181,17 +181,8 @@ export class HttpTransport implements PeerTransport {
       log.debug('peer connection failed', { error: error.message })
       socket.destroy()
     }
-    const listener = await listenHttp(address, {
-      clock,
-      log,
-      onRequest,
-      isForMembers: true,
-      http1: { ...httpLimits, onClientError: onFailure },
-      socket: { keepAlive: true, keepAliveInitialDelay: 30_000 },
-    })
-    if (isBackground) listener.unref()
-    this.#listeners.push(listener)
-    return listener
+    const http1 = { ...httpLimits, onClientError: onFailure }
+    this.#listeners.push(serveHttp(listener, { clock, onRequest, http1 }))
   }
 
   pause(id: bigint): void {
@@ -220,7 +211,7 @@ export class HttpTransport implements PeerTransport {
     handlers.step(message)
   }
 
-  async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async #respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
     try {
       await this.#route(request, response)
     } catch (error) {

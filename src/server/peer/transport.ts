@@ -3,7 +3,7 @@
 // loop. Incoming traffic goes to the `PeerHandlers`. The wire protocol is etcd's, so a peer may be
 // a real etcd.
 import type { Message } from '../../protocol/etcd/gen/raft.js'
-import type { ListenTarget } from '../../protocol/grpc/server/server.js'
+import type { Listener } from '../../protocol/grpc/server/listener.js'
 import type { RenewalAttempt } from '../../storage/lease/lessor.js'
 import type { MemberRecord } from '../../storage/schema.js'
 
@@ -29,7 +29,8 @@ export interface PeerTransport {
    * they are not.
    */
   activeSince(id: bigint): number | undefined
-  listen(address: ListenTarget): Promise<{ port: number }>
+  /** Serves the requests of other members on `listener` until `close`. */
+  serve(listener: Listener): void
   /**
    * Drops all traffic to and from a peer until `resume` is called. Tests use it to simulate
    * partitions.

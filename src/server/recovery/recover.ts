@@ -6,30 +6,31 @@
 // reports them as committed.
 
 import type { Files } from '../../platform/files/files.js'
-import * as raft from '../../protocol/etcd/gen/raft.js'
+import type * as raft from '../../protocol/etcd/gen/raft.js'
 import { createAppliedState } from '../../storage/apply/state.js'
 import { createBcryptThreads } from '../../storage/auth/bcrypt-thread.js'
 import { PasswordHasher } from '../../storage/auth/password.js'
 import type { TokenProvider } from '../../storage/auth/token.js'
 import { openDatabase } from '../../storage/bbolt/reader.js'
 import { type Bucket, saveDatabase } from '../../storage/bbolt/writer.js'
-import type { DataDir } from '../../storage/data-dir.js'
+import { type DataDir, removeLeftovers } from '../../storage/data-dir.js'
 import type { DirGuard } from '../../storage/dir-guard.js'
 import { DataDirError } from '../../storage/errors.js'
-import { addMemberConfChange, bootstrapEntries, clusterId } from '../../storage/initial-cluster.js'
+import { bootstrapEntries, clusterId } from '../../storage/initial-cluster.js'
 import { minTtlSeconds } from '../../storage/lease/lessor.js'
 import { WatchHub } from '../../storage/mvcc/watch-hub.js'
 import { decodeUint64, type MemberRecord, metaKey } from '../../storage/schema.js'
-import { findNewestSnapshot, type SnapFile } from '../../storage/snap-file.js'
+import { findNewestSnapshot, type SnapFile, setSnapFileAside } from '../../storage/snap-file.js'
 import { checkStorageVersion } from '../../storage/storage-version.js'
 import {
-  type OpenedWal,
+  inspectWal,
   openWal,
   prepareWal,
   type Wal,
   type WalOptions,
 } from '../../storage/wal/open.js'
 import { readWalSnapshots } from '../../storage/wal/reader.js'
+import { checkNoCommittedLoss } from '../../storage/wal/tail.js'
 import { ConfigError, initialClusterMembers, type ServerConfig } from '../config.js'
 import type { JoinResult } from '../membership/join.js'
 import { Membership } from '../membership/membership.js'
@@ -37,6 +38,7 @@ import { membershipAtSnapshot, reconcileMembers } from '../membership/reconcile-
 import type { Platform } from '../platform.js'
 import { MemoryStorage } from '../raft/storage.js'
 import { captureBuckets, type LogPosition, type MemberState } from './checkpoint.js'
+import { planForcedCluster } from './force-new-cluster.js'
 import {
   adoptDatabase,
   readConsistentIndex,
@@ -76,139 +78,135 @@ interface RecoverOptions extends WalOptions {
    * Looks a new member up in the existing cluster. Resolves with undefined if the cluster is new
    * too.
    */
-  join(config: ServerConfig): Promise<JoinResult | undefined>
+  join(): Promise<JoinResult | undefined>
 }
 
 /** Builds the empty state of a cluster. It is called once the cluster ID is known. */
 type StateFactory = (clusterId: bigint) => MemberState
 
+/** A member that has been read and checked. Its files stay unchanged until `write` is called. */
+export interface PlannedMember extends Omit<RecoveredMember, 'wal'> {
+  /** Creates or repairs the files, and returns the WAL, open for appending. */
+  write(): Promise<Wal>
+}
+
 /**
- * Recovers a member from `dataDir`, or bootstraps one if the directory has no WAL.
+ * Reads the member in `dataDir`, or plans a new one if the directory has no WAL.
  * @throws DataDirError, CorruptionError, ConfigError
  */
-export async function recoverMember(
+export async function readMember(
   config: ServerConfig,
   dataDir: DataDir,
   newState: StateFactory,
   options: Omit<RecoverOptions, 'files' | 'onSegmentOpened'>,
-): Promise<RecoveredMember> {
+): Promise<PlannedMember> {
   const { guard } = dataDir
-  const start = dataDir.hasWal ? restartMember : bootstrapMember
-  const member = await start(config, dataDir, newState, {
-    ...options,
-    files: guard.files,
-    onSegmentOpened: (file, handle) => guard.onSegmentOpened(file, handle),
-    onAppended: (endOffset) => guard.onAppended(endOffset),
-  })
-  return { ...member, guard }
+  const plan = dataDir.hasWal ? planRestart : planBootstrap
+  const member = await plan(config, dataDir, newState, { ...options, ...guardedWalOptions(guard) })
+  return { ...member, guard, write: () => removeLeftovers(dataDir).then(member.write) }
 }
 
-async function restartMember(
+const guardedWalOptions = (guard: DirGuard): Omit<WalOptions, 'log'> => ({
+  files: guard.files,
+  onSegmentOpened: (file, handle) => guard.onSegmentOpened(file, handle),
+  onAppended: (endOffset) => guard.onAppended(endOffset),
+})
+
+async function planRestart(
   config: ServerConfig,
   dataDir: DataDir,
   newState: StateFactory,
   options: RecoverOptions,
-): Promise<RecoveredMember> {
+): Promise<PlannedMember> {
   const { files } = options
-  if (dataDir.hasDb) await checkStorageVersion(dataDir.dbFile, files)
-  const records = await readWalSnapshots(dataDir.walDir, options)
-  const snap = await findNewestSnapshot(dataDir.snapDir, records, options)
-  const openedWal = await openWal(dataDir.walDir, snap ?? { index: 0, term: 0 }, options)
-  const { nodeId, clusterId: clusterIdValue } = openedWal.metadata
-  const raftLog = config.forceNewCluster
-    ? await forceNewCluster(config, openedWal, snap)
-    : openedWal
-  const state = newState(clusterIdValue)
-  const log = createMemoryLog(raftLog.hardState, raftLog.entries, snap)
-  const { index, term } = await restoreNewestDatabase(dataDir, state, snap, files)
+  const { dbFile, snapDir, walDir } = dataDir
+  if (dataDir.hasDb) await checkStorageVersion(dbFile, files)
+  const damagedSnapFiles: string[] = []
+  const snap = await findNewestSnapshot(snapDir, await readWalSnapshots(walDir, options), {
+    ...options,
+    onDamaged: (file) => damagedSnapFiles.push(file),
+  })
+  const wal = await inspectWal(walDir, snap ?? { index: 0, term: 0 }, options)
+  const forcedLog = config.forceNewCluster ? planForcedCluster(config, wal, snap) : undefined
+  const { hardState, entries } = forcedLog ?? wal
+  const log = createMemoryLog(hardState, entries, snap)
+
+  const state = newState(wal.metadata.clusterId)
+  const receivedFile = await findReceivedDatabase(dataDir, snap, files)
+  // Without a database, the log is complete from its first entry.
+  const { index, term } =
+    receivedFile !== undefined || dataDir.hasDb
+      ? await restoreState(receivedFile ?? dbFile, state, files)
+      : { index: 0, term: 0 }
   // A database written by etcd 3.4 stores no term.
   const consistent = { index, term: log.term(index) ?? term }
-  checkPosition(dataDir, consistent, { snap, last: openedWal.wal.lastIndex })
-  const appliedEntries = openedWal.entries.filter(({ Index }) => Index <= consistent.index)
+  checkPosition(dataDir, consistent, { snap, last: wal.lastIndex })
+  // Without syncs, a power failure can tear any number of writes, and the user has accepted that.
+  if (!config.unsafeNoFsync)
+    await checkNoCommittedLoss(wal.tail, { wal, databaseIndex: index }, files)
+  const appliedEntries = wal.entries.filter(({ Index }) => Index <= index)
   reconcileMembers(state.membership, snap, appliedEntries)
+
+  const snapshotIndex = snap?.index ?? 0
   return {
     state,
-    snapDir: dataDir.snapDir,
-    memberId: nodeId,
-    clusterId: clusterIdValue,
-    wal: openedWal.wal,
+    snapDir,
+    memberId: wal.metadata.nodeId,
+    clusterId: wal.metadata.clusterId,
     log,
     remotes: [],
     snapshotMembership: membershipAtSnapshot(snap, state.membership),
-    snapshotIndex: snap?.index ?? 0,
-    consistent,
-  }
-}
-
-/**
- * Implements `--force-new-cluster`: appends entries that remove all other members, and returns the
- * resulting log.
- */
-async function forceNewCluster(
-  config: ServerConfig,
-  { wal, metadata, hardState, entries }: OpenedWal,
-  snap: SnapFile | undefined,
-): Promise<{ hardState: raft.HardState; entries: readonly raft.Entry[] }> {
-  const { name, initialAdvertisePeerUrls: peerUrls } = config
-  const localMember = { id: metadata.nodeId, name, peerUrls, clientUrls: [], isLearner: false }
-  const snapshotIndex = snap?.index ?? 0
-  const forcedLog = toSingleMemberLog(localMember, snap?.confState, {
-    hardState,
-    entries,
     snapshotIndex,
-  })
-  if (forcedLog.appended.length === 0) return forcedLog
-  // Term 1 means that this member has seen no election, so it has no data. The exception is a
-  // member that was restored from a backup, which has a .snap file.
-  if (hardState.term === 1 && snap === undefined) {
-    throw new ConfigError(
-      '--force-new-cluster: this member has no data yet and would start an empty cluster; ' +
-        'use this flag on a member that has data',
-    )
+    consistent,
+    async write() {
+      const writer = await openWal(walDir, wal, options)
+      try {
+        for (const file of damagedSnapFiles) await setSnapFileAside(file, options)
+        if (receivedFile !== undefined) await adoptDatabase(snapDir, snapshotIndex, files)
+        if (forcedLog?.appended.length) await writer.save(hardState, forcedLog.appended, true)
+        return writer
+      } catch (error) {
+        await writer.close()
+        throw error
+      }
+    },
   }
-  await wal.save(forcedLog.hardState, forcedLog.appended, true)
-  return forcedLog
 }
 
-/**
- * Loads the state from the database, or from a database that the leader sent if this member stopped
- * before installing it. If there is no database, the log must be complete from its first entry.
- */
-async function restoreNewestDatabase(
+/** Returns a database that the leader sent, if this member stopped before installing it. */
+async function findReceivedDatabase(
   { dbFile, snapDir, hasDb }: DataDir,
-  state: MemberState,
   snap: SnapFile | undefined,
   files: Files,
-): Promise<LogPosition> {
-  // Only one database is loaded, because two may not fit in memory.
-  const isReplaced =
-    snap !== undefined &&
-    (await files.exists(`${snapDir}/${receivedDbName(snap.index)}`)) &&
-    snap.index > (hasDb ? await readConsistentIndex(dbFile, files) : 0)
-  if (isReplaced) await adoptDatabase(snapDir, snap.index, files)
-  return hasDb || isReplaced ? restoreState(dbFile, state, files) : { index: 0, term: 0 }
+): Promise<string | undefined> {
+  if (snap === undefined) return undefined
+  const file = `${snapDir}/${receivedDbName(snap.index)}`
+  if (!(await files.exists(file))) return undefined
+  return snap.index > (hasDb ? await readConsistentIndex(dbFile, files) : 0) ? file : undefined
 }
 
-/**
- * Creates the files of a member that has never run, either in a new cluster or in one that it
- * joins.
- */
-async function bootstrapMember(
+/** Plans a member that has never run, either in a new cluster or in one that it joins. */
+async function planBootstrap(
   config: ServerConfig,
   dataDir: DataDir,
   newState: StateFactory,
   options: RecoverOptions,
-): Promise<RecoveredMember> {
+): Promise<PlannedMember> {
   const { files, join } = options
   if (dataDir.hasDb) await rejectLostWal(dataDir, files)
-  const joinResult = await join(config)
+  const joinResult = await join()
   const bootstrap =
     joinResult === undefined ? createClusterBootstrap(config) : joinBootstrap(joinResult)
   const state = newState(bootstrap.clusterId)
   const buckets = captureBuckets(state, { index: 0, term: 0 })
-  const wal = await createInitialFiles(dataDir, buckets, bootstrap, options)
-  const remotes = joinResult?.members ?? []
-  return { ...bootstrap, state, wal, snapDir: dataDir.snapDir, remotes, ...initialPositions(state) }
+  return {
+    ...bootstrap,
+    state,
+    snapDir: dataDir.snapDir,
+    remotes: joinResult?.members ?? [],
+    ...initialPositions(state),
+    write: () => createInitialFiles(dataDir, buckets, bootstrap, options),
+  }
 }
 
 /**
@@ -240,13 +238,13 @@ async function createInitialFiles(
 const walMetadata = ({ memberId, clusterId }: BootstrapData) => ({ nodeId: memberId, clusterId })
 
 /** Bootstraps a member without a data directory. None of its data outlives the process. */
-export function bootstrapInMemory(config: ServerConfig, newState: StateFactory): RecoveredMember {
+export function bootstrapInMemory(config: ServerConfig, newState: StateFactory): PlannedMember {
   const bootstrap = createClusterBootstrap(config)
   const state = newState(bootstrap.clusterId)
   return {
     ...bootstrap,
     state,
-    wal: memoryWal(),
+    write: async () => memoryWal(),
     snapDir: undefined,
     remotes: [],
     ...initialPositions(state),
@@ -346,59 +344,6 @@ function checkPosition(
       `${dbFile} is at index ${consistent.index}, but the WAL in ${walDir} ends at ${last}`,
     )
   }
-}
-
-interface SingleMemberLog {
-  hardState: raft.HardState
-  /** The existing entries, followed by the new ones. */
-  entries: raft.Entry[]
-  /** The new entries, which must be written to the WAL. */
-  appended: raft.Entry[]
-}
-
-/**
- * Turns one member of a lost cluster into a single-member cluster, by appending entries that remove
- * all other members as if a quorum had committed them. This is for a permanent loss of quorum, and
- * any data that only the other members had is lost. All existing entries are kept: after a power
- * failure it is unknown which of the last ones were committed and acknowledged, and the database
- * may already contain them.
- *
- * `confState` is the configuration before `entries`. `localMember` is added if it is not a member.
- */
-function toSingleMemberLog(
-  localMember: MemberRecord,
-  confState: raft.ConfState | undefined,
-  log: { hardState: raft.HardState; entries: readonly raft.Entry[]; snapshotIndex: number },
-): SingleMemberLog {
-  const { term, vote } = log.hardState
-  const ids = memberIds(confState, log.entries)
-  const changes = [...ids].filter((id) => id !== localMember.id).map(removeMemberChange)
-  if (!ids.has(localMember.id)) changes.push(addMemberConfChange(0n, localMember))
-  const lastIndex = log.entries.at(-1)?.Index ?? log.snapshotIndex
-  const appended = changes.map((change, offset) => ({
-    Type: raft.EntryType.EntryConfChange,
-    Term: term,
-    Index: lastIndex + 1 + offset,
-    Data: Buffer.from(raft.ConfChange.encode(change).finish()),
-  }))
-  const hardState = { term, vote, commit: lastIndex + appended.length }
-  return { hardState, entries: [...log.entries, ...appended], appended }
-}
-
-/** Returns the IDs of the members after the changes in `entries`, in ascending order. */
-function memberIds(confState: raft.ConfState | undefined, entries: readonly raft.Entry[]) {
-  const ids = new Set([...(confState?.voters ?? []), ...(confState?.learners ?? [])])
-  for (const { Type, Data } of entries) {
-    if (Type !== raft.EntryType.EntryConfChange || Data === undefined) continue
-    const { type, node_id: id } = raft.ConfChange.decode(Data)
-    if (type === raft.ConfChangeType.ConfChangeRemoveNode) ids.delete(id)
-    else ids.add(id)
-  }
-  return new Set([...ids].sort((a, b) => (a < b ? -1 : 1)))
-}
-
-function removeMemberChange(id: bigint): raft.ConfChange {
-  return { id: 0n, type: raft.ConfChangeType.ConfChangeRemoveNode, node_id: id }
 }
 
 /** Returns the state of a member that has not applied any entry yet. */

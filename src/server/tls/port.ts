@@ -34,6 +34,8 @@ export interface PortTls {
    * verify servers.
    */
   dial: () => PeerTls
+  /** Stores a certificate that has just been generated in the data directory. */
+  save?: (() => Promise<void>) | undefined
 }
 
 /**
@@ -64,13 +66,16 @@ async function loadPortTls(
     return tlsFromFiles(await PortFiles.open(names, platform), toServerTls, admission)
   }
   if (autoTlsUrls === undefined) return undefined
-  const pair = await loadOrCreateSelfSigned(config, platform, { folder: port, urls: autoTlsUrls })
+  const { save, ...pair } = await loadOrCreateSelfSigned(config, platform, {
+    folder: port,
+    urls: autoTlsUrls,
+  })
   const { trustedCaFile } = names
   const ca = trustedCaFile && (await readTrustedCa(trustedCaFile, platform.files))
   const listen = toServerTls({ ...pair, ca, client: undefined })
   // Skip verification when dialing, because other members' self-signed certificates cannot be
   // verified.
-  return { listen, dial: () => ({ ...pair, insecureSkipVerify: true }) }
+  return { listen, save, dial: () => ({ ...pair, insecureSkipVerify: true }) }
 }
 
 function tlsFromFiles(
@@ -136,9 +141,9 @@ function checkRules({ port, names, rules, requiresClientCert, autoTlsUrls }: Por
 export async function loadClientTls(
   config: ServerConfig,
   platform: Platform,
-): Promise<ServerTls | undefined> {
+): Promise<PortTls | undefined> {
   const { certFile, keyFile, trustedCaFile, autoTls } = config
-  const tls = await loadPortTls(config, platform, {
+  return loadPortTls(config, platform, {
     port: 'client',
     names: { certFile, keyFile, trustedCaFile },
     rules: {
@@ -150,7 +155,6 @@ export async function loadClientTls(
     requiresClientCert: config.clientCertAuth,
     autoTlsUrls: autoTls ? [...config.listenClientUrls, ...config.listenClientHttpUrls] : undefined,
   })
-  return tls?.listen
 }
 
 /**

@@ -131,13 +131,13 @@ interface SelfSignedOptions {
 /**
  * Returns a port's self-signed certificate and key. They are stored in the data directory, at the
  * same path as in etcd, and reused until the certificate expires. Without a data directory, new
- * ones are generated at each start.
+ * ones are generated at each start. The result has `save` if it is new and must be stored.
  */
 export async function loadOrCreateSelfSigned(
   { dataDir, selfSignedCertValidityYears: years }: ServerConfig,
   { files, clock, random, log }: Platform,
   { folder, urls }: SelfSignedOptions,
-): Promise<CertKeyPair> {
+): Promise<CertKeyPair & { save?(): Promise<void> }> {
   const hosts = urls.flatMap((url) => {
     const { at } = parseListenAddress(url)
     return 'host' in at ? [at.host] : []
@@ -163,11 +163,13 @@ export async function loadOrCreateSelfSigned(
     })
   }
   const pair = generate()
-  await files.makeDir(dir)
-  await writeFileAtomically(files, keyFile, pair.key)
-  await writeFileAtomically(files, certFile, pair.cert)
-  log.info('created cert file', { path: certFile })
-  return pair
+  async function save(): Promise<void> {
+    await files.makeDir(dir)
+    await writeFileAtomically(files, keyFile, pair.key)
+    await writeFileAtomically(files, certFile, pair.cert)
+    log.info('created cert file', { path: certFile })
+  }
+  return { ...pair, save }
 }
 
 const writeFileAtomically = (files: Files, file: string, text: string): Promise<void> =>

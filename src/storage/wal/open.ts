@@ -1,12 +1,12 @@
 // This module creates a new write-ahead log (WAL), or opens an existing one for appending and
 // repairs a torn write at its end.
 import path from 'node:path'
-import type { FileHandle, Files } from '../../platform/files/files.js'
 import type { Entry, HardState } from '../../protocol/etcd/gen/raft.js'
 import { CorruptionError, DataDirError, toDataDirError } from '../errors.js'
 import { LogWriter, type Wal } from './log-writer.js'
 import { readWal, type WalContents } from './reader.js'
 import { RecordWriter, type SnapshotPosition, type WalMetadata } from './record.js'
+import { copyTail } from './repair-copies.js'
 import {
   defaultSegmentBytes,
   describeSegment,
@@ -15,14 +15,11 @@ import {
   type WalOptions,
   zeroTail,
 } from './segment.js'
+import { readTail, type WalTail } from './tail.js'
 
 export type { Wal } from './log-writer.js'
 export type { SnapshotPosition, WalMetadata } from './record.js'
 export type { WalOptions } from './segment.js'
-
-export interface OpenedWal extends Pick<WalContents, 'metadata' | 'hardState' | 'entries'> {
-  wal: Wal
-}
 
 /** The records that a new WAL contains from the start. */
 interface InitialRecords {
@@ -109,85 +106,59 @@ export async function prepareWal(
   }
 }
 
+/** A WAL that has been read, and not changed. */
+export interface InspectedWal extends WalContents {
+  tail: WalTail
+}
+
 /**
- * Reads the WAL after the snapshot `from`, which must have a record in it, and opens the WAL for
- * appending. A torn write at the end is truncated, at most once. Any other damage causes a
- * CorruptionError.
+ * Reads the WAL after the snapshot `from`, which must have a record in it, and checks that this
+ * process may append to it.
+ * @throws CorruptionError
  */
-export async function openWal(
+export async function inspectWal(
   dir: string,
   from: SnapshotPosition,
   options: WalOptions,
-): Promise<OpenedWal> {
-  const content = await readAndRepair(dir, from, options)
-  const { metadata, hardState, entries, segments, lastSegment, lastIndex, end } = content
-  const handle = await options.files.open(`${dir}/${lastSegment.name}`, 'write')
+): Promise<InspectedWal> {
+  const contents = await readWal(dir, from, options)
+  const tail = await readTail(dir, contents, options.files)
+  // A segment gets its name only after its first records are on disk, so those are never torn.
+  if (tail.start === 0) {
+    const damage = { file: tail.file, offset: 0, found: 'no valid record', expected: 'a checksum' }
+    throw new CorruptionError('wal', damage)
+  }
+  await (await options.files.open(tail.file, 'write')).close()
+  return { ...contents, tail }
+}
+
+/** Opens the WAL for appending. Any bytes after its last record are copied, and then erased. */
+export async function openWal(dir: string, wal: InspectedWal, options: WalOptions): Promise<Wal> {
+  const { files, log, segmentBytes = defaultSegmentBytes } = options
+  const { metadata, hardState: state, segments, lastIndex, end, tail } = wal
+  const handle = await files.open(tail.file, 'write')
   try {
-    await options.onSegmentOpened?.(`${dir}/${lastSegment.name}`, handle)
-    // Zero everything after the last record. Any bytes there were never synced, and they would look
-    // like a damaged record if they were partly overwritten.
-    await zeroTail(handle, end.offset, options.segmentBytes ?? defaultSegmentBytes)
+    await options.onSegmentOpened?.(tail.file, handle)
+    if (tail.end > tail.start) {
+      const copy = await copyTail(tail, files).catch((error: unknown) => {
+        throw toDataDirError("keep a copy of the WAL's incomplete last write in", dir, error)
+      })
+      log.warn('repairing WAL: the last write is incomplete', {
+        file: tail.file,
+        offset: tail.start,
+        found: end.torn ?? 'data after a length of zero',
+        copy,
+      })
+      // These bytes would look like a damaged record if they were partly overwritten.
+      await zeroTail(handle, tail.start, segmentBytes)
+    } else {
+      if ((await handle.size()) < segmentBytes) await handle.truncate(segmentBytes)
+      // A killed process may have written its last records without syncing them.
+      await handle.sync()
+    }
   } catch (error) {
     await handle.close()
     throw error
   }
-  const deps = { dir, options, metadata, segments, handle, end, lastIndex, state: hardState }
-  return { wal: new LogWriter(deps), metadata, hardState, entries }
-}
-
-async function readAndRepair(dir: string, from: SnapshotPosition, options: WalOptions) {
-  const content = await readWal(dir, from, options)
-  const { end, lastSegment } = content
-  if (end.torn === undefined) return content
-  const file = `${dir}/${lastSegment.name}`
-  options.log.warn('repairing WAL: the last write is incomplete', {
-    file,
-    offset: end.offset,
-    found: end.torn,
-  })
-  await repairSegment({ dir, name: lastSegment.name }, end.offset, options.files)
-  const repaired = await readWal(dir, from, options)
-  if (repaired.end.torn === undefined) return repaired
-  throw new CorruptionError('wal', {
-    file,
-    offset: repaired.end.offset,
-    expected: 'a clean end after the repair',
-    found: repaired.end.torn,
-  })
-}
-
-const copyChunkBytes = 1024 * 1024
-
-/**
- * Durably truncates a torn segment at `offset`. The original file is first copied to NAME.broken,
- * because the truncated data may be useful to an operator.
- */
-async function repairSegment(
-  { dir, name }: { dir: string; name: string },
-  offset: number,
-  files: Files,
-): Promise<void> {
-  await using handle = await files.open(`${dir}/${name}`, 'write')
-  await copySparse(handle, `${dir}/${name}.broken`, files)
-  await files.syncDir(dir)
-  await handle.truncate(offset)
-  await handle.sync()
-}
-
-/**
- * Copies a file without writing its all-zero chunks, because most of a segment has never been
- * written.
- */
-async function copySparse(source: FileHandle, targetFile: string, files: Files): Promise<void> {
-  await files.remove(targetFile)
-  await using copy = await files.open(targetFile, 'create')
-  const size = await source.size()
-  await copy.truncate(size)
-  const zeros = Buffer.alloc(copyChunkBytes)
-  const buffer = Buffer.alloc(copyChunkBytes)
-  for (let offset = 0; offset < size; offset += copyChunkBytes) {
-    const chunk = buffer.subarray(0, await source.read(buffer, offset))
-    if (!chunk.equals(zeros.subarray(0, chunk.length))) await copy.write([chunk], offset)
-  }
-  await copy.sync()
+  return new LogWriter({ dir, options, metadata, segments, handle, end, lastIndex, state })
 }

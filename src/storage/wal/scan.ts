@@ -1,7 +1,7 @@
 // This module reads the records of one WAL segment, verifies the checksum chain, and classifies how
 // the segment ends:
 //
-//     clean    At the end of the file or at a zero length field. Anything after that is ignored.
+//     clean    At the end of the file or at a zero length field. tail.ts checks what follows.
 //     torn     In a write that a crash interrupted. This applies only to the last segment, and
 //              only if the file is too short for its last record or a sector of that record is
 //              all zeros because it never reached the disk.

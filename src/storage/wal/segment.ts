@@ -3,7 +3,7 @@
 //     member/wal/0000000000000000-0000000000000000.wal    sequence 0, entries from 0
 //     member/wal/0000000000000001-0000000000002711.wal    sequence 1, entries from 10001
 //     member/wal/0.tmp, 1.tmp                             incomplete or preallocated segments
-//     member/wal/*.wal.broken                             copies made before a repair
+//     member/wal/*.broken                                 what repairs have cut off
 //
 // The second number in a name is the index of the first entry that the file may contain. A segment
 // is extended to its full length when it is created, and reads as zeros after its last record. The

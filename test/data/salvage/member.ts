@@ -22,6 +22,7 @@ import { bootstrapEntries } from '../../../src/storage/initial-cluster.js'
 import * as schema from '../../../src/storage/schema.js'
 import { RecordWriter } from '../../../src/storage/wal/record.js'
 import { describeSegment } from '../../../src/storage/wal/segment.js'
+import { framesOf } from '../../storage/wal/small-log.js'
 
 export const pageBytes = 4096
 const bytes = (text: string) => Buffer.from(text)
@@ -191,6 +192,13 @@ export const zeroAround = (file: string, text: string | Buffer, unitBytes = page
   editFile(file, (content) => {
     const start = Math.floor(offsetOf(content, text) / unitBytes) * unitBytes
     return content.fill(0, start, start + unitBytes)
+  })
+
+/** Zeroes 512 bytes from the length field of the WAL record that contains `text`. */
+export const loseRecord = (wal: string, text: string) =>
+  editFile(wal, (content) => {
+    const { offset } = framesOf(content).findLast((it) => it.offset < offsetOf(content, text))
+    return content.fill(0, offset, offset + 512)
   })
 
 export const overwrite = (file: string, text: string, replacement: string) =>

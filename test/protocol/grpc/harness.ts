@@ -9,7 +9,7 @@ import { afterEach } from 'vitest'
 import { silentLog } from '../../../src/platform/log.js'
 import { systemClock } from '../../../src/platform/time/clock.js'
 import type { ChannelOptions, DialingChannel } from '../../../src/protocol/grpc/client/channel.js'
-import type { ListenTarget } from '../../../src/protocol/grpc/server/listener.js'
+import { Listener, type ListenTarget } from '../../../src/protocol/grpc/server/listener.js'
 import {
   createGrpcServer,
   type GrpcServerOptions,
@@ -66,7 +66,10 @@ export async function serve(
     clock: systemClock,
     ...rest,
   })
-  const { port } = await server.listen(at)
+  const { clock = systemClock, log = silentLog } = rest
+  const listener = await Listener.open(at, { clock, log, servesHttp2: true })
+  server.serve(listener)
+  const { port } = listener
   onTestEnd(() => server.close(0))
   return { server, port, address: { host: '127.0.0.1', port } }
 }

@@ -4,6 +4,7 @@
 import type { Log } from '../../../src/platform/log.js'
 import { type Clock, systemClock } from '../../../src/platform/time/clock.js'
 import { Message, MessageType } from '../../../src/protocol/etcd/gen/raft.js'
+import { Listener } from '../../../src/protocol/grpc/server/listener.js'
 import { HttpTransport, type PeerTransportDeps } from '../../../src/server/peer/http-transport.js'
 import { buildIdentityHeaders } from '../../../src/server/peer/identity.js'
 import { encodeMessage } from '../../../src/server/peer/message-stream.js'
@@ -103,7 +104,10 @@ export async function startTestMember(options: TestMemberOptions): Promise<TestM
       ...options.handlers,
     },
   })
-  const { port } = await transport.listen(options.listen ?? { host: '127.0.0.1', port: 0 })
+  const target = options.listen ?? { host: '127.0.0.1', port: 0 }
+  const listener = await Listener.open(target, { clock, log: wakingLog, isForMembers: true })
+  transport.serve(listener)
+  const { port } = listener
   const url = `${scheme}://127.0.0.1:${port}`
   peerUrls.push(url)
   return Object.assign(records, {

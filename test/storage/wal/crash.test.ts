@@ -7,10 +7,10 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { Entry, HardState } from '../../../src/protocol/etcd/gen/raft.js'
 import { DataDirError, NoSpaceError, WalBrokenError } from '../../../src/storage/errors.js'
-import { createWal, openWal, type Wal } from '../../../src/storage/wal/open.js'
+import { createWal, type Wal } from '../../../src/storage/wal/open.js'
 import { PowerFailure, seededRandom } from '../../support/disks/fake-files.js'
 import { repetitions } from '../../support/runner/repetitions.js'
-import { type Disk, dir, emptyDisk, entry, metadata, origin } from './small-log.js'
+import { type Disk, dir, emptyDisk, entry, metadata, origin, reopenWal } from './small-log.js'
 
 /**
  * The contents that the WAL would have if one particular record were the last to reach the disk.
@@ -130,7 +130,7 @@ async function openOrCreateWal(disk: Disk, model: LogModel): Promise<Wal> {
     expect(model.acknowledged).toBe(1)
     return createWal(dir, metadata, disk.options)
   }
-  const { wal, entries, hardState } = await openWal(dir, origin, disk.options)
+  const { wal, entries, hardState } = await reopenWal(dir, origin, disk.options)
   model.recover(entries, hardState)
   await checkSegmentHeads(disk)
   return wal
@@ -189,7 +189,7 @@ test('a partial write on a full disk is never mixed with the next write', async 
     const other = entry(2, { term: 2, size: 1500 + random(300) })
     await expect(wal.save(undefined, [other], true)).rejects.toThrow(WalBrokenError)
     disk.files.crash()
-    const opened = await openWal(dir, origin, disk.options)
+    const opened = await reopenWal(dir, origin, disk.options)
     const logs = [[entry(1)], [entry(1), other]]
     expect(logs.some((log) => isSameLog(log, opened.entries))).toBe(true)
     await opened.wal.close()

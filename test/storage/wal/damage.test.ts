@@ -5,7 +5,6 @@
 import { beforeAll, describe, expect, test } from 'vitest'
 import { Entry } from '../../../src/protocol/etcd/gen/raft.js'
 import { CorruptionError } from '../../../src/storage/errors.js'
-import { openWal } from '../../../src/storage/wal/open.js'
 import { readWal, readWalSnapshots } from '../../../src/storage/wal/reader.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { sweepOffsets } from '../sweep.js'
@@ -19,6 +18,7 @@ import {
   framesOf,
   metadata,
   origin,
+  reopenWal,
   replaceFile,
   writeSmallLog,
 } from './small-log.js'
@@ -204,14 +204,14 @@ test('a torn tail is truncated, the original file is kept as .broken, and writin
   const disk = await emptyDisk()
   const length = (frames[6]?.end ?? 0) - 5
   await replaceFile(disk, firstFile, intact.subarray(0, length))
-  const { wal, entries: recovered, hardState } = await openWal(dir, origin, disk.options)
+  const { wal, entries: recovered, hardState } = await reopenWal(dir, origin, disk.options)
   expect(recovered).toEqual(entries.slice(0, 2))
   expect(hardState).toEqual({ term: 1, vote: metadata.nodeId, commit: 0 })
   const copy = await disk.files.readFile(`${dir}/${firstName}.broken`)
   expect(copy.equals(intact.subarray(0, length))).toBe(true)
   await wal.save(undefined, [entry(3, { term: 2 })], true)
   await wal.close()
-  const reopened = await openWal(dir, origin, disk.options)
+  const reopened = await reopenWal(dir, origin, disk.options)
   expect(reopened.entries).toEqual([...entries.slice(0, 2), entry(3, { term: 2 })])
   await reopened.wal.close()
 })
@@ -222,7 +222,7 @@ test('a corrupt log is left unchanged', async () => {
   const at = (frames[4]?.offset ?? 0) + 20
   content[at] = (content[at] ?? 0) ^ 1
   await replaceFile(disk, firstFile, content)
-  await expect(openWal(dir, origin, disk.options)).rejects.toThrow(CorruptionError)
+  await expect(reopenWal(dir, origin, disk.options)).rejects.toThrow(CorruptionError)
   expect(await disk.files.list(dir)).toEqual([firstName])
   expect((await disk.files.readFile(firstFile)).equals(content)).toBe(true)
 })
@@ -232,7 +232,7 @@ test('garbage after a clean end is zeroed', async () => {
   const content = Buffer.from(intact)
   content.fill(0xab, usedBytes + 8)
   await replaceFile(disk, firstFile, content)
-  const { wal, entries: recovered } = await openWal(dir, origin, disk.options)
+  const { wal, entries: recovered } = await reopenWal(dir, origin, disk.options)
   expect(recovered).toEqual(entries)
   await wal.close()
   const after = await disk.files.readFile(firstFile)
@@ -242,10 +242,10 @@ test('garbage after a clean end is zeroed', async () => {
 test('a missing committed entry is an error rather than a torn tail', async () => {
   const disk = await emptyDisk()
   await replaceFile(disk, firstFile, intact)
-  const { wal } = await openWal(dir, origin, disk.options)
+  const { wal } = await reopenWal(dir, origin, disk.options)
   await wal.save({ term: 1, vote: metadata.nodeId, commit: 9 }, [], true)
   await wal.close()
-  await expect(openWal(dir, origin, disk.options)).rejects.toThrow('entry 9, which was committed')
+  await expect(reopenWal(dir, origin, disk.options)).rejects.toThrow('entry 9, which was committed')
 })
 
 test('listing the snapshots of a torn log does not repair it', async () => {

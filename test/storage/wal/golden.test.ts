@@ -3,9 +3,9 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { ConfChange, ConfState } from '../../../src/protocol/etcd/gen/raft.js'
-import { createWal, openWal } from '../../../src/storage/wal/open.js'
+import { createWal } from '../../../src/storage/wal/open.js'
 import { readWalSnapshots } from '../../../src/storage/wal/reader.js'
-import { dir, emptyDisk, firstFile, metadata } from './small-log.js'
+import { dir, emptyDisk, firstFile, metadata, reopenWal } from './small-log.js'
 
 const golden = Buffer.from(
   readFileSync('fixtures/disk/wal/restored-member.hex', 'utf8').replaceAll('\n', ''),
@@ -34,7 +34,7 @@ test('the log of a restored member equals the one that etcdutl writes', async ()
     { index: 0, term: 0 },
     { index: 1, term: 1, confState },
   ])
-  const opened = await openWal(dir, { index: 0, term: 0 }, options)
+  const opened = await reopenWal(dir, { index: 0, term: 0 }, options)
   expect(opened).toMatchObject({
     metadata,
     hardState: { term: 1, vote: nodeId, commit: 1 },

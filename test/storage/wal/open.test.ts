@@ -4,7 +4,7 @@
 import { expect, test } from 'vitest'
 import type { Entry } from '../../../src/protocol/etcd/gen/raft.js'
 import { DataDirLostError, NoSpaceError, WalBrokenError } from '../../../src/storage/errors.js'
-import { createWal, openWal, prepareWal } from '../../../src/storage/wal/open.js'
+import { createWal, prepareWal } from '../../../src/storage/wal/open.js'
 import { readWalSnapshots } from '../../../src/storage/wal/reader.js'
 import { captureLog } from '../../support/capture-log.js'
 import {
@@ -18,11 +18,12 @@ import {
   framesOf,
   metadata,
   origin,
+  reopenWal,
   state,
 } from './small-log.js'
 
 async function readBack(disk: Disk, from = origin): Promise<Entry[]> {
-  const { wal, entries: readEntries } = await openWal(dir, from, disk.options)
+  const { wal, entries: readEntries } = await reopenWal(dir, from, disk.options)
   await wal.close()
   return readEntries
 }
@@ -35,7 +36,7 @@ test('saved entries are read back with the last hard state', async () => {
   await wal.save(state(2, 3), [entry(3, { term: 3 })], true)
   expect(wal.lastIndex).toBe(3)
   await wal.close()
-  const opened = await openWal(dir, origin, disk.options)
+  const opened = await reopenWal(dir, origin, disk.options)
   expect(opened).toMatchObject({ metadata, hardState: state(2, 3) })
   expect(opened.entries).toEqual([...entries(1, 2), entry(3, { term: 3 })])
   expect(opened.wal.lastIndex).toBe(3)
@@ -100,7 +101,7 @@ test('a change of only the commit index causes no write, but is persisted on clo
   await wal.save(state(2), [], false)
   expect(disk.files.counts.writes).toBe(0)
   await wal.close()
-  const opened = await openWal(dir, origin, disk.options)
+  const opened = await reopenWal(dir, origin, disk.options)
   expect(opened.hardState).toEqual(state(2))
   await opened.wal.close()
 })
@@ -147,14 +148,14 @@ test('a full segment is truncated to its used length, and the next begins with a
   const first = Number.parseInt(names[2]?.slice(17, 33) ?? '', 16)
   await saveSnapshotAt(disk, first)
   for (const name of names.slice(0, 2)) await disk.files.remove(`${dir}/${name}`)
-  const opened = await openWal(dir, { index: first, term: 1 }, disk.options)
+  const opened = await reopenWal(dir, { index: first, term: 1 }, disk.options)
   expect(opened).toMatchObject({ metadata, hardState: state(59) })
   expect(opened.entries).toEqual(entries(first + 1, 60 - first, { size: 100 }))
   await opened.wal.close()
 })
 
 async function saveSnapshotAt(disk: Disk, index: number): Promise<void> {
-  const { wal } = await openWal(dir, origin, disk.options)
+  const { wal } = await reopenWal(dir, origin, disk.options)
   await wal.saveSnapshot({ index, term: 1 })
   await wal.close()
 }
@@ -215,7 +216,11 @@ test('on a full disk a save fails without leaving data, and saves succeed once s
     disk.files.spaceBytes = Number.POSITIVE_INFINITY
     await wal.save(state(2, 2), [entry(3, { term: 2 })], true)
     disk.files.crash()
-    const { wal: again, entries: readEntries, hardState } = await openWal(dir, origin, disk.options)
+    const {
+      wal: again,
+      entries: readEntries,
+      hardState,
+    } = await reopenWal(dir, origin, disk.options)
     expect(readEntries).toEqual([...entries(1, 2), entry(3, { term: 2 })])
     expect(hardState).toEqual(state(2, 2))
     await again.close()
@@ -286,7 +291,7 @@ test('a new log contains its initial records as soon as it exists', async () => 
   const wal = await createWal(dir, metadata, { ...disk.options, first })
   disk.files.crash()
   expect(wal.lastIndex).toBe(2)
-  const opened = await openWal(dir, origin, disk.options)
+  const opened = await reopenWal(dir, origin, disk.options)
   expect(opened).toMatchObject({ hardState: state(2), entries: entries(1, 2) })
   await opened.wal.save(undefined, [entry(3)], true)
   await opened.wal.close()

@@ -9,7 +9,7 @@ import { InternalRaftRequest } from '../../../src/protocol/etcd/gen/raft_interna
 import { Metadata, SnapshotRecord } from '../../../src/protocol/etcd/gen/wal.js'
 import { encodeMember } from '../../../src/storage/schema.js'
 import { readNewestSnapFile, writeSnapFile } from '../../../src/storage/snap-file.js'
-import { createWal, openWal } from '../../../src/storage/wal/open.js'
+import { createWal } from '../../../src/storage/wal/open.js'
 import { readWal, readWalSnapshots } from '../../../src/storage/wal/reader.js'
 import { RecordType, RecordWriter } from '../../../src/storage/wal/record.js'
 import { scanSegment } from '../../../src/storage/wal/scan.js'
@@ -18,7 +18,7 @@ import { eventually } from '../../support/servers/cluster.js'
 import { waitForSnapshots } from '../../support/servers/etcd-snapshots.js'
 import { installedClusterVersion, isEtcdSince } from '../../support/servers/etcd-version.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
-import { metadata, origin } from './small-log.js'
+import { metadata, origin, reopenWal } from './small-log.js'
 
 const options = { files: systemFiles, log: silentLog }
 const memberPath = (etcd: RealEtcd, name: string) => `${etcd.dir}/data/member/${name}`
@@ -106,7 +106,7 @@ describeWithEtcd('a real etcd', () => {
     await using etcd = await startRealEtcd()
     await etcd.etcdctl(['put', 'theirs', '1'])
     await etcd.stop()
-    const { wal, hardState, entries } = await openWal(memberPath(etcd, 'wal'), origin, options)
+    const { wal, hardState, entries } = await reopenWal(memberPath(etcd, 'wal'), origin, options)
     const { term } = hardState
     const next = (entries.at(-1)?.Index ?? 0) + 1
     const ours = Array.from({ length: 50 }, (_, at) =>
@@ -121,7 +121,7 @@ describeWithEtcd('a real etcd', () => {
     expect(keys.split('\n').filter((line) => line !== '').length).toBe(50)
     await etcd.etcdctl(['put', 'theirs', '2'])
     await etcd.stop()
-    const again = await openWal(memberPath(etcd, 'wal'), origin, options)
+    const again = await reopenWal(memberPath(etcd, 'wal'), origin, options)
     expect(again.entries.flatMap((entry) => describePut(entry)).at(-1)).toBe('theirs=1')
     await again.wal.close()
   })
@@ -165,7 +165,7 @@ describeWithEtcd('a real etcd', () => {
     await etcd.stop()
 
     // With a .snap file in the middle of the log, the members are read from that file.
-    const opened = await openWal(memberPath(etcd, 'wal'), origin, options)
+    const opened = await reopenWal(memberPath(etcd, 'wal'), origin, options)
     const confState = ConfState.fromPartial({ voters: [nodeId] })
     const attributes = { name: 'from-snap', clientUrls: ['http://localhost:1'] }
     const tree = {

@@ -1,11 +1,20 @@
 // Tests that entries which a leader has replaced do not reappear after a restart, wherever a
 // snapshot is in the WAL.
 import { expect, test } from 'vitest'
-import { createWal, openWal } from '../../../src/storage/wal/open.js'
-import { type Disk, dir, emptyDisk, entries, entry, metadata, state } from './small-log.js'
+import { createWal } from '../../../src/storage/wal/open.js'
+import {
+  type Disk,
+  dir,
+  emptyDisk,
+  entries,
+  entry,
+  metadata,
+  reopenWal,
+  state,
+} from './small-log.js'
 
 async function read({ options }: Disk, from: { index: number; term: number }) {
-  const { wal, entries: readEntries } = await openWal(dir, from, options)
+  const { wal, entries: readEntries } = await reopenWal(dir, from, options)
   await wal.close()
   const ids = readEntries.map(({ Term, Index }) => `${Term}/${Index}`)
   return { ids, lastIndex: wal.lastIndex }

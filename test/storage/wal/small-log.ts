@@ -2,7 +2,12 @@
 
 import { silentLog } from '../../../src/platform/log.js'
 import type { Entry, HardState } from '../../../src/protocol/etcd/gen/raft.js'
-import { createWal } from '../../../src/storage/wal/open.js'
+import {
+  createWal,
+  inspectWal,
+  openWal,
+  type SnapshotPosition,
+} from '../../../src/storage/wal/open.js'
 import { readFrameHeader } from '../../../src/storage/wal/record.js'
 import type { WalOptions } from '../../../src/storage/wal/segment.js'
 import { FakeFiles, seededRandom } from '../../support/disks/fake-files.js'
@@ -58,6 +63,13 @@ export async function writeSmallLog({ options }: Disk): Promise<Entry[]> {
   await wal.save(state(3), [], true)
   await wal.close()
   return all
+}
+
+/** Reads a WAL and opens it for appending, as a start does. */
+export async function reopenWal(walDir: string, from: SnapshotPosition, options: WalOptions) {
+  const inspected = await inspectWal(walDir, from, options)
+  const { metadata, hardState, entries } = inspected
+  return { metadata, hardState, entries, wal: await openWal(walDir, inspected, options) }
 }
 
 export interface Frame {

@@ -1,6 +1,7 @@
 // This module reads every page of a damaged database once, without following any reference. A page
 // is recognized by its header, which contains the page's own ID.
 import type { FileHandle } from '../../../platform/files/files.js'
+import { ReadWindow } from '../../../platform/files/read-window.js'
 import { type Meta, metaSize, readMeta } from '../../../storage/bbolt/meta.js'
 import {
   bucketFlag,
@@ -12,7 +13,6 @@ import {
   readPageHeader,
   readPageId,
 } from '../../../storage/bbolt/page.js'
-import { ReadWindow } from '../read-window.js'
 import { describeKeyLeaf, type KeyLeaf, tryParseLeaf } from './key-leaf.js'
 import { SuspectValues } from './suspect-values.js'
 

@@ -60,6 +60,12 @@ export async function findLogEnd(
   const notices = [
     end === 'torn' &&
       'the last write to the WAL is incomplete, and was ignored, as etcd ignores it',
+    ...survey.repairCopies.map(({ file, isCurrent }) =>
+      isCurrent
+        ? `a start has cut the end off the WAL, so it was read from ${file}`
+        : `${file} has what a start cut off the WAL; ` +
+          'it was not used, because the WAL has changed since then',
+    ),
     voterCount > 1 &&
       `the cluster has ${voterCount} voting members; the others may have newer data`,
   ]

@@ -1,13 +1,14 @@
 // This module reads a member's WAL once, and collects what the salvage needs to know about it.
 import type { Files } from '../../../platform/files/files.js'
-import { silentLog } from '../../../platform/log.js'
 import { Entry, EntryType, HardState } from '../../../protocol/etcd/gen/raft.js'
 import { AlarmRequest_AlarmAction as AlarmAction } from '../../../protocol/etcd/gen/rpc.js'
 import { Metadata, SnapshotRecord } from '../../../protocol/etcd/gen/wal.js'
 import { decodeMember, type MemberRecord } from '../../../storage/schema.js'
 import { decodeV2Request, parseAttributesPath } from '../../../storage/v2-request.js'
+import { type SegmentVisitor, scanDamagedSegment } from '../../../storage/wal/damaged-scan.js'
 import { type LogRecord, RecordType, type SnapshotPosition } from '../../../storage/wal/record.js'
-import { listSegments } from '../../../storage/wal/segment.js'
+import { findCurrentCopy, listRepairCopies } from '../../../storage/wal/repair-copies.js'
+import { segmentPaths } from '../../../storage/wal/segment.js'
 import {
   canChangeAuth,
   canChangeKeys,
@@ -16,7 +17,6 @@ import {
 } from '../../snapshot/wal/operations.js'
 import { LoggedPuts } from './logged-puts.js'
 import { type LogChunk, MemberLog } from './member-log.js'
-import { scanDamagedSegment } from './segment-scan.js'
 
 /** An entry that can change something other than keys. */
 export type LogEvent = { readonly index: number } & (
@@ -49,6 +49,8 @@ export interface LogSurvey {
   readonly lacksFreeSpace: boolean
   /** Whether an entry writes a key of the v2 API. */
   readonly hasV2Keys: boolean
+  /** The files that hold what repairs have cut from the WAL. Only a current one was read. */
+  readonly repairCopies: readonly { readonly file: string; readonly isCurrent: boolean }[]
 }
 
 /** A chunk is read and replayed at once, so this limits the memory of a replay. */
@@ -58,25 +60,42 @@ const chunkBytesMax = 256 * 1024
 export async function surveyLog(dir: string | undefined, files: Files): Promise<LogSurvey> {
   const surveyor = new Surveyor()
   let lacksFreeSpace = false
-  const exists = dir !== undefined && (await files.exists(dir))
-  for (const { name } of exists ? await listSegments(dir, { files, log: silentLog }) : []) {
-    const file = `${dir}/${name}`
+  const { parts, repairCopies } = await listLogParts(dir, files)
+  for (const { file, offset } of parts) {
     await using handle = await files.open(file, 'read')
     let isEmpty = true
-    await scanDamagedSegment(handle, {
+    const visitor: SegmentVisitor = {
       onRecord(record, frame) {
         isEmpty = false
         surveyor.addRecord(record, file, frame)
       },
       onDamage: (damage) => surveyor.addDamage(damage),
-    })
+    }
+    await scanDamagedSegment(handle, visitor, offset)
     // A segment gets its name only after its first records are on disk.
-    if (isEmpty) surveyor.addDamage({ isTorn: false })
+    if (isEmpty && offset === 0) surveyor.addDamage({ isTorn: false })
     const tail = Buffer.alloc(64)
     await handle.read(tail, Math.max(0, (await handle.size()) - tail.length))
     lacksFreeSpace = tail.some((byte) => byte !== 0)
   }
-  return { ...surveyor.finish(files), lacksFreeSpace }
+  return { ...surveyor.finish(files), lacksFreeSpace, repairCopies }
+}
+
+/** Lists the files of the log in order, each with its position in a segment. */
+async function listLogParts(
+  dir: string | undefined,
+  files: Files,
+): Promise<{ parts: { file: string; offset: number }[] } & Pick<LogSurvey, 'repairCopies'>> {
+  if (dir === undefined || !(await files.exists(dir))) return { parts: [], repairCopies: [] }
+  const parts = (await segmentPaths(dir, files)).map((file) => ({ file, offset: 0 }))
+  const copies = await listRepairCopies(dir, files)
+  const last = parts.at(-1)
+  const current = last && (await findCurrentCopy(last.file, copies, files))
+  // A copy of the whole segment is read in its place.
+  if (current?.offset === 0) parts.pop()
+  if (current !== undefined) parts.push(current)
+  const repairCopies = copies.map((copy) => ({ file: copy.file, isCurrent: copy === current }))
+  return { parts, repairCopies }
 }
 
 class Surveyor {
@@ -115,7 +134,7 @@ class Surveyor {
     this.#end = isTorn && this.#end === 'clean' ? 'torn' : 'damaged'
   }
 
-  finish(files: Files): Omit<LogSurvey, 'lacksFreeSpace'> {
+  finish(files: Files): Omit<LogSurvey, 'lacksFreeSpace' | 'repairCopies'> {
     const log = new MemberLog(this.#chunks, files)
     return {
       log,

@@ -16,6 +16,7 @@ import {
   replacementMarkerName,
   replacementMarkerPath,
 } from '../../../storage/replacement-marker.js'
+import { copyNamePattern } from '../../../storage/wal/repair-copies.js'
 import { SnapshotError } from '../errors.js'
 import { findOwner, giveToOwner, listPaths } from '../member/ownership.js'
 import { checkNotUsedByEtcd, type StoppedMemberDeps } from '../member/stopped-member.js'
@@ -163,7 +164,8 @@ export class Replacement {
     const result = [{ dir: this.snapDir, keptName: 'snap', paths: snapPaths }]
     // --wal-dir can name a directory with unrelated files, which stay.
     const isWalFile = (name: string): boolean =>
-      /\.wal(\.broken)?$|^\d\.tmp$/.test(name) && name !== replacementMarkerName
+      (/\.wal$|^\d\.tmp$/.test(name) || copyNamePattern.test(name)) &&
+      name !== replacementMarkerName
     for (const it of walDirs) result.push({ ...it, paths: await list(it.dir, isWalFile) })
     return result
   }

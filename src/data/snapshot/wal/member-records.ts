@@ -22,6 +22,7 @@ import { checkNotBeingReplaced } from '../../../storage/replacement-marker.js'
 import { decodeMember, decodeUint64, type MemberRecord, metaKey } from '../../../storage/schema.js'
 import { readWal, readWalSnapshots } from '../../../storage/wal/reader.js'
 import { segmentPaths } from '../../../storage/wal/segment.js'
+import { checkNoCommittedLoss, readTail } from '../../../storage/wal/tail.js'
 import { SnapshotError } from '../errors.js'
 import { openSnapshot } from '../keys/key-bucket.js'
 import { openRecords, type Records } from '../keys/records.js'
@@ -178,10 +179,16 @@ export async function readUnappliedRequests(
   const from = (await readWalSnapshots(walDir, options)).findLast(
     (snapshot) => snapshot.index <= index,
   )
-  const { entries, hardState } = await readWal(walDir, from ?? { index: 0, term: 0 }, {
+  const wal = await readWal(walDir, from ?? { index: 0, term: 0 }, {
     ...options,
     keepsData: ({ Index }) => Index > index,
   })
+  await checkNoCommittedLoss(
+    await readTail(walDir, wal, files),
+    { wal, databaseIndex: index },
+    files,
+  )
+  const { entries, hardState } = wal
   const unapplied = entries.filter(({ Index }) => Index > index)
   const voters = (await readMembers(database)).filter(({ isLearner }) => !isLearner)
   // The only voter of a cluster commits its whole log at startup. With several voters, entries

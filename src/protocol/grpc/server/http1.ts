@@ -1,5 +1,4 @@
-// This module serves HTTP/1.1 on connections that a `Listener` has accepted. `listenHttp()` opens a
-// port that serves only HTTP/1.1.
+// This module serves HTTP/1.1 on connections that a `Listener` has accepted.
 import {
   createServer,
   type IncomingMessage,
@@ -10,7 +9,7 @@ import {
 import type { Duplex } from 'node:stream'
 import { type Clock, systemClock } from '../../../platform/time/clock.js'
 import { HeadersDeadline, type HeadersLimits } from './headers-deadline.js'
-import { Listener, type ListenerOptions, type ListenTarget } from './listener.js'
+import type { ConnectionHandlers, Listener } from './listener.js'
 
 // Captured at load time, so that fake timers installed later by a test affect only the test's own
 // code.
@@ -121,12 +120,8 @@ const upgradeOrFallBack =
   }
 
 export interface HttpListener {
-  /** The bound port, or 0 for a Unix socket. */
-  readonly port: number
   /** Destroys all connections. The port stays open, so clients can reconnect immediately. */
   destroyConnections(): void
-  /** Stops the port and its connections from keeping the process alive. */
-  unref(): void
   /**
    * Stops listening, gives responses in progress `graceMs` to finish, and then destroys their
    * connections.
@@ -134,27 +129,26 @@ export interface HttpListener {
   close(graceMs: number): Promise<void>
 }
 
-export interface HttpListenerOptions extends Omit<ListenerOptions, 'onHttp1' | 'onHttp2'> {
+export interface HttpListenerOptions extends Pick<ConnectionHandlers, 'hasMemory'> {
+  readonly clock: Clock
   readonly http1?: Http1Options
   readonly onRequest: RequestListener
 }
 
-/** Opens a port that serves only HTTP/1.1. */
-export async function listenHttp(
-  address: ListenTarget,
-  { http1 = {}, onRequest, ...options }: HttpListenerOptions,
-): Promise<HttpListener> {
+/** Serves only HTTP/1.1 on `listener`. */
+export function serveHttp(
+  listener: Listener,
+  { clock, http1 = {}, onRequest, hasMemory }: HttpListenerOptions,
+): HttpListener {
   const server = new Http1Server(http1, onRequest)
-  const listener = new Listener(address, { ...options, onHttp1: (socket) => server.accept(socket) })
+  listener.serve({ hasMemory, onHttp1: (socket) => server.accept(socket) })
   return {
-    port: await listener.open(address),
     destroyConnections: () => listener.destroyConnections(),
-    unref: () => listener.unref(),
     close: async (graceMs) => {
       server.drain()
       listener.stop()
       const timer =
-        graceMs > 0 ? options.clock.after(graceMs, () => listener.destroyConnections()) : undefined
+        graceMs > 0 ? clock.after(graceMs, () => listener.destroyConnections()) : undefined
       timer?.hold?.()
       if (timer === undefined) listener.destroyConnections()
       await listener.allClosed()

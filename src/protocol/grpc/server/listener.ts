@@ -2,7 +2,10 @@
 // protocol is negotiated by ALPN. For plaintext connections, and for TLS clients without ALPN, it
 // is detected from the first bytes. Those bytes also distinguish TLS from plaintext on a port that
 // allows both. A connection that uses neither HTTP/1.1 nor HTTP/2 is logged and closed.
+//
+// A server binds its ports before it reads its data, so a listener is open before it has handlers.
 
+import assert from 'node:assert'
 import { stat, unlink } from 'node:fs/promises'
 import net, { connect, type Server } from 'node:net'
 import tls from 'node:tls'
@@ -20,6 +23,9 @@ const detectionTimeoutMs = 120_000
 /** How long a TLS handshake may take, as in etcd. */
 const handshakeTimeoutMs = 10_000
 
+/** The idle time after which TCP checks that an HTTP/1.1 client still exists, as in etcd. */
+const tcpKeepAliveMs = 30_000
+
 /** An address to listen on, with its TLS settings. */
 export type ListenTarget = Address & {
   readonly tls?: ServerTls
@@ -27,11 +33,10 @@ export type ListenTarget = Address & {
   readonly allowsPlaintext?: boolean
 }
 
-export interface ListenerOptions {
+interface ListenerOptions {
   readonly clock: Clock
   readonly log: Log
-  /** The options for accepted sockets. By default, `noDelay` is on. */
-  readonly socket?: net.ServerOpts
+  readonly servesHttp2?: boolean
   /**
    * Whether this port serves other cluster members, which can still connect when the limit for
    * clients has been reached.
@@ -39,9 +44,12 @@ export interface ListenerOptions {
   readonly isForMembers?: boolean
   /** The connection limiter. The default is the process-wide one. */
   readonly limiter?: ConnectionLimiter
+}
+
+export interface ConnectionHandlers {
   /** Returns whether there is memory for another connection. By default, there always is. */
   readonly hasMemory?: (() => boolean) | undefined
-  /** Receives an HTTP/2 connection. If it is absent, the port does not serve HTTP/2. */
+  /** Receives an HTTP/2 connection. A listener with `servesHttp2` needs it. */
   onHttp2?(socket: net.Socket): void
   onHttp1(socket: net.Socket): void
 }
@@ -56,8 +64,18 @@ export class Listener {
   #onAllClosed: (() => void) | undefined
   #isUnref = false
   #isAtLimit = false
+  #handlers: ConnectionHandlers | undefined
+  #port = 0
 
-  constructor(
+  /** Binds the address. Clients that connect before `serve` is called wait for it. */
+  static async open(target: ListenTarget, options: ListenerOptions): Promise<Listener> {
+    const listener = new Listener(target, options)
+    listener.#port = await openPort(listener.#server, target)
+    listener.#server.on('error', (error) => listener.#logDebug('cannot accept a connection', error))
+    return listener
+  }
+
+  private constructor(
     { tls: tlsSettings, allowsPlaintext = false }: ListenTarget,
     options: ListenerOptions,
   ) {
@@ -67,25 +85,30 @@ export class Listener {
     // Do not read from a socket while its certificate is being loaded, because reading an early EOF
     // would close the connection.
     const pauseOnConnect = tlsSettings !== undefined && !allowsPlaintext
-    const serverOptions = { noDelay: true, pauseOnConnect, ...options.socket }
-    this.#server = net.createServer(serverOptions, (socket) => {
+    this.#server = net.createServer({ noDelay: true, pauseOnConnect }, (socket) => {
       if (!this.#admit(socket)) return
       this.#track(socket)
-      if (this.#tlsAcceptor === undefined || this.#allowsPlaintext) this.#detectAndDispatch(socket)
-      else this.#tlsAcceptor.accept(socket)
+      if (this.#handlers !== undefined) this.#beginServing(socket)
+      // New members query each other before they serve, so each would wait for the others.
+      else if (options.isForMembers) socket.destroy()
     })
   }
 
-  /** Starts listening. Returns the bound port, or 0 for a Unix socket. */
-  async open(listenAddress: ListenTarget): Promise<number> {
-    const port = await openPort(this.#server, listenAddress)
-    this.#server.on('error', (error) => this.#logDebug('cannot accept a connection', error))
-    return port
+  /** The bound port, or 0 for a Unix socket. */
+  get port(): number {
+    return this.#port
+  }
+
+  /** Passes the waiting connections, and all later ones, to `handlers`. */
+  serve(handlers: ConnectionHandlers): void {
+    this.#handlers = handlers
+    for (const socket of this.#sockets) if (!socket.destroyed) this.#beginServing(socket)
   }
 
   /** Stops accepting connections, and closes those whose protocol is not yet known. */
   stop(): void {
-    this.#server.close()
+    if (this.#server.listening) this.#server.close()
+    if (this.#handlers === undefined) this.destroyConnections()
     for (const socket of this.#undetectedSockets) socket.destroy()
   }
 
@@ -113,9 +136,14 @@ export class Listener {
     for (const socket of this.#sockets) socket.destroy()
   }
 
+  #beginServing(socket: net.Socket): void {
+    if (this.#tlsAcceptor === undefined || this.#allowsPlaintext) this.#detectAndDispatch(socket)
+    else this.#tlsAcceptor.accept(socket)
+  }
+
   #createTlsAcceptor(tlsSettings: ServerTls): TlsAcceptor {
     return new TlsAcceptor(tlsSettings, {
-      protocols: this.#options.onHttp2 === undefined ? ['http/1.1'] : ['h2', 'http/1.1'],
+      protocols: this.#options.servesHttp2 ? ['h2', 'http/1.1'] : ['http/1.1'],
       handshakeTimeoutMs,
       onOpen: (socket) => {
         if (socket.alpnProtocol === 'h2') this.#dispatch(socket, 'http2')
@@ -132,7 +160,7 @@ export class Listener {
    */
   #admit(socket: net.Socket): boolean {
     const { limiter = connectionLimiter, isForMembers: isMember = false, log } = this.#options
-    const hasMemory = this.#options.hasMemory?.() ?? true
+    const hasMemory = this.#handlers?.hasMemory?.() ?? true
     if (hasMemory && limiter.tryAdmit(socket, { isMember })) {
       this.#isAtLimit = false
       return true
@@ -196,9 +224,10 @@ export class Listener {
   }
 
   #dispatch(socket: net.Socket, protocol: Protocol): void {
-    const { onHttp1, onHttp2 } = this.#options
+    assert(this.#handlers !== undefined, 'a connection is read only after serve()')
+    const { onHttp1, onHttp2 } = this.#handlers
     const isPlaintext = !(socket instanceof tls.TLSSocket)
-    if (protocol === 'http1') onHttp1(socket)
+    if (protocol === 'http1') onHttp1(socket.setKeepAlive(true, tcpKeepAliveMs))
     else if (protocol === 'http2' && onHttp2 !== undefined) onHttp2(socket)
     else if (protocol === 'tls' && isPlaintext && this.#tlsAcceptor !== undefined)
       this.#tlsAcceptor.accept(socket)

@@ -9,7 +9,7 @@ import type { Stream } from '../h2/stream.js'
 import { isGrpcContentType } from '../header-fields.js'
 import { RpcError, Status } from '../status.js'
 import { Http1Server, type UpgradeHandler } from './http1.js'
-import { Listener, type ListenerOptions, type ListenTarget } from './listener.js'
+import type { ConnectionHandlers, Listener } from './listener.js'
 import { IncomingCall } from './server-call.js'
 import { ServerSession, type ServerSessionOptions } from './server-session.js'
 import { type StreamHandler, serveStream } from './server-stream.js'
@@ -35,7 +35,7 @@ type HttpHandler = (request: IncomingMessage, response: ServerResponse) => unkno
 
 export interface GrpcServerOptions
   extends ServerSessionOptions,
-    Pick<ListenerOptions, 'hasMemory'> {
+    Pick<ConnectionHandlers, 'hasMemory'> {
   /** The handlers by full method path: /package.Service/Method. */
   readonly handlers: ReadonlyMap<string, Handler>
   /**
@@ -60,11 +60,8 @@ export interface OpenCounts {
 }
 
 export interface GrpcServer {
-  /**
-   * Listens on an address, and may be called for several. `port` is the bound port, or 0 for a Unix
-   * socket.
-   */
-  listen(address: ListenTarget): Promise<{ port: number }>
+  /** Serves the connections of a listener until `close`, and may be called for several. */
+  serve(listener: Listener): void
   /**
    * Delays the HTTP/2 handshake of new connections until the returned function is called. A client
    * with several addresses sends no calls on a connection whose handshake is incomplete.
@@ -72,8 +69,6 @@ export interface GrpcServer {
   holdConnections(): () => void
   /** The numbers of connections and calls that are currently open. */
   readonly openCounts: OpenCounts
-  /** Stops the ports and their connections from keeping the process alive. */
-  unref(): void
   /** Destroys all connections, but keeps listening. */
   destroyConnections(): void
   /**
@@ -102,18 +97,13 @@ class Server implements GrpcServer {
     this.#services = new Set([...options.handlers.keys()].map((path) => splitPath(path).service))
   }
 
-  async listen(address: ListenTarget): Promise<{ port: number }> {
-    const { clock, log, hasMemory } = this.#options
-    const listener = new Listener(address, {
-      clock,
-      log,
-      hasMemory,
+  serve(listener: Listener): void {
+    this.#listeners.add(listener)
+    listener.serve({
+      hasMemory: this.#options.hasMemory,
       onHttp2: (socket) => this.#onHttp2(socket),
       onHttp1: (socket) => this.#onHttp1(socket),
     })
-    const port = await listener.open(address)
-    this.#listeners.add(listener)
-    return { port }
   }
 
   holdConnections(): () => void {
@@ -133,10 +123,6 @@ class Server implements GrpcServer {
       http2Sessions: sessions.length,
       calls: sessions.reduce((sum, { callCount }) => sum + callCount, 0),
     }
-  }
-
-  unref(): void {
-    for (const listener of this.#listeners) listener.unref()
   }
 
   destroyConnections(): void {
@@ -198,10 +184,10 @@ class Server implements GrpcServer {
     else if (!isSupportedEncoding(call.encoding)) call.end(unsupportedEncodingError(call))
     else if (call.encoding === 'gzip' || session.handlerLimiter.isFull) {
       void this.#serveLater(call, handler, session)
-    } else this.#serve(call, handler)
+    } else this.#serveCall(call, handler)
   }
 
-  #serve(call: IncomingCall, handler: Handler): void {
+  #serveCall(call: IncomingCall, handler: Handler): void {
     const { receiveMaxBytes } = this.#options
     if (handler.kind === 'unary') serveUnary(call, handler.handle, receiveMaxBytes)
     else serveStream(call, handler.handle, receiveMaxBytes)
@@ -216,7 +202,7 @@ class Server implements GrpcServer {
     try {
       if (call.encoding === 'gzip') call.gzip = await import('../gzip.js')
       await session.handlerLimiter.waitForCapacity(call.stream)
-      if (!call.isDone) this.#serve(call, handler)
+      if (!call.isDone) this.#serveCall(call, handler)
     } catch (error) {
       call.fail(error)
     }

@@ -21,7 +21,6 @@ import {
   metaKey,
 } from '../../../../src/storage/schema.js'
 import { readNewestSnapFile } from '../../../../src/storage/snap-file.js'
-import { openWal } from '../../../../src/storage/wal/open.js'
 import { readWalSnapshots } from '../../../../src/storage/wal/reader.js'
 import {
   type Contents,
@@ -29,6 +28,7 @@ import {
   readContents,
   temporaryDir,
 } from '../../../storage/bbolt/databases.js'
+import { reopenWal } from '../../../storage/wal/small-log.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { recordedFile, snapshotOf } from '../snapshot-files.js'
 
@@ -152,7 +152,7 @@ test('members restored from one file have the same cluster and db, but their own
     expect(snapshot).toMatchObject({ index: 3, term: 1 })
     // Without these, etcd treats no member as a voter.
     expect(snapshot?.confState?.voters).toHaveLength(3)
-    const { wal, metadata, hardState, entries } = await openWal(log, { index: 0, term: 0 }, deps)
+    const { wal, metadata, hardState, entries } = await reopenWal(log, { index: 0, term: 0 }, deps)
     await wal.close()
     expect(metadata).toEqual({ nodeId: member.memberId, clusterId: member.clusterId })
     expect(hardState).toEqual({ term: 1, vote: member.members[0]?.id, commit: 3 })

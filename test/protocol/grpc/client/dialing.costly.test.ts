@@ -5,9 +5,6 @@ import http2 from 'node:http2'
 import net from 'node:net'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { silentLog } from '../../../../src/platform/log.js'
-import { systemClock } from '../../../../src/platform/time/clock.js'
-import { createGrpcServer } from '../../../../src/protocol/grpc/server/server.js'
 import { settingsBytes } from '../h2/raw-peer.js'
 import {
   clientTls,
@@ -17,7 +14,6 @@ import {
   echoStream,
   failure,
   gate,
-  keepalive,
   open,
   rawServer,
   serve,
@@ -487,12 +483,5 @@ test('close() does not wait for a handshake that never ends', async () => {
 
 test('listening on a port in use fails with EADDRINUSE', async () => {
   const { port } = await serve({ '/t.S/Echo': echo })
-  const second = createGrpcServer({
-    handlers: new Map(),
-    receiveMaxBytes: 1,
-    keepalive,
-    log: silentLog,
-    clock: systemClock,
-  })
-  await expect(second.listen({ host, port })).rejects.toMatchObject({ code: 'EADDRINUSE' })
+  await expect(serve({}, { at: { host, port } })).rejects.toMatchObject({ code: 'EADDRINUSE' })
 })

@@ -1,18 +1,18 @@
 // This module finds the intact records of a WAL segment, also those that follow damage. Frames are
 // aligned to eight bytes, and each record stores the running checksum. The first record after the
 // damage therefore cannot be verified, but it provides the checksum that verifies the next one.
-import type { FileHandle } from '../../../platform/files/files.js'
-import { crc32c } from '../../../storage/crc32c.js'
+import type { FileHandle } from '../../platform/files/files.js'
+import { ReadWindow } from '../../platform/files/read-window.js'
+import { crc32c } from '../crc32c.js'
 import {
   decodeRecord,
   frameHeaderBytes,
   type LogRecord,
   RecordType,
   readFrameHeader,
-} from '../../../storage/wal/record.js'
-import { hasZeroSector } from '../../../storage/wal/scan.js'
-import { defaultSegmentBytes } from '../../../storage/wal/segment.js'
-import { ReadWindow } from '../read-window.js'
+} from './record.js'
+import { hasZeroSector } from './scan.js'
+import { defaultSegmentBytes } from './segment.js'
 
 export interface SegmentVisitor {
   /** Receives each verified record with the extent of its frame. The record's memory is reused. */
@@ -24,9 +24,11 @@ export interface SegmentVisitor {
 const zeroPage = Buffer.alloc(4096)
 const typeTag = 0x08
 
+/** `segmentOffset` is the position of the file in its segment, if it is a copy of a part. */
 export async function scanDamagedSegment(
   handle: FileHandle,
   visitor: SegmentVisitor,
+  segmentOffset = 0,
 ): Promise<void> {
   const size = await handle.size()
   const window = new ReadWindow(handle)
@@ -51,7 +53,7 @@ export async function scanDamagedSegment(
     if (record !== undefined && crc !== undefined && crc32c(record.data, crc) === record.crc) {
       visitor.onRecord(record, { start, end: bodyStart + bodyBytes })
     } else if (start > 0 || record?.type !== RecordType.crc) {
-      visitor.onDamage({ isTorn: isCut || hasZeroSector(body, bodyStart) })
+      visitor.onDamage({ isTorn: isCut || hasZeroSector(body, segmentOffset + bodyStart) })
     }
     crc = record?.crc
     start = record === undefined ? bodyStart : bodyStart + bodyBytes

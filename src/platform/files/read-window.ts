@@ -1,5 +1,5 @@
 // `ReadWindow` reads a file from front to back through one buffer, which it reuses.
-import type { FileHandle } from '../../platform/files/files.js'
+import type { FileHandle } from './files.js'
 
 const windowBytes = 1024 * 1024
 
