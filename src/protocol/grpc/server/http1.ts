@@ -18,9 +18,8 @@ const { setImmediate } = globalThis
 /** The limit on the headers of a request. It equals that of HTTP/2; Node's default is 16 KiB. */
 const maxHeaderBytes = 64 * 1024
 
-/** These are Node's defaults. */
+/** This is Node's default. */
 const defaultHeadersTimeoutMs = 60_000
-const defaultIdleTimeoutMs = 5000
 
 interface Http1Options extends ServerOptions<typeof IncomingMessage> {
   /** The default is the system's, so that advancing a test server's clock closes no connection. */
@@ -42,18 +41,20 @@ export class Http1Server {
     { onUpgrade, onClientError, clock = systemClock, ...options }: Http1Options,
     onRequest: RequestListener,
   ) {
+    // As with etcd, a client may keep an idle connection, unless `options` limit that.
+    const { keepAliveTimeout = 0 } = options
     this.#limits = {
       clock,
       headersTimeoutMs: options.headersTimeout ?? defaultHeadersTimeoutMs,
-      idleTimeoutMs: options.keepAliveTimeout ?? defaultIdleTimeoutMs,
+      idleTimeoutMs: keepAliveTimeout,
     }
     this.#server = createServer(
-      { maxHeaderSize: maxHeaderBytes, ...options, headersTimeout: 0 },
+      { maxHeaderSize: maxHeaderBytes, ...options, keepAliveTimeout, headersTimeout: 0 },
       (request, response) => {
         const deadline = this.#deadlines.get(request.socket)
         deadline?.beginRequest()
         response.once('close', () => {
-          deadline?.endRequest()
+          deadline?.endRequest(request)
           // A keep-alive connection becomes idle after its response, and must not delay shutdown.
           if (this.#isDraining) setImmediate(() => this.#server.closeIdleConnections())
         })
@@ -75,8 +76,8 @@ export class Http1Server {
   }
 
   accept(socket: Duplex): void {
-    this.#deadlines.set(socket, new HeadersDeadline(socket, this.#limits))
     this.#server.emit('connection', socket)
+    this.#deadlines.set(socket, new HeadersDeadline(socket, this.#limits))
   }
 
   /** Closes each connection as soon as it has no request in progress. */

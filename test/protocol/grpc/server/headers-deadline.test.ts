@@ -10,13 +10,13 @@ import { eventually } from '../../../support/servers/cluster.js'
 const unfinished = 'GET / HTTP/1.1\r\nHost: a\r\n'
 const request = `${unfinished}\r\n`
 const upgradeTo = (name: string) => `${unfinished}Connection: Upgrade\r\nUpgrade: ${name}\r\n\r\n`
-const limits = { headersTimeout: 5000, keepAliveTimeout: 600_000 }
 
-async function send(text: string) {
+async function send(text: string, limits = {}) {
   const clock = createManualClock()
   const responses: ServerResponse[] = []
   const server = new Http1Server(
     {
+      headersTimeout: 5000,
       ...limits,
       clock,
       onUpgrade: ({ headers }, socket) => headers.upgrade === 'websocket' && socket.write('ok'),
@@ -38,7 +38,11 @@ async function send(text: string) {
     clock.advance(ms)
     return socket.destroyed
   }
-  return { client, responses, isClosedAfter }
+  async function sendMore(more: string): Promise<void> {
+    client.write(more)
+    await once(socket, 'data')
+  }
+  return { client, socket, sendMore, responses, isClosedAfter }
 }
 
 test('closes a connection whose first headers do not end', async () => {
@@ -50,14 +54,38 @@ test.each([
   ['a request', request, 1],
   ['pipelined requests', request + request, 2],
   ['a declined upgrade', upgradeTo('h2c'), 1],
-])('waits for the response to %s, and then limits the next headers', async (_, text, count) => {
-  const { responses, isClosedAfter } = await send(text + unfinished)
-  await eventually('the requests', async () => responses[count - 1])
-  for (const response of responses) {
+])(
+  'waits for the response to %s, and limits the next headers from their first byte',
+  async (_, text, count) => {
+    const { socket, sendMore, responses, isClosedAfter } = await send(text)
+    await eventually('the requests', async () => responses[count - 1])
+    for (const response of responses) {
+      expect(isClosedAfter(3_600_000)).toBe(false)
+      await once(response.end(), 'close')
+    }
     expect(isClosedAfter(3_600_000)).toBe(false)
-    await once(response.end(), 'close')
-  }
-  expect([isClosedAfter(604_999), isClosedAfter(1)]).toEqual([false, true])
+    // Node's own timer for idle connections does not use the clock.
+    expect(socket.timeout ?? 0).toBe(0)
+    await sendMore('GET /')
+    expect(isClosedAfter(4999)).toBe(false)
+    await sendMore('more')
+    expect(isClosedAfter(1)).toBe(true)
+  },
+)
+
+test('does not take a body that follows its response for headers', async () => {
+  const { sendMore, responses, isClosedAfter } = await send(
+    `${unfinished}Content-Length: 2\r\n\r\n`,
+  )
+  await once((await eventually('the request', async () => responses[0])).end(), 'close')
+  await sendMore('{}')
+  expect(isClosedAfter(3_600_000)).toBe(false)
+})
+
+test('closes an idle connection of a port that has a limit for it', async () => {
+  const { responses, isClosedAfter } = await send(request, { keepAliveTimeout: 600_000 })
+  await once((await eventually('the request', async () => responses[0])).end(), 'close')
+  expect([isClosedAfter(599_999), isClosedAfter(1)]).toEqual([false, true])
 })
 
 test('leaves an upgraded connection open', async () => {
