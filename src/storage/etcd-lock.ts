@@ -13,23 +13,25 @@ export interface LockedFile {
 }
 
 /**
- * Returns the first of `candidates` on which a process holds the kind of lock that etcd uses, or
+ * Returns the first file of a member on which a process holds the kind of lock that etcd uses, or
  * 'unknown' if this system cannot tell.
  */
 export async function findFileLockedByEtcd(
-  candidates: readonly string[],
+  member: MemberFiles,
   files: Files,
 ): Promise<LockedFile | 'unknown' | undefined> {
-  const lockedFile = await findLockedFile(candidates, files)
+  const lockedFile = await findLockedFile(member, files)
   const pid = typeof lockedFile === 'object' ? lockedFile.pid : undefined
   // A killed etcd keeps its locks until it has exited, so wait for that and check again.
   const hasHolderExited = pid !== undefined && (await waitForExit(Number(pid), files))
-  return hasHolderExited ? findLockedFile(candidates, files) : lockedFile
+  return hasHolderExited ? findLockedFile(member, files) : lockedFile
 }
 
 interface MemberFiles {
   readonly dbFile: string
   readonly segments: readonly string[]
+  /** If true, a lock on the database alone does not count. */
+  readonly skipsDatabase?: boolean
 }
 
 /**
@@ -41,7 +43,7 @@ export async function findEtcdBeforeWriting(
   files: Files,
 ): Promise<LockedFile | 'unknown' | undefined> {
   const [listed, wasLocked] = await Promise.all([
-    findFileLockedByEtcd([dbFile, ...segments], files),
+    findFileLockedByEtcd({ dbFile, segments }, files),
     isDatabaseLocked(dbFile, files),
   ])
   if (typeof listed === 'object' || !wasLocked) return listed
@@ -50,11 +52,15 @@ export async function findEtcdBeforeWriting(
 }
 
 /** Returns whether Linux shows that a program has the database open for writing. */
-export async function isDatabaseLocked(dbFile: string, { locks }: Files): Promise<boolean> {
+export const isDatabaseLocked = async (dbFile: string, files: Files): Promise<boolean> =>
+  (await hasExclusiveFlock(dbFile, files)) === true
+
+/** Returns undefined if the lock cannot be tried, as on a missing file. */
+async function hasExclusiveFlock(file: string, { locks }: Files): Promise<boolean | undefined> {
   // Readers, such as `etcdutl snapshot status`, take a shared lock, which does not conflict.
-  const probe = await locks?.flock(dbFile, 'shared')
+  const probe = await locks?.flock(file, 'shared')
   await probe?.release()
-  return probe?.state === 'busy'
+  return probe === undefined || probe.state === 'unsupported' ? undefined : probe.state === 'busy'
 }
 
 /**
@@ -66,7 +72,7 @@ export async function isDatabaseVisiblyLocked(dbFile: string, files: Files): Pro
   await probe?.release()
   if (probe?.state !== 'unsupported') return probe?.state === 'busy'
   const [stat, locks] = await Promise.all([files.stat(dbFile), readLocks(files)])
-  return (stat && locks && (await findLockOn(stat, locks, files)))?.isCertain === true
+  return (await findLocksOn(stat, locks ?? [], files)).some(({ isCertain }) => isCertain)
 }
 
 /** Returns a segment of a running server that another process has certainly locked. */
@@ -77,8 +83,8 @@ export async function findSegmentLockedByEtcd(
   const locks = (await readLocks(files)) ?? []
   for (const file of locks.length > 0 ? segments : []) {
     const stat = await files.stat(file)
-    const lock = stat && (await findLockOn(stat, locks, files))
-    if (lock && (lock.isCertain || (await isDatabaseLocked(dbFile, files)))) return file
+    for (const lock of await findLocksOn(stat, locks, files))
+      if (await confirmLock(lock, { file, dbFile }, files)) return file
   }
   return undefined
 }
@@ -103,20 +109,22 @@ export const describeHolder = ({ pid }: LockedFile): string =>
   pid === undefined ? 'another process' : `process ${pid}`
 
 async function findLockedFile(
-  candidates: readonly string[],
+  { dbFile, segments, skipsDatabase }: MemberFiles,
   files: Files,
 ): Promise<LockedFile | 'unknown' | undefined> {
   let lockList: Promise<Lock[] | undefined> | undefined
   let result: 'unknown' | undefined
-  for (const file of candidates) {
+  for (const file of skipsDatabase ? segments : [dbFile, ...segments]) {
     const stat = await files.stat(file)
     if (stat === undefined) continue
     // Reading the list takes about 10 ms, which a new directory does not need.
     lockList ??= readLocks(files)
     const locks = await lockList
     if (locks !== undefined) {
-      const pid = (await findLockOn(stat, locks, files))?.pid
-      if (pid !== undefined) return { file, pid: pid === '-1' ? undefined : pid }
+      for (const lock of await findLocksOn(stat, locks, files)) {
+        if ((await confirmLock(lock, { file, dbFile }, files)) === false) continue
+        return { file, pid: lock.pid === '-1' ? undefined : lock.pid }
+      }
     } else if (files.locks !== undefined) {
       const isHeld = await files.locks.isHeld(file)
       if (isHeld) return { file, pid: undefined }
@@ -127,18 +135,41 @@ async function findLockedFile(
 }
 
 interface Lock {
+  readonly isFlock: boolean
   readonly pid: string
   /** The major and minor number in decimal, such as `254:0`. */
   readonly device: string
   readonly inode: bigint
 }
 
-/** Unless `isCertain`, the lock may be on a file of another file system with the same inode. */
-async function findLockOn(stat: FileStat, locks: readonly Lock[], files: Files) {
-  const matches = locks.filter(({ inode }) => inode === stat.inode)
-  const device = matches.length > 0 ? await findLockDevice(stat, files) : undefined
-  const lock = matches.find((match) => device === undefined || match.device === device)
-  return lock && { pid: lock.pid, isCertain: device !== undefined }
+interface MatchingLock extends Lock {
+  /** If false, the lock may be on another file with the same inode number. */
+  readonly isCertain: boolean
+}
+
+async function findLocksOn(
+  stat: FileStat | undefined,
+  locks: readonly Lock[],
+  files: Files,
+): Promise<MatchingLock[]> {
+  const matches = locks.filter(({ inode }) => inode === stat?.inode)
+  const device = stat && matches.length > 0 ? await findLockDevice(stat, files) : undefined
+  return matches
+    .filter((lock) => device === undefined || lock.device === device)
+    .map((lock) => ({ ...lock, isCertain: device !== undefined }))
+}
+
+/**
+ * Returns whether `lock` is on `file`, or undefined if that cannot be tested. Subvolumes and
+ * snapshots repeat inode numbers. Node cannot try an OFD lock, but an etcd that has one on its WAL
+ * has locked its database too.
+ */
+async function confirmLock(
+  lock: MatchingLock,
+  { file, dbFile }: { file: string; dbFile: string },
+  files: Files,
+): Promise<boolean | undefined> {
+  return lock.isCertain || hasExclusiveFlock(lock.isFlock ? file : dbFile, files)
 }
 
 /**
@@ -148,9 +179,10 @@ async function findLockOn(stat: FileStat, locks: readonly Lock[], files: Files) 
 async function readLocks(files: Files): Promise<Lock[] | undefined> {
   const text = await readTrimmedFile('/proc/locks', files)
   if (text === undefined) return undefined
-  const linePattern = /^\d+: (?:FLOCK|OFDLCK)\s+\S+\s+WRITE\s+(-?\d+) (\w+):(\w+):(\d+) 0 EOF/gm
+  const linePattern = /^\d+: (FLOCK|OFDLCK)\s+\S+\s+WRITE\s+(-?\d+) (\w+):(\w+):(\d+) 0 EOF/gm
   return [...text.matchAll(linePattern)].map(
-    ([, pid = '', major = '', minor = '', inode = '']) => ({
+    ([, kind, pid = '', major = '', minor = '', inode = '']) => ({
+      isFlock: kind === 'FLOCK',
       pid,
       device: `${Number.parseInt(major, 16)}:${Number.parseInt(minor, 16)}`,
       inode: BigInt(inode),

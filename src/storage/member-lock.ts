@@ -9,6 +9,7 @@ import type { KernelLock } from '../platform/files/file-locks.js'
 import type { Files } from '../platform/files/files.js'
 import { systemClock } from '../platform/time/clock.js'
 import { acquireLock, findLiveHolder, inUseError, type LockOwner, type Unlock } from './dir-lock.js'
+import { DirInUseError } from './errors.js'
 
 export interface MemberLock {
   /** The descriptor of DATA/member, if it is open. */
@@ -27,6 +28,10 @@ interface MemberLockOptions {
 
 export const memberLockFile = (dataDir: string): string => `${dataDir}/member/tsctl.lock`
 
+/** The lock file in a copy of a running server's directory names a process that is alive. */
+export const copiedLockAdvice =
+  "; if this directory is only a copy of that process's, remove the copy's member/tsctl.lock"
+
 /** @throws DirInUseError */
 export async function lockMember(dataDir: string, options: MemberLockOptions): Promise<MemberLock> {
   const { files, owner: thisProcess, ...fileOptions } = options
@@ -42,7 +47,8 @@ export async function lockMember(dataDir: string, options: MemberLockOptions): P
   const lockFile = () => acquireLock(file, owner, files, fileOptions)
   let unlockFile = await lockFile().catch(async (error: unknown) => {
     await kernelLock?.release()
-    throw error
+    if (!(error instanceof DirInUseError) || error.holderPid === undefined) throw error
+    throw new DirInUseError(error.message + copiedLockAdvice, error.holderPid)
   })
   return {
     descriptor: kernelLock?.descriptor,

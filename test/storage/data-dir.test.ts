@@ -288,7 +288,10 @@ test('lockedByEtcd() finds no lock on an unlocked file, a symlink to it or a mis
   await writeFile(file, '')
   await symlink(file, `${file}-link`)
   expect(
-    await findFileLockedByEtcd([file, `${file}-link`, `${file}-missing`], systemFiles),
+    await findFileLockedByEtcd(
+      { dbFile: file, segments: [`${file}-link`, `${file}-missing`] },
+      systemFiles,
+    ),
   ).toBeUndefined()
 })
 

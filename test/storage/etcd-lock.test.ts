@@ -18,6 +18,24 @@ test.for([
     stat: async () => ({ inode: 12n, posix: { device: 0x110323n } }) as FileStat,
   }
   const expected = isLocked ? { file: '/data/db', pid: undefined } : undefined
-  expect(await findFileLockedByEtcd(['/data/db'], files)).toEqual(expected)
+  expect(await findFileLockedByEtcd({ dbFile: '/data/db', segments: [] }, files)).toEqual(expected)
   expect(await isDatabaseVisiblyLocked('/data/db', files)).toBe(isLocked && type === 'ext4')
+})
+
+test.for([
+  ["this process's lock on another subvolume", ['FLOCK'], { wal: 'held' }, false],
+  ['the etcd of which this is a snapshot', ['OFDLCK'], { wal: 'held', db: 'held' }, false],
+  ['an etcd on these files', ['FLOCK', 'OFDLCK'], { wal: 'held', db: 'busy' }, true],
+  ['an etcd without OFD locks', ['FLOCK'], { wal: 'busy' }, true],
+  ['an etcd whose database is missing', ['OFDLCK'], { wal: 'held' }, true],
+] as const)('an equal inode number on Btrfs, from %s', async ([, kinds, states, isLocked]) => {
+  const locks = kinds.map((kind) => `1: ${kind} ADVISORY  WRITE -1 00:2a:12 0 EOF\n`).join('')
+  const files = {
+    ...systemFiles,
+    readFile: async (file) => Buffer.from(file === '/proc/locks' ? locks : ''),
+    stat: async (file) => ({ inode: file === 'wal' ? 12n : 13n, posix: { device: 0x2bn } }),
+    locks: { flock: async (file) => ({ state: states[file] ?? 'unsupported', release() {} }) },
+  }
+  const found = await findFileLockedByEtcd({ dbFile: 'db', segments: ['wal'] }, files)
+  expect(found).toEqual(isLocked ? { file: 'wal', pid: undefined } : undefined)
 })

@@ -17,7 +17,7 @@ import type { Database } from '../../../storage/bbolt/reader.js'
 import { currentProcessOwner, findLiveHolder } from '../../../storage/dir-lock.js'
 import { CorruptionError } from '../../../storage/errors.js'
 import { describeHolder, findFileLockedByEtcd } from '../../../storage/etcd-lock.js'
-import { memberLockFile } from '../../../storage/member-lock.js'
+import { copiedLockAdvice, memberLockFile } from '../../../storage/member-lock.js'
 import { checkNotBeingReplaced } from '../../../storage/replacement-marker.js'
 import { decodeMember, decodeUint64, type MemberRecord, metaKey } from '../../../storage/schema.js'
 import { readWal, readWalSnapshots } from '../../../storage/wal/reader.js'
@@ -145,14 +145,16 @@ async function checkStopped(
   { dataDir, file, walDir }: { dataDir: string; file: string; walDir: string },
   files: Files,
 ): Promise<void> {
-  const inUseError = (holder: string): SnapshotError =>
-    new SnapshotError(`${dataDir} is in use by ${holder}: stop it, or read from its endpoint`)
+  const inUseError = (holder: string, advice = ''): SnapshotError =>
+    new SnapshotError(
+      `${dataDir} is in use by ${holder}: stop it, or read from its endpoint${advice}`,
+    )
   const pid = await findLiveHolder(memberLockFile(dataDir), await currentProcessOwner(files), files)
-  if (pid !== undefined) throw inUseError(`process ${pid}`)
+  if (pid !== undefined) throw inUseError(`process ${pid}`, copiedLockAdvice)
   const segments = await segmentPaths(walDir, files)
   // On Windows an open file counts as locked, and other readers keep the database open.
   const skipsDatabase = process.platform === 'win32' && segments.length > 0
-  const locked = await findFileLockedByEtcd(skipsDatabase ? segments : [file, ...segments], files)
+  const locked = await findFileLockedByEtcd({ dbFile: file, segments, skipsDatabase }, files)
   // Reading changes nothing, so it is allowed if the system cannot tell.
   if (typeof locked === 'object') throw inUseError(describeHolder(locked))
 }
