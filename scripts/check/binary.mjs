@@ -90,6 +90,7 @@ export function checkBinary() {
     'conformance/runtimes/environment',
     'conformance/runtimes/streams',
     'server/recovery/crash',
+    'server/failed-starts',
     'server/full-memory',
     'cli/fast-path/trust',
     'cli/framework/contexts/program',
@@ -104,7 +105,7 @@ export function checkBinary() {
   const files = tests.map((name) => `test/${name}.`)
   const titlePrefixes = [
     ...['the tutorial: tsctl with', 'tsctl with bundled', 'a cluster of etcd and tsctl'],
-    ...['kill -9', 'a machine with', 'a server that shows', 'the built program'],
+    ...['kill -9', 'a machine with', 'a server that shows', 'the built program', 'a failed start'],
   ]
   const titles = ['--testNamePattern', `^(${titlePrefixes.join('|')})`]
   const env = { ...process.env, TSCTL_BINARY: path.join(root, 'dist/bin/tsctl') }

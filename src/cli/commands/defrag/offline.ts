@@ -73,9 +73,11 @@ export async function withStoppedMember<T>(
 ): Promise<T> {
   ctx.catchInterrupts()
   const { files, clock, signal } = ctx
+  const keptFiles: string[] = []
+  const onDamagedKept = (file: string): void => void keptFiles.push(file)
   const run = (assumesStopped: boolean): Promise<T> =>
     withSpinner(ctx, `Rewriting the database in ${dataDir}`, (progress) =>
-      action({ files, clock, signal, timeoutMs, progress, assumesStopped }),
+      action({ files, clock, signal, timeoutMs, progress, assumesStopped, onDamagedKept }),
     )
   try {
     return await confirmingStopped(ctx, run)
@@ -85,6 +87,9 @@ export async function withStoppedMember<T>(
       code: 'interrupted',
       cause: error,
     })
+  } finally {
+    for (const file of keptFiles)
+      ctx.writeStderr(`the old database has a damaged meta page, and is kept as ${file}\n`)
   }
 }
 

@@ -60,11 +60,11 @@ export async function setPassword(
     if (record === undefined) throw new SnapshotError(`there is no user ${user} in ${dataDir}`)
     const hash = await hashPassword(password, random)
     const value = encodeUser({ ...record, password: Buffer.from(hash), options: undefined })
+    const members = await readMembers(database)
+    const id = await readMemberId(walDir, deps)
     await rewriteDatabase(database, deps, {
       authUsers: (items) => items.map((item) => (key.equals(item.key) ? { key, value } : item)),
     })
-    const members = await readMembers(database)
-    const id = await readMemberId(walDir, deps)
     return { memberCount: members.length, localMember: members.find((member) => member.id === id) }
   })
 }

@@ -9,7 +9,7 @@ import { replaceFile } from '../../../platform/files/replace-file.js'
 import { OperatingError } from '../../../platform/operating-error.js'
 import { formatSystemError } from '../../../platform/system-error.js'
 import type { Clock } from '../../../platform/time/clock.js'
-import { type Database, openDatabase } from '../../../storage/bbolt/reader.js'
+import { checkMetaPages, type Database, openDatabase } from '../../../storage/bbolt/reader.js'
 import { type BucketStream, createDatabase, type Item } from '../../../storage/bbolt/writer.js'
 import { currentProcessOwner } from '../../../storage/dir-lock.js'
 import { DataDirError } from '../../../storage/errors.js'
@@ -32,6 +32,8 @@ export interface StoppedMemberDeps {
   /** Whether to continue if the system cannot tell whether etcd is using the directory. */
   assumesStopped?: boolean
   progress?: Progress
+  /** Receives the new path of a damaged database that is kept beside its replacement. */
+  onDamagedKept?(file: string): void
   /** Aborts the operation and leaves everything unchanged. */
   signal?: AbortSignal
 }
@@ -96,9 +98,10 @@ export type BucketChanges = Readonly<Record<string, (items: readonly Item[]) => 
 /** Rewrites the database, applying `changes`, and closes `database`. */
 export async function rewriteDatabase(
   database: Database,
-  { files, progress, signal }: StoppedMemberDeps,
+  deps: StoppedMemberDeps,
   changes: BucketChanges = {},
 ): Promise<void> {
+  const { progress, signal } = deps
   const totalBytes = database.sizeBytes
   let doneBytes = 0
   async function* copyBucket(name: string): BucketStream['batches'] {
@@ -121,10 +124,15 @@ export async function rewriteDatabase(
     const change = changes[name]
     return { name, batches: change === undefined ? copyBucket(name) : changeBucket(name, change) }
   })
-  await replaceDatabase(database, buckets, files)
+  await replaceDatabase(database, buckets, deps)
 }
 
-async function replaceDatabase(database: Database, buckets: readonly BucketStream[], files: Files) {
+async function replaceDatabase(
+  database: Database,
+  buckets: readonly BucketStream[],
+  deps: StoppedMemberDeps,
+): Promise<void> {
+  const { files } = deps
   const { file } = database
   // etcd removes files with this name at startup, so a crash leaves nothing behind permanently.
   const tempFile = `${file}.tmp.1`
@@ -136,10 +144,26 @@ async function replaceDatabase(database: Database, buckets: readonly BucketStrea
     // A supervisor can have started etcd in the meantime, which would continue on the old file.
     if (await isDatabaseLocked(file, files))
       throw new DataDirError(`${file} is now in use by another process; nothing was changed`)
+    await keepIfDamaged(file, deps)
   }).catch((error: unknown) => {
     if (!(error instanceof Error && 'syscall' in error)) throw error
     throw new SnapshotError(formatSystemError('write', tempFile, error), { cause: error })
   })
+}
+
+/**
+ * If a meta page is damaged, the rewrite may have read the commit before the last one. Only a
+ * salvage finds the pages of the last commit, so they must not be deleted.
+ */
+async function keepIfDamaged(file: string, deps: StoppedMemberDeps): Promise<void> {
+  const { files, clock } = deps
+  await using handle = await files.open(file, 'read')
+  const [damage] = await checkMetaPages(file, handle)
+  if (damage === undefined) return
+  if (files.link === undefined) throw damage
+  const copy = `${file}.${clock.wall()}.broken`
+  await files.link(file, copy)
+  deps.onDamagedKept?.(copy)
 }
 
 /** Locks the data directory, and returns a function that unlocks it. */
