@@ -1,12 +1,18 @@
 // This module completes and validates the configuration of a member, whose fields the `settings`
-// table defines. It does no I/O. It returns a usable configuration or throws a `ConfigError`, with
-// etcd's text where etcd has one.
+// table defines. It returns a usable configuration or throws a `ConfigError`, with etcd's text
+// where etcd has one.
 
 import { errorMessage } from '../platform/error-message.js'
 import { OperatingError } from '../platform/operating-error.js'
+import type { ResolveDeps } from '../protocol/etcd/compare-urls.js'
 import { formatMilliseconds } from '../protocol/etcd/duration.js'
 import { type MemberUrl, MemberUrlError, parseMemberUrl } from '../protocol/etcd/member-url.js'
-import { InitialClusterError, initialMembers } from '../storage/initial-cluster.js'
+import {
+  type BootstrapConfig,
+  checkAdvertisedUrls,
+  InitialClusterError,
+  initialMembers,
+} from '../storage/initial-cluster.js'
 import type { MemberRecord } from '../storage/schema.js'
 import type { Setting } from './setting.js'
 import { defaultConfig, type ServerConfig, settings } from './settings.js'
@@ -123,16 +129,27 @@ function parseUrl(url: string): MemberUrl {
  */
 export function initialClusterMembers(config: ServerConfig): MemberRecord[] {
   try {
-    return initialMembers({
-      name: config.name,
-      initialCluster: config.initialCluster,
-      initialClusterToken: config.initialClusterToken,
-      initialAdvertisePeerUrls: config.initialAdvertisePeerUrls.join(','),
-    })
+    return initialMembers(toBootstrapConfig(config))
   } catch (error) {
-    if (!(error instanceof InitialClusterError)) throw error
-    throw new ConfigError(error.message, { cause: error })
+    return rethrowAsConfigError(error)
   }
+}
+
+/**
+ * Checks the flags that describe a new member. It resolves host names if their texts differ.
+ * @throws ConfigError
+ */
+export const checkInitialCluster = (config: ServerConfig, deps: ResolveDeps): Promise<void> =>
+  checkAdvertisedUrls(toBootstrapConfig(config), deps).catch(rethrowAsConfigError)
+
+const toBootstrapConfig = (config: ServerConfig): BootstrapConfig => ({
+  ...config,
+  initialAdvertisePeerUrls: config.initialAdvertisePeerUrls.join(','),
+})
+
+function rethrowAsConfigError(error: unknown): never {
+  if (!(error instanceof InitialClusterError)) throw error
+  throw new ConfigError(error.message, { cause: error })
 }
 
 function normalizeUrls({ flag, isEmptyDefault }: Setting, urls: readonly string[]): string[] {

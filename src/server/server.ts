@@ -1,7 +1,6 @@
 // `startServer` assembles one member: it creates every component and supplies its dependencies.
 // They are closed in reverse order. If a step fails, everything that is already open is closed.
 
-import { GeneralError } from '../platform/operating-error.js'
 import { hexId } from '../protocol/etcd/ids.js'
 import { etcdVersion } from '../protocol/etcd/version.js'
 import type { Handler, OpenCounts } from '../protocol/grpc/server/server.js'
@@ -21,7 +20,7 @@ import type { PeerTransport } from './peer/transport.js'
 import type { Platform } from './platform.js'
 import type { RecoveredMember } from './recovery/recover.js'
 import type { ServiceDeps } from './rpc/service-deps.js'
-import { prepareMember } from './start-steps.js'
+import { prepareMember, startAbortedError } from './start-steps.js'
 import type { PortTls } from './tls/port.js'
 
 export interface Server {
@@ -130,8 +129,7 @@ export async function startServer(
  */
 async function waitUntilReady({ ready, failed }: Member, signal?: AbortSignal): Promise<void> {
   const aborted = new Promise<Error>((resolve) => {
-    const onAbort = () =>
-      resolve(new GeneralError('server startup was aborted', { cause: signal?.reason }))
+    const onAbort = () => resolve(startAbortedError(signal))
     if (signal?.aborted) onAbort()
     else signal?.addEventListener('abort', onAbort, { once: true })
   })

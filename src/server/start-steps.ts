@@ -7,14 +7,18 @@
 // People and supervisors start a server again after every accident. Whatever can refuse a start
 // therefore belongs in the first two steps, which create only the lock and empty folders.
 
+import type { Files } from '../platform/files/files.js'
+import { GeneralError } from '../platform/operating-error.js'
+import type { ResolveDeps } from '../protocol/etcd/compare-urls.js'
 import { clusterVersion } from '../protocol/etcd/version.js'
 import { compareVersions } from '../protocol/etcd/version-numbers.js'
 import type { TokenProvider } from '../storage/auth/token.js'
 import { type DataDir, openDataDir } from '../storage/data-dir.js'
+import { segmentNames } from '../storage/wal/segment.js'
 import { createTokenProvider } from './auth-tokens.js'
 import { type BoundPorts, bindPorts } from './bound-ports.js'
 import type { EmbedOptions } from './client-port.js'
-import { ConfigError, initialClusterMembers, type ServerConfig } from './config.js'
+import { ConfigError, checkInitialCluster, type ServerConfig } from './config.js'
 import { joinCluster } from './membership/join.js'
 import type { Platform } from './platform.js'
 import {
@@ -49,9 +53,13 @@ export async function prepareMember(
 ): Promise<Resources & { recovered: RecoveredMember }> {
   const resources = await acquire(deps)
   const planned = await read(deps, resources)
+  if (deps.options.signal?.aborted) throw startAbortedError(deps.options.signal)
   const recovered = await write(deps, resources, planned)
   return { ...resources, recovered }
 }
+
+export const startAbortedError = (signal: AbortSignal | undefined): Error =>
+  new GeneralError('server startup was aborted', { cause: signal?.reason })
 
 async function acquire({ config, platform, options, track }: StartDeps): Promise<Resources> {
   const { files, log } = platform
@@ -59,8 +67,9 @@ async function acquire({ config, platform, options, track }: StartDeps): Promise
   const peerTls = await loadPeerTls(config, platform)
   const clientTls = options.tls ? { listen: options.tls } : await loadClientTls(config, platform)
   const tokens = await createTokenProvider(config, platform)
-  // A wrong --name must not create a directory. With a WAL, the members are read from disk instead.
-  if (dir !== undefined && !(await files.exists(walDir))) initialClusterMembers(config)
+  // Wrong flags must not create a directory. With a WAL, the members are read from disk instead.
+  if (dir === undefined || !(await mayHaveWal(walDir, files)))
+    await checkInitialCluster(config, resolveDeps(platform, options))
   // The lock waits for a server that is still stopping, and whose ports are free afterwards.
   const dataDir = dir === undefined ? dir : track(await openDataDir(dir, { files, log, walDir }))
   const ports = await bindPorts(config, {
@@ -73,14 +82,26 @@ async function acquire({ config, platform, options, track }: StartDeps): Promise
   return { clientTls, peerTls, tokens, dataDir, ports: track(ports) }
 }
 
+/** `openDataDir` reports why a directory cannot be read. */
+const mayHaveWal = (walDir: string, files: Files): Promise<boolean> =>
+  segmentNames(walDir, files).then(
+    (names) => names.length > 0,
+    () => true,
+  )
+
+const resolveDeps = (
+  { clock, log }: Platform,
+  { networkClock = clock, signal }: EmbedOptions,
+): ResolveDeps => ({ clock: networkClock, log, signal })
+
 async function read(
-  { config, platform }: StartDeps,
+  { config, platform, options }: StartDeps,
   { dataDir, tokens, peerTls }: Resources,
 ): Promise<PlannedMember> {
   const newState = (clusterId: bigint) =>
     createEmptyState(config, clusterId, { ...platform, tokens })
   if (dataDir === undefined) return bootstrapInMemory(config, newState)
-  const join = () => joinCluster(config, peerTls?.dial)
+  const join = () => joinCluster(config, peerTls?.dial, resolveDeps(platform, options))
   const planned = await readMember(config, dataDir, newState, { log: platform.log, join })
   checkLearners(planned)
   checkVersion(planned)

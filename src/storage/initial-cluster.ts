@@ -10,6 +10,7 @@
 import assert from 'node:assert'
 import { createHash } from 'node:crypto'
 import { OperatingError } from '../platform/operating-error.js'
+import { createUrlComparison, type ResolveDeps } from '../protocol/etcd/compare-urls.js'
 import { ConfChange, ConfChangeType, type Entry, EntryType } from '../protocol/etcd/gen/raft.js'
 import { MemberUrlError, parseMemberUrl } from '../protocol/etcd/member-url.js'
 import { encodeMember, type MemberRecord } from './schema.js'
@@ -33,14 +34,15 @@ export interface BootstrapConfig {
 }
 
 /**
- * Returns the members of a new cluster in ascending order of ID.
+ * Returns the members of a new cluster in ascending order of ID. It does no I/O, so a caller that
+ * creates a member also needs `checkAdvertisedUrls`.
  * @throws InitialClusterError if the flags are invalid.
  */
 export function initialMembers(config: BootstrapConfig): MemberRecord[] {
   const { name, initialCluster, initialClusterToken, initialAdvertisePeerUrls } = config
-  const advertisedUrls = parsePeerUrls(initialAdvertisePeerUrls.split(','))
+  parsePeerUrls(initialAdvertisePeerUrls.split(','))
   const cluster = parseInitialCluster(initialCluster)
-  checkBootstrap(name, advertisedUrls, cluster)
+  checkBootstrap(name, cluster)
   const members = [...cluster].map(([memberName, peerUrls]) => ({
     id: memberId(peerUrls, initialClusterToken),
     peerUrls,
@@ -78,19 +80,13 @@ function normalizePeerUrl(text: string): string {
   }
 }
 
-function checkBootstrap(
-  name: string,
-  advertisedUrls: readonly string[],
-  cluster: ReadonlyMap<string, readonly string[]>,
-): void {
-  const clusterUrls = cluster.get(name)
-  if (clusterUrls === undefined) {
+function checkBootstrap(name: string, cluster: ReadonlyMap<string, readonly string[]>): void {
+  if (!cluster.has(name)) {
     const quotedName = JSON.stringify(name)
     throw new InitialClusterError(
       `couldn't find local name ${quotedName} in the initial cluster configuration`,
     )
   }
-  checkAdvertisedUrls(name, advertisedUrls, clusterUrls)
   const urls = [...cluster.values()].flat()
   if (new Set(urls).size < urls.length) {
     const text = formatCluster([...cluster])
@@ -99,18 +95,21 @@ function checkBootstrap(
 }
 
 /**
- * Checks that the advertised URLs match the member's URLs in --initial-cluster. They are compared
- * as text, whereas etcd also accepts two host names that resolve to the same address.
+ * Checks that the advertised URLs match the member's URLs in --initial-cluster.
+ * @throws InitialClusterError
  */
-function checkAdvertisedUrls(
-  name: string,
-  advertisedUrls: readonly string[],
-  clusterUrls: readonly string[],
-) {
+export async function checkAdvertisedUrls(
+  config: BootstrapConfig,
+  deps: ResolveDeps,
+): Promise<void> {
+  const { name, initialAdvertisePeerUrls } = config
+  const clusterUrls = initialMembers(config).find((it) => it.name === name)?.peerUrls ?? []
+  const advertisedUrls = parsePeerUrls(initialAdvertisePeerUrls.split(','))
+  const difference = await createUrlComparison(deps)(advertisedUrls, clusterUrls)
+  if (difference === undefined) return
   const onlyInCluster = clusterUrls.filter((url) => !advertisedUrls.includes(url))
   if (onlyInCluster.length > 0) {
     const missing = onlyInCluster.map((url) => `${name}=${url}`).join(',')
-    const difference = describeDifference(advertisedUrls, clusterUrls)
     throw new InitialClusterError(
       `--initial-cluster has ${missing} but missing from ` +
         `--initial-advertise-peer-urls=${advertisedUrls.join(',')} (${difference})`,
@@ -123,22 +122,6 @@ function checkAdvertisedUrls(
         `--initial-cluster=${formatCluster([[name, advertisedUrls]])}`,
     )
   }
-}
-
-function describeDifference(
-  advertisedUrls: readonly string[],
-  clusterUrls: readonly string[],
-): string {
-  if (advertisedUrls.length !== clusterUrls.length)
-    return `len(${formatGoList(advertisedUrls)}) != len(${formatGoList(clusterUrls)})`
-  const mismatchIndex = advertisedUrls.findIndex((url, index) => url !== clusterUrls[index])
-  const advertisedUrl = JSON.stringify(advertisedUrls[mismatchIndex])
-  const clusterUrl = JSON.stringify(clusterUrls[mismatchIndex])
-  return `resolved urls: ${advertisedUrl} != ${clusterUrl}`
-}
-
-function formatGoList(texts: readonly string[]): string {
-  return `[${texts.map((text) => JSON.stringify(text)).join(' ')}]`
 }
 
 function formatCluster(members: readonly (readonly [string, readonly string[]])[]): string {

@@ -1,8 +1,10 @@
 // Tests that member and cluster IDs match those of real etcd members, and checks the error messages
 // for invalid or inconsistent bootstrap flags.
 import { expect, test } from 'vitest'
+import { systemClock } from '../../src/platform/time/clock.js'
 import {
   type BootstrapConfig,
+  checkAdvertisedUrls,
   clusterId,
   initialMembers,
   memberId,
@@ -119,8 +121,9 @@ const rejectedCases: [change: Partial<BootstrapConfig>, message: string][] = [
 ]
 
 for (const [change, message] of rejectedCases) {
-  test(`${JSON.stringify(change)} is rejected with the same message as in etcdctl`, () => {
-    expect(() => initialMembers({ ...bootstrap, ...change })).toThrow(
+  test(`${JSON.stringify(change)} is rejected with the same message as in etcdctl`, async () => {
+    const checked = checkAdvertisedUrls({ ...bootstrap, ...change }, { clock: systemClock })
+    await expect(checked).rejects.toThrow(
       expect.objectContaining({ name: 'InitialClusterError', message }),
     )
   })

@@ -5,6 +5,12 @@
 // run before.
 
 import { errorMessage } from '../../platform/error-message.js'
+import {
+  type CompareUrls,
+  createUrlComparison,
+  haveSameTexts,
+  type ResolveDeps,
+} from '../../protocol/etcd/compare-urls.js'
 import { clusterVersion } from '../../protocol/etcd/version.js'
 import { addToMinor, compareVersions } from '../../protocol/etcd/version-numbers.js'
 import type { MemberRecord } from '../../storage/schema.js'
@@ -46,6 +52,7 @@ export interface JoinResult {
 export async function joinCluster(
   config: ServerConfig,
   tls: PeerTlsSource | undefined,
+  deps: ResolveDeps,
 ): Promise<JoinResult | undefined> {
   const options = { timeoutMs: peerRequestTimeoutMs, ...(tls === undefined ? {} : { tls }) }
   const configuredMembers = initialClusterMembers(config)
@@ -62,7 +69,7 @@ export async function joinCluster(
     )
   }
   const { clusterId, members } = await fetchClusterInfo(urls, options)
-  const localMember = matchLocalMember(configuredMembers, members, config.name)
+  const localMember = await matchLocalMember(config, members, createUrlComparison(deps))
   await rejectIfRanBefore(localMember, members, options)
   await checkVersions(
     members.filter(({ id }) => id !== localMember.id),
@@ -106,31 +113,47 @@ async function fetchClusterInfo(urls: readonly string[], options: PeerRequestOpt
 
 /**
  * Matches every remote member to a configured one by its peer URLs, and returns the remote member
- * that is configured under `name`.
+ * that is configured under this member's name.
  */
-function matchLocalMember(
-  configuredMembers: readonly MemberRecord[],
+async function matchLocalMember(
+  config: ServerConfig,
   remoteMembers: readonly MemberRecord[],
-  name: string,
-) {
+  compare: CompareUrls,
+): Promise<MemberRecord> {
+  const configuredMembers = initialClusterMembers(config)
   if (configuredMembers.length !== remoteMembers.length) {
     throw new ConfigError('error validating peerURLs: member count is unequal')
   }
+  const findSameText = ({ peerUrls }: MemberRecord, members: readonly MemberRecord[]) =>
+    members.find((member) => haveSameTexts(member.peerUrls, peerUrls))
+  // Only these names are resolved, because that of a stopped member may be missing from DNS.
+  const unmatched = new Set(configuredMembers.filter((it) => !findSameText(it, remoteMembers)))
   let localMember: MemberRecord | undefined
   for (const member of remoteMembers) {
-    const urls = [...member.peerUrls].sort().join(',')
-    const configuredMember = configuredMembers.find(
-      ({ peerUrls }) => [...peerUrls].sort().join(',') === urls,
-    )
-    if (configuredMember === undefined) {
-      throw new ConfigError(
-        `error validating peerURLs: unmatched member while checking PeerURLs: ${urls}`,
-      )
-    }
-    if (configuredMember.name === name) localMember = member
+    const configuredMember =
+      findSameText(member, configuredMembers) ?? (await matchByAddress(member, unmatched, compare))
+    unmatched.delete(configuredMember)
+    if (configuredMember.name === config.name) localMember = member
   }
-  if (localMember === undefined) throw new ConfigError(`the cluster has no member named ${name}`)
-  return localMember
+  if (localMember !== undefined) return localMember
+  throw new ConfigError(`the cluster has no member named ${config.name}`)
+}
+
+async function matchByAddress(
+  { peerUrls }: MemberRecord,
+  candidates: Iterable<MemberRecord>,
+  compare: CompareUrls,
+): Promise<MemberRecord> {
+  const differences: string[] = []
+  for (const candidate of candidates) {
+    const difference = await compare(peerUrls, candidate.peerUrls)
+    if (difference === undefined) return candidate
+    differences.push(difference)
+  }
+  throw new ConfigError(
+    'error validating peerURLs: unmatched member while checking PeerURLs: ' +
+      `${peerUrls.toSorted().join(',')} (${differences.join('; ')})`,
+  )
 }
 
 /**

@@ -14,7 +14,11 @@ import {
 import { saveMomentAsSnapshot } from '../../../data/keyspace/sources/save-source.js'
 import { formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
 import { KeyReader } from '../../../data/snapshot/keys/key-reader.js'
-import { parseInitialMembers, type RestoreOptions } from '../../../data/snapshot/member/restore.js'
+import {
+  checkMemberFlags,
+  parseInitialMembers,
+  type RestoreOptions,
+} from '../../../data/snapshot/member/restore.js'
 import {
   findStartRevisionProblem,
   type RestoreSituation,
@@ -42,6 +46,7 @@ export async function prepareRestore(
   spec: MomentSpec,
   { tempFile, restore, yes }: { tempFile: string; restore: RestoreOptions; yes: boolean },
 ): Promise<PreparedRestore> {
+  await checkMemberFlags(restore, { clock: ctx.clock, signal: ctx.signal })
   const memberCount = parseInitialMembers(restore).length
   const startProgress = () => startProgressLine(ctx, () => `Reading ${spec.path}`)
   let progress = await startProgress()

@@ -19,11 +19,13 @@ import {
   systemErrorText,
 } from '../../../platform/system-error.js'
 import { type Clock, systemClock } from '../../../platform/time/clock.js'
+import type { ResolveDeps } from '../../../protocol/etcd/compare-urls.js'
 import { ConfState } from '../../../protocol/etcd/gen/raft.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import {
   type BootstrapConfig,
   bootstrapEntries,
+  checkAdvertisedUrls,
   clusterId,
   InitialClusterError,
   initialMembers,
@@ -120,6 +122,7 @@ export async function restoreSnapshot(
 ): Promise<RestoredMember> {
   const problem = findBumpProblem(options)
   if (problem !== undefined) throw new SnapshotError(problem)
+  await checkMemberFlags(options, deps)
   const members = parseInitialMembers(options)
   const localMember = members.find(({ name }) => name === options.name)
   if (localMember === undefined) throw new SnapshotError(`no member ${options.name}`)
@@ -183,11 +186,26 @@ export function parseInitialMembers(options: RestoreOptions): MemberRecord[] {
   try {
     return initialMembers({ ...options, initialClusterToken: clusterTokenOf(options) })
   } catch (error) {
-    if (!(error instanceof InitialClusterError)) throw error
-    const isInvalidUrl = error.cause !== undefined
-    const hint = isInvalidUrl ? undefined : adviseMemberFlags(options)
-    throw new SnapshotError(error.message, { cause: error, hint })
+    return rethrowWithAdvice(error, options)
   }
+}
+
+/** Checks the flags that describe the member. It resolves host names if their texts differ. */
+export function checkMemberFlags(
+  options: RestoreOptions,
+  deps: Partial<ResolveDeps>,
+): Promise<void> {
+  const { clock = systemClock, log, signal } = deps
+  return checkAdvertisedUrls(options, { clock, log, signal }).catch((error: unknown) =>
+    rethrowWithAdvice(error, options),
+  )
+}
+
+function rethrowWithAdvice(error: unknown, options: RestoreOptions): never {
+  if (!(error instanceof InitialClusterError)) throw error
+  const isInvalidUrl = error.cause !== undefined
+  const hint = isInvalidUrl ? undefined : adviseMemberFlags(options)
+  throw new SnapshotError(error.message, { cause: error, hint })
 }
 
 /** The three flags that describe the member must agree, but each has its own default. */

@@ -6,7 +6,12 @@ import { hasErrorCode } from '../../../platform/operating-error.js'
 import { formatFileError, originalError } from '../../../platform/system-error.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import { SnapshotError } from '../errors.js'
-import { clusterTokenOf, parseInitialMembers, type RestoreOptions } from '../member/restore.js'
+import {
+  checkMemberFlags,
+  clusterTokenOf,
+  parseInitialMembers,
+  type RestoreOptions,
+} from '../member/restore.js'
 import { adviseStartRevision, findStartRevisionProblem } from '../member/start-revision.js'
 import {
   checkNotUsedByEtcd,
@@ -30,7 +35,7 @@ export async function replaceMember(
   options: RestoreOptions & MemberDirs,
   deps: ReplaceDeps,
 ): Promise<string[]> {
-  parseInitialMembers(options)
+  await checkMemberFlags(options, deps)
   return withReplacement(options, deps, async (replacement, { files }) => {
     const { keptDir, snapDir, walDir, workDir } = replacement
     if (!options.walDir) await checkWalIsPresent(replacement, files)
