@@ -18,7 +18,7 @@ import {
   keyRangeFromArgs,
   toKeyArgs,
 } from '../framework/flags/range-flags.js'
-import { looksForMistakes } from '../framework/hints/shows-hints.js'
+import { looksForMistakes, showsHints } from '../framework/hints/shows-hints.js'
 import type { Selectors } from './del/selection.js'
 
 export type DelFlags = FlagsOf<typeof declareArgs>
@@ -103,11 +103,19 @@ async function explainNoDeletion(
   ctx: CommandContext,
   { keyArgs, isDryRun, selectors }: DelOptions,
 ) {
-  if (!looksForMistakes(ctx)) return
+  // `find` lists the keys below its argument, so scripts expect the same of these selectors.
+  const lacksPrefix = selectors !== undefined && !keyArgs.hasRangeFlag
+  if (!lacksPrefix && !looksForMistakes(ctx)) return
   const { explainNoKeys } = await import('../framework/hints/no-keys.js')
   // The hint for a plain `del` has a command that deletes the whole prefix.
   const command = isDryRun || selectors ? 'del with flags' : 'del'
-  await explainNoKeys(ctx, { ...keyArgs, command, isUnchecked: selectors !== undefined })
+  await explainNoKeys(ctx, {
+    ...keyArgs,
+    command,
+    isUnchecked: selectors !== undefined,
+    isShown: lacksPrefix || showsHints(ctx),
+    hasKeyPattern: (selectors?.name ?? selectors?.regex) !== undefined,
+  })
 }
 
 /** The time that the user has to cancel a range deletion. */

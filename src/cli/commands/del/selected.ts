@@ -24,13 +24,13 @@ export async function deleteSelected(
   ctx: CommandContext,
   { range, selectors, isDryRun, prompts }: SelectedDeletion,
 ): Promise<number> {
-  const read = createSelection(ctx, selectors)
+  const read = createSelection(ctx, range, selectors)
   const destination = await openDestination(ctx)
   const { connection, call } = destination
   return withSource(ctx, destination, async (source) => {
-    if (isDryRun) return printKeyRows(ctx, read(source, range))
+    if (isDryRun) return printKeyRows(ctx, read(source))
     async function* changes(): AsyncGenerator<PlannedChange[]> {
-      for await (const kvs of read(source, range))
+      for await (const kvs of read(source))
         yield kvs.map((kv) => ({
           key: kv.key,
           before: kv,

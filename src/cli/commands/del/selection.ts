@@ -1,7 +1,9 @@
 // This module finds the keys that --where, --name and --regex of `del` select.
+
+import { hasAllMatchingEmptyAlternative } from '../../../data/keyspace/search/empty-alternative.js'
 import { createMatcher } from '../../../data/keyspace/search/search-filter.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
-import type { KeyRange } from '../../../protocol/etcd/key-range.js'
+import { type KeyRange, prefixRange } from '../../../protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { describeEmpty } from '../../framework/arguments/declaration.js'
 import { ValueError } from '../../framework/arguments/flag-values.js'
@@ -27,10 +29,15 @@ export const comparableColumns = (ttls = new RemainingTtls()): readonly Column<K
 ]
 
 /** Throws for an invalid selector, without any request. */
-export function createSelection(ctx: CommandContext, { where = [], ...patterns }: Selectors) {
+export function createSelection(
+  ctx: CommandContext,
+  range: KeyRange,
+  { where = [], ...patterns }: Selectors,
+) {
   const empty = where.find((it) => conditionPattern.exec(it)?.[0] === it)
   if (empty !== undefined) throw new UsageError(describeEmpty(`the text of --where ${empty}`))
   const isWanted = createKeyMatcher(patterns)
+  if (patterns.regex !== undefined) refuseEmptyAlternative(patterns.regex, range)
   const conditions = where.map(argToBytes)
   const query = createRowQuery({
     conditions,
@@ -40,12 +47,12 @@ export function createSelection(ctx: CommandContext, { where = [], ...patterns }
   const ttls = new RemainingTtls()
   const columns = comparableColumns(ttls)
   const printed = selectRows([], { query }, columns)
-  const filter = createDeletionFilter(conditions, columns)
+  const filter = createDeletionFilter(conditions, columns, ctx.warning)
   const matches = (row: KeyValueRow) => filter.selects(row, { isMatch: printed.matches(row) })
   const selection = { ...printed, matches }
 
   /** Yields the selected keys, and throws at the end if the conditions were mistyped. */
-  return async function* read(source: Source, range: KeyRange): AsyncGenerator<KeyValueView[]> {
+  return async function* read(source: Source): AsyncGenerator<KeyValueView[]> {
     // The undo on a terminal needs the values too.
     const detail = conditions.length > 0 || ctx.isInteractive ? 'values' : 'keys'
     const batches = source.keyValues(range, { detail, isWanted })
@@ -57,10 +64,14 @@ export function createSelection(ctx: CommandContext, { where = [], ...patterns }
   }
 }
 
-function createKeyMatcher({ name, regex }: Selectors): (kv: KeyValueView) => boolean {
-  // `^$prefix` and `old|$name` match every key if their variable is unset.
-  if (regex !== undefined && /^[$()^]*$|^\^?\||(?<!\\)\|[$^]?$/.test(regex))
+/** `^$prefix` and `(old|$name)` match every key if their variable is unset. */
+function refuseEmptyAlternative(regex: string, { key, range_end: end }: KeyRange): void {
+  const prefix = prefixRange(key).range_end.equals(end) ? `${key}` : ''
+  if (/^[$()^]*$/.test(regex) || hasAllMatchingEmptyAlternative(regex, prefix))
     throw new UsageError(describeEmpty('--regex or one of its alternatives'))
+}
+
+function createKeyMatcher({ name, regex }: Selectors): (kv: KeyValueView) => boolean {
   try {
     const patterns = {
       name: name ? parseGlob(name) : undefined,

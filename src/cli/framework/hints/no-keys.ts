@@ -19,6 +19,8 @@ export interface NoKeysOptions extends KeyArgs, Pick<MistakeOptions, 'level'> {
   readonly from?: SourceSpec | undefined
   /** Whether the command has not read the key, so that it may exist. */
   readonly isUnchecked?: boolean
+  /** Whether a pattern selects among keys, so that a single one is hardly meant. */
+  readonly hasKeyPattern?: boolean
   /** Whether to print a hint that --strict does not refuse. By default, only people get one. */
   readonly isShown?: boolean
 }
@@ -30,7 +32,7 @@ const wildcardPattern = /\*|\?(?![^/]*=)/
 
 /** Prints a hint if a mistake is likely. Its own requests never fail the command. */
 export async function explainNoKeys(ctx: CommandContext, options: NoKeysOptions): Promise<void> {
-  const { command, key, end, hasRangeFlag, from, isUnchecked } = options
+  const { command, key, end, hasRangeFlag, isUnchecked } = options
   const { level, isShown = showsHints(ctx) } = options
   if (end !== undefined) {
     // `del` has warned of its range beforehand, and every command of a reversed one.
@@ -43,25 +45,36 @@ export async function explainNoKeys(ctx: CommandContext, options: NoKeysOptions)
   const report = (text: string, command?: string) =>
     isMistake ? ctx.mistake(text, { kind: 'hint', command, level }) : ctx.hint(text, command)
   const hasWildcard = wildcardPattern.test(key)
-  if ((hasRangeFlag && !hasWildcard) || (isUnchecked && (await mayExist(ctx, options)))) return
+  if (hasRangeFlag && !hasWildcard) return
+  const exists = isUnchecked && (await mayExist(ctx, options))
+  if (exists && (hasWildcard || !options.hasKeyPattern)) return
   if (hasWildcard) return report(...suggestFind(ctx, options))
+  if (exists) return suggestPrefix(ctx, options, 'only this key was compared', ctx.hint)
+  return suggestPrefix(ctx, options, 'there is no such key', report)
+}
+
+async function suggestPrefix(
+  ctx: CommandContext,
+  { command, key, from }: NoKeysOptions,
+  finding: string,
+  report: CommandContext['hint'],
+): Promise<void> {
   const directory = { prefix: argToBytes(key), separator }
   const keysBelow = await withSource(ctx, from, (it) => describeKeysBelow(it, directory)).catch(
     () => undefined,
   )
   if (keysBelow === undefined) return
-  const problem = `there is no such key, but ${keysBelow}`
-  if (command !== 'del') {
-    const advice =
-      command === 'get'
-        ? 'use --prefix for values, or `ls` for names'
-        : 'add --prefix to include them'
-    return report(`${problem}; ${advice}`)
-  }
+  const problem = `${finding}, but ${keysBelow}`
   // The prefix ends with the separator, because `del /dir --prefix` would also delete /dir2.
   const prefix = bytesToArg(childPrefix(directory))
-  const args = commandArgs(['del'], [prefix], ['--prefix'])
-  report(`${problem}; to delete everything there`, formatSuggestedCommand(args, ctx))
+  if (command === 'del') {
+    const args = commandArgs(['del'], [prefix], ['--prefix'])
+    return report(`${problem}; to delete everything there`, formatSuggestedCommand(args, ctx))
+  }
+  if (command === 'get') return report(`${problem}; use --prefix for values, or \`ls\` for names`)
+  const needsSeparator = command === 'del with flags' && prefix !== key
+  const advice = `${needsSeparator ? 'end the key with / and ' : ''}add --prefix to include them`
+  report(`${problem}; ${advice}`)
 }
 
 async function mayExist(ctx: CommandContext, { key, hasRangeFlag, from }: NoKeysOptions) {

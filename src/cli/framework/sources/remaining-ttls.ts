@@ -1,7 +1,7 @@
 // This module implements the column `ttl` of keys, which is the time that a key's lease has left.
 import type { Connection } from '../../../connection/connection.js'
 import { fetchEach } from '../../../connection/fetch-each.js'
-import type { Column } from '../../output/columns/column.js'
+import { type Column, countKind } from '../../output/columns/column.js'
 import { type Batches, filterBatches } from '../../output/row-list.js'
 import type { RowSelection } from '../../output/selection/select-rows.js'
 import { type CommandContext, UsageError } from '../command.js'
@@ -24,6 +24,7 @@ export class RemainingTtls {
 
   readonly column: Column<LeasedKey> = {
     name: 'ttl',
+    kind: countKind,
     isNamedOnly: true,
     value: ({ lease }) => this.#secondsByLease.get(lease),
   }

@@ -49,11 +49,15 @@ export interface ColumnKind {
   readonly isList?: boolean
   /** Whether the value is a hexadecimal ID. Leading zeros do not count, so 0 equals no ID. */
   readonly isId?: boolean
+  /** Whether the value is a whole number that is never negative. */
+  readonly isCount?: boolean
 }
 
 export const booleanKind = { words: ['true', 'false'] } satisfies ColumnKind
 
 export const idKind: ColumnKind = { isId: true }
+
+export const countKind: ColumnKind = { isCount: true }
 
 export const listKind: ColumnKind = { isList: true }
 

@@ -10,6 +10,7 @@ import { humanSize, zeroPaddedId } from '../text/numbers.js'
 import {
   type Column,
   columnOfPart,
+  countKind,
   idKind,
   renderStoredValue,
   requestedColumn,
@@ -54,9 +55,19 @@ export const keyValueColumns = (
 ): readonly Column<KeyValueRow>[] => [
   { name: 'key', isLeftAligned: true, value: ({ key }) => key },
   valueColumn(settings),
-  { name: 'createRevision', fit: { minorRank: 1 }, value: ({ createRevision }) => createRevision },
-  { name: 'modRevision', fit: { minorRank: 4 }, value: ({ modRevision }) => modRevision },
-  { name: 'version', fit: { minorRank: 3 }, value: ({ version }) => version },
+  {
+    name: 'createRevision',
+    kind: countKind,
+    fit: { minorRank: 1 },
+    value: ({ createRevision }) => createRevision,
+  },
+  {
+    name: 'modRevision',
+    kind: countKind,
+    fit: { minorRank: 4 },
+    value: ({ modRevision }) => modRevision,
+  },
+  { name: 'version', kind: countKind, fit: { minorRank: 3 }, value: ({ version }) => version },
   leaseColumn,
   sizeColumn,
 ]
@@ -80,6 +91,7 @@ export const leaseColumn: Column<KeyValueRow> = {
 /** The size of the stored value. */
 export const sizeColumn: Column<KeyValueRow> = {
   name: 'size',
+  kind: countKind,
   isNamedOnly: true,
   value: ({ valueSize }) => valueSize,
   cell: ({ valueSize }) => humanSize(valueSize),

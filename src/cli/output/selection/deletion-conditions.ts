@@ -1,13 +1,19 @@
 // This module has the rules that `del` adds to --where. A mistyped `=` selects nothing, but a
-// mistyped `!=` selects every key.
+// mistyped `!=` selects every key, so it selects only what it can compare.
+import { JsonText } from '../../../data/values/json-text.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import type { Column } from '../columns/column.js'
 import { UnsupportedFormatError } from '../result.js'
+import { displayText } from '../text/display-text.js'
 import { itemsOf, parseCondition } from './condition.js'
 import { fieldText } from './field-text.js'
 import { matchesAsPattern, otherReadings } from './foreign-syntax.js'
 import { isMistyped, isSameWord } from './other-spelling.js'
 import { FieldReader } from './value-fields.js'
+
+interface KeyedRow {
+  readonly key: Uint8Array
+}
 
 interface DeletionFilter<Row> {
   /** Call it for every row. `isMatch` says whether `get` would print the row. */
@@ -18,16 +24,18 @@ interface DeletionFilter<Row> {
   refuseMistyped(): void
 }
 
-export function createDeletionFilter<Row>(
+/** Throws for a `!=` with a text that its column cannot have. */
+export function createDeletionFilter<Row extends KeyedRow>(
   args: readonly Buffer[],
   columns: readonly Column<Row>[],
+  warn: (text: string) => void,
 ): DeletionFilter<Row> {
   const fields = new FieldReader({ decode: undefined, onWarning: () => undefined })
-  const exclusions = args.flatMap((it) => createExclusion(it, columns, fields) ?? [])
+  const exclusions = args.flatMap((it) => createExclusion(it, columns, { fields, warn }) ?? [])
   return {
     selects(row, { isMatch }) {
       fields.startRow()
-      const isSelected = isMatch && exclusions.every((it) => it.hasField(row))
+      const isSelected = isMatch && exclusions.every((it) => it.canCompare(row))
       for (const exclusion of exclusions) exclusion.observe(row, { isSelected })
       return isSelected
     },
@@ -39,14 +47,17 @@ export function createDeletionFilter<Row>(
 }
 
 /** Returns what observes the rows for a `!=`, or undefined for an `=`. */
-function createExclusion<Row>(
+function createExclusion<Row extends KeyedRow>(
   argument: Buffer,
   columns: readonly Column<Row>[],
-  fields: FieldReader,
+  { fields, warn }: { fields: FieldReader; warn(text: string): void },
 ) {
   const { column, bytes, wantsEqual, isEqual } = parseCondition(argument, columns, fields)
   if (wantsEqual) return undefined
   const text = `${bytes}`
+  refuseImpossibleText(column, text)
+  const isWord = !/^(null|true|false)$/i.test(text) && JsonText.parse(text) === undefined
+  let hasWarned = false
   const readings = otherReadings(`${argument}`, { column, columns }, undefined)
   // A space alone separates no items, because `not done` does not mean `done`.
   const items = text
@@ -60,7 +71,18 @@ function createExclusion<Row>(
   /** Unlike `sameWord`, this counts as another word if some row has the exact text. */
   let similarWord: string | undefined
   return {
-    hasField: (row: Row): boolean => !column.name.includes('.') || column.value(row) !== undefined,
+    canCompare(row: Row): boolean {
+      const value = column.value(row)
+      // A missing ID is compared as 0.
+      if (value === undefined) return column.kind?.isId === true
+      if (!isWord || !(value instanceof JsonText) || value.type !== 'object') return true
+      if (!hasWarned) {
+        const problem = `${column.name} of ${displayText(row.key)} is an object`
+        warn(`${problem}, so this key and others like it stay; compare a field of that object`)
+      }
+      hasWarned = true
+      return false
+    },
     observe(row: Row, { isSelected }: { isSelected: boolean }): void {
       if (!isSelected) {
         hasEqualRow ||= isEqual(column.value(row))
@@ -83,4 +105,13 @@ function createExclusion<Row>(
       return `${quoteGoString(argument)} also selects ${quoteGoString(word)}; ${advice}`
     },
   }
+}
+
+function refuseImpossibleText({ name, kind }: Column<never>, text: string): void {
+  const form =
+    (kind?.isId && !/^-?0*[0-9a-f]{1,16}$/i.test(text) && 'a hexadecimal ID, or 0 for none') ||
+    (kind?.isCount && !/^(0|[1-9]\d*)$/.test(text) && 'a whole number without a sign or a unit')
+  if (!form) return
+  const problem = `${name} is never ${quoteGoString(text)}, so != would exclude no key`
+  throw new UnsupportedFormatError(`nothing deleted: ${problem}; write ${form}`)
 }

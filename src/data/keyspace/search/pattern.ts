@@ -41,7 +41,10 @@ export function compileGlob(glob: string): Pattern {
  * Compiles a regular expression in which `^` and `$` match at line boundaries. It may start with
  * flags, as in Go: `(?i)error`.
  */
-export function compileRegex(text: string): Pattern {
+export const compileRegex = (text: string): Pattern => withBoundedTime(toRegExp(text))
+
+/** Translates the text for `compileRegex`. The result can take exponential time to match. */
+export function toRegExp(text: string): RegExp {
   const [, flags = '', source = ''] = /^(?:\(\?([ims]+)\))?(.*)$/s.exec(text) ?? []
   const allFlags = [...new Set(`${flags}m`)].join('')
   const tokens: readonly string[] = source.match(/\\.|\[:\^?[a-z]+:\]|./gsu) ?? []
@@ -55,14 +58,14 @@ export function compileRegex(text: string): Pattern {
     /^\\[ !"#%&',:;<=>@_`~-]$/.test(token) ? `\\x${token.charCodeAt(1).toString(16)}` : token,
   )
   try {
-    return withBoundedTime(new RegExp(portable.join(''), `${allFlags}u`))
+    return new RegExp(portable.join(''), `${allFlags}u`)
   } catch (error) {
     // Outside Unicode mode, a lone brace or bracket is literal text, but so is `\p{L}`.
     const needsUnicode = tokens.some((token, index) =>
       /^\\([pP]|[ux]\{)/.test(token + tokens[index + 1]),
     )
     if (!(error instanceof SyntaxError) || needsUnicode) throw error
-    return withBoundedTime(new RegExp(source, allFlags))
+    return new RegExp(source, allFlags)
   }
 }
 

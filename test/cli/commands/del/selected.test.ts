@@ -36,7 +36,6 @@ const listKeys = async (flags = '') => (await tsctl(`get /j/ --prefix --columns 
 
 async function store(values: readonly unknown[]): Promise<void> {
   await etcd.deletePrefix('')
-  const textOf = (value: unknown) => (typeof value === 'string' ? value : JSON.stringify(value))
   await Promise.all(values.map((value, index) => etcd.put(`/j/${index}`, textOf(value))))
 }
 
@@ -89,6 +88,98 @@ test('deletes what `get` prints among the values with the field, except changed 
   expect([...outcomes]).toEqual(expect.arrayContaining(['0 false', '0 true', '7 true']))
 })
 
+const jsonValues = ['done', '完成', 7, true, null, [], ['done', 7], [{ a: 1 }], {}, { a: 'done' }]
+const textOf = (value: unknown) => (typeof value === 'string' ? value : JSON.stringify(value))
+const isObject = (value: unknown) => value?.constructor === Object
+
+/** The manual's rules for one field of one key. `undefined` is a field that the key lacks. */
+function isSelected(field: unknown, operator: string, wanted: unknown): boolean {
+  if (field === undefined) return false
+  const items = Array.isArray(field) && !field.some(isObject) ? field : []
+  const isEqual = [field, ...items].some((it) => textOf(it) === textOf(wanted))
+  if (operator === '=') return isEqual
+  return !isEqual && !(isObject(field) && ['string', 'number'].includes(typeof wanted))
+}
+
+test('every column, JSON type and operator deletes what the manual says', async () => {
+  const lease = (await tsctl('lease grant 6000 --columns id')).lines[0]
+  const counts = ['createRevision', 'modRevision', 'version', 'size', 'ttl']
+  const json = fc.constantFrom(...jsonValues)
+  const keys = fc.array(
+    fc.record({ f: fc.option(json, { nil: undefined }), isLeased: fc.boolean() }),
+    { minLength: 3, maxLength: 5 },
+  )
+
+  async function check(column: string, operator: string, drawn, other: unknown, isOwn: boolean) {
+    await etcd.deletePrefix('')
+    const rows = []
+    for (const [index, { f, isLeased }] of drawn.entries()) {
+      const row = { key: `/j/${index}`, value: JSON.stringify({ f }), 'value.f': f, version: 1 }
+      await tsctl(`put ${row.key} ${row.value} --lease ${isLeased ? lease : 0}`)
+      const { revision } = server.server.service.store
+      const numbers = {
+        createRevision: revision,
+        modRevision: revision,
+        size: Buffer.byteLength(row.value),
+      }
+      rows.push({
+        ...row,
+        ...numbers,
+        lease: isLeased ? lease : 0,
+        ttl: isLeased ? 6000 : undefined,
+      })
+    }
+    // The TTL falls while the test runs, so no condition names it.
+    const wanted = !isOwn ? other : column === 'ttl' ? 0 : (rows[0][column] ?? null)
+    const condition = `${column}${operator}${textOf(wanted)}`
+    const { code, stderr } = await tsctl(`del /j/ --prefix --where ${condition}`)
+    const isImpossible =
+      operator === '!=' && !isOwn && wanted !== 7 && [...counts, 'lease'].includes(column)
+    // Quotes and brackets in a text can be mistyped syntax, which a refusal then says.
+    const isRefused =
+      isImpossible || (/["[{]/.test(textOf(wanted)) && stderr.includes('also selects'))
+    const kept = rows.filter((row) => isRefused || !isSelected(row[column], operator, wanted))
+    expect([code, await listKeys()], condition).toEqual([
+      isRefused ? 4 : 0,
+      kept.map((it) => it.key),
+    ])
+  }
+
+  for (const column of ['key', 'value', 'value.f', 'lease', ...counts]) {
+    for (const operator of ['=', '!=']) {
+      const property = fc.asyncProperty(keys, json, fc.boolean(), (...it) =>
+        check(column, operator, ...it),
+      )
+      const examples = (column === 'value.f' ? jsonValues : []).map((other) => [
+        jsonValues.map((f) => ({ f })),
+        other,
+        false,
+      ])
+      await fc.assert(property, {
+        examples,
+        numRuns: examples.length + repetitions({ always: 6, all: 200 }),
+      })
+    }
+  }
+})
+
+test('an object stays with one warning, also in strict mode', async () => {
+  await store([{ status: { phase: 'Running' } }, { status: {} }, { status: 'Failed' }])
+  const result = await tsctl('del /j/ --prefix --where value.status!=Running --strict=all')
+  expect(result).toMatchObject({ code: 0, lines: ['1'] })
+  expect(result.stderr).toMatch(/^value.status of \/j\/0 is an object, .*\n$/)
+})
+
+test('selectors without --prefix name that flag in a pipe, also in strict mode', async () => {
+  await store(['a'])
+  const hinted = { code: 0, lines: ['0'], stderr: expect.stringContaining('/ and add --prefix') }
+  expect(await tsctl('del /j --name 0 --strict=all')).toMatchObject(hinted)
+  expect(await tsctl('del /j --where value=a')).toMatchObject(hinted)
+  await etcd.put('/j', 'b')
+  expect(await tsctl('del /j --name 0')).toMatchObject(hinted)
+  expect(await tsctl('del /j --where value=a')).toMatchObject({ code: 0, stderr: '' })
+})
+
 const jobs = [{ state: 'done' }, { state: 'running' }, { state: 'Queued' }, { state: 'queued' }]
 
 test.each([
@@ -127,6 +218,8 @@ test.each([
     '--regex=',
     '--regex ^',
     '--regex old|',
+    '--regex (old|)',
+    '--regex ^/j/(old|)',
   ].map((it) => [it, /^128 .*is empty/]),
   ['--regex (', /^128 /],
   ['--regex 0 --regex .', /only one pattern/],

@@ -1,0 +1,90 @@
+// This module finds an empty alternative that makes a regular expression match every key, as in
+// `(old|$name)` or `^/app/(old|$name)` if the variable is unset.
+//
+// It matches the expression against a key of which only the prefix is known. Two positions follow
+// the prefix: one after an unknown character, and the end, after any number of further ones.
+import { toRegExp } from './pattern.js'
+import { type AstNode, type CharMatcher, parseRegex } from './regex-syntax.js'
+
+export function hasAllMatchingEmptyAlternative(regex: string, keyPrefix: string): boolean {
+  const root = parseRegex(toRegExp(regex))
+  return [[], [...keyPrefix]].some((prefix) => {
+    const starts = Array.from({ length: endOf(prefix) + 1 }, (_, start) => start)
+    const matchesAll = (mayBeEmpty: (at: number, start: number) => boolean): boolean =>
+      starts.some((start) => {
+        const key = { prefix, mayBeEmpty: (at: number) => mayBeEmpty(at, start) }
+        return advance(root, [start], key).length > 0
+      })
+    // The optional end of a word, as in `job(s|)`, is meant even if the prefix has that word.
+    const endsWord = (at: number, start: number): boolean =>
+      at > start && /[\p{L}\d]/u.test(prefix[at - 1] ?? '')
+    return matchesAll(() => true) && !matchesAll(endsWord)
+  })
+}
+
+interface UnknownKey {
+  readonly prefix: readonly string[]
+  /** Returns whether an empty alternative matches at a position. */
+  mayBeEmpty(position: number): boolean
+}
+
+type Positions = readonly number[]
+
+const endOf = (prefix: readonly string[]): number => prefix.length + 2
+
+/** Returns the positions that `node` reaches from `from`, whatever the unknown characters are. */
+function advance(node: AstNode, from: Positions, key: UnknownKey): Positions {
+  const { prefix } = key
+  switch (node.kind) {
+    case 'single':
+      return from.filter((at) => matchesAt(node.single, at, prefix)).map((at) => at + 1)
+    case 'edge':
+      if (node.edge === '^') return from.filter((at) => at === 0)
+      return node.edge === '$' ? from.filter((at) => at === endOf(prefix)) : []
+    case 'sequence': {
+      const isEmpty = node.parts.every(({ kind }) => kind === 'edge')
+      const start: Positions = isEmpty ? from.filter(key.mayBeEmpty) : from
+      return node.parts.reduce((reached, part) => advance(part, reached, key), start)
+    }
+    case 'choice':
+      return [...new Set(node.parts.flatMap((part) => advance(part, from, key)))]
+    case 'group':
+      return advance(node.part, from, key)
+    case 'repeat':
+      return advanceRepeat(node, from, key)
+    case 'look':
+      if (node.isBehind || node.isNegated) return []
+      return from.filter((at) => advance(node.part, [at], key).length > 0)
+    case 'reference':
+      return []
+  }
+}
+
+function advanceRepeat(
+  { part, min, max }: Extract<AstNode, { kind: 'repeat' }>,
+  from: Positions,
+  key: UnknownKey,
+): Positions {
+  const end = endOf(key.prefix)
+  let current = from
+  // The positions stop changing after as many steps as there are positions.
+  for (let count = 0; count < Math.min(min, end + 1); count++) current = advance(part, current, key)
+  const reached = new Set(current)
+  for (let count = min; count < max && current.length > 0; count++) {
+    current = advance(part, current, key).filter((at) => !reached.has(at))
+    for (const at of current) reached.add(at)
+  }
+  const takesAnyText = max === Infinity && part.kind === 'single' && isWildcard(part.single)
+  if (takesAnyText && reached.has(end - 1)) reached.add(end)
+  return [...reached]
+}
+
+function matchesAt(matches: CharMatcher, position: number, prefix: readonly string[]): boolean {
+  const character = prefix[position]
+  if (character !== undefined) return matches(character)
+  return position === prefix.length && isWildcard(matches)
+}
+
+const printableAscii = Array.from({ length: 95 }, (_, index) => String.fromCharCode(0x20 + index))
+
+const isWildcard = (matches: CharMatcher): boolean => printableAscii.every(matches) && matches('é')

@@ -1,0 +1,19 @@
+// Tests which empty alternatives make a regular expression match every key below /app/job/.
+import { expect, test } from 'vitest'
+import { hasAllMatchingEmptyAlternative } from '../../../../src/data/keyspace/search/empty-alternative.js'
+
+test.each([
+  ...['old|', '|old', 'a||b', '(old|)', '(?:|old)', '(?i)(old|)', '((a|)|b)', '(?<n>old|)+'],
+  ...['^(old|)', '(old|)$', '^old|^', '^.*(old|).*$', '(old|).+', '(old|)[^/]*$', '(?=old|)'],
+  ...['^/app/job/(old|)', '^/app/job/(old|).*$', '/(old|)', '(old|)/', '^/app/job/()', 'a\\\\|'],
+])('%s matches every key by mistake', (regex) => {
+  expect(hasAllMatchingEmptyAlternative(regex, '/app/job/')).toBe(true)
+})
+
+test.each([
+  ...['.*', '.', 'x*', '(old)?', '^/app/', 'job(s|)', 'task(s|)', '(|x)0$', '^(old|)$', 'a\\|'],
+  ...['[|]', 'old|^$', '^/app/job/(old|)$', '^/app/job/(v1/|)(?!keep)', '^/app/job/(a|)[^/]*$'],
+  ...['(x|)[^q]$', '(x|).{40}'],
+])('%s is meant', (regex) => {
+  expect(hasAllMatchingEmptyAlternative(regex, '/app/job/')).toBe(false)
+})
