@@ -31,7 +31,13 @@ import { type CommandContext, CommandError } from '../../framework/command.js'
 import { startProgressBar } from '../../framework/terminal/progress-line.js'
 import { formatJson, type Value } from '../../output/columns/value.js'
 import { KeptFiles } from './kept-files.js'
-import { formatFileList, inBatches, readFileList, replaceOldExport } from './old-export.js'
+import {
+  exportEntryNames,
+  formatFileList,
+  inBatches,
+  readFileList,
+  replaceOldExport,
+} from './old-export.js'
 
 export interface FolderExportOptions {
   /** The file system directory to write to. */
@@ -104,8 +110,7 @@ function relativeKey({ key }: StoredExportRow, directory: KeyDirectory): Buffer 
 async function requireReplaceableFolder({ files }: CommandContext, folder: string): Promise<void> {
   if (!(await files.stat(folder))?.isDirectory) return
   const names = await files.list(folder)
-  const exportNames = [metadataFileName, fileListName, stagingName]
-  if (names.every(isIgnoredName) || exportNames.some((name) => names.includes(name))) return
+  if (names.every(isIgnoredName) || exportEntryNames.some((name) => names.includes(name))) return
   const problem = `${folder} is not empty and is not an earlier export`
   throw new CommandError(`${problem}: choose another folder`)
 }

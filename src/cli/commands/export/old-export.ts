@@ -29,6 +29,8 @@ interface FolderContent {
   readonly links: Set<string>
   /** Each folder comes after the folders inside it. */
   readonly dirs: string[]
+  /** The folders that belong to something else: a repository, or another export. */
+  readonly foreignDirs: Set<string>
 }
 
 const unfinishedListName = `${fileListName}.unfinished`
@@ -113,16 +115,19 @@ async function planReplacement(
   const content = await listContent(folder, files)
   const recorded = await readFileList(folder, files)
   const isHidden = (file: string): boolean => isIgnoredName(path.posix.basename(file))
-  const isListed = createMatcher(recorded ?? content.paths)
+  const isForeign = (entry: string): boolean =>
+    listParents(entry).some((dir) => content.foreignDirs.has(dir))
+  const isListed = createMatcher(recorded ?? content.paths.filter((file) => !isForeign(file)))
   const isOld = (file: string): boolean =>
     isListed(file) && !isHidden(file) && !(recorded && content.links.has(file))
   const isNew = createMatcher(newPaths)
   const isNewDir = createMatcher(newPaths.flatMap(listParents))
-  const unlisted = content.paths.filter(
+  const unknown = content.paths.filter(
     (file) => !(recorded && isOld(file)) && !isNew(file) && !isHidden(file),
   )
+  const unlisted = unknown.filter((file) => !isForeign(file))
   const pruned = new Set(prune ? unlisted : [])
-  if (pruned.size > 0) await requirePrunable(folder, newExport, files)
+  if (prune && unknown.length > 0) await requirePrunable(folder, newExport, files)
   const unnamed = [...pruned].find((file) => file.includes('\ufffd'))
   if (unnamed !== undefined)
     throw new CommandError(`nothing exported: the name ${unnamed} is not UTF-8; remove that file`)
@@ -143,6 +148,7 @@ async function planReplacement(
     const advice = recorded ? '; --prune removes them' : ''
     ctx.mistake(`${problem}: ${formatSample(unlisted)}${advice}`, { level: recorded && 'all' })
   }
+  reportForeignFiles(ctx, unknown.filter(isForeign), { folder, prune })
   const replaced = formatSample(others.filter(isNew))
   if (replaced !== '')
     ctx.warning(`no export wrote these files in ${folder}, but keys replace them: ${replaced}`)
@@ -150,9 +156,23 @@ async function planReplacement(
   const isInTheWay = (dir: string): boolean => [dir, ...listParents(dir)].some(isNew)
   const isKeptDir = createMatcher([...kept.paths].flatMap(listParents))
   const emptiedDirs = content.dirs.filter(
-    (dir) => !isKeptDir(dir) && (prune || isOldDir(dir) || isInTheWay(dir)),
+    (dir) => !isKeptDir(dir) && ((prune && !isForeign(dir)) || isOldDir(dir) || isInTheWay(dir)),
   )
   return { removed, pruned: [...pruned], emptiedDirs }
+}
+
+function reportForeignFiles(
+  ctx: CommandContext,
+  paths: readonly string[],
+  { folder, prune }: { folder: string; prune: boolean },
+): void {
+  if (paths.length === 0) return
+  const text =
+    `these files in ${folder} belong to a repository or another export, so they stay, ` +
+    `and \`import\` would read them as keys: ${formatSample(paths)}; move their folder elsewhere`
+  // --strict=all has always accepted an export with --prune.
+  if (prune) ctx.warning(text)
+  else ctx.mistake(text, { level: 'all' })
 }
 
 /** Throws if a mistyped prefix or folder may be the reason why some files are no keys. */
@@ -176,11 +196,22 @@ function formatSample(paths: readonly string[]): string {
 const listParents = (file: string): string[] =>
   [...file.matchAll(/\//g)].map(({ index }) => file.slice(0, index))
 
+/** Each of these entries shows that a folder holds an export, which may be unfinished. */
+export const exportEntryNames = [metadataFileName, fileListName, stagingName]
+const checkoutEntryNames = ['.git', '.hg', '.jj', '.svn']
+const bareRepositoryNames = ['HEAD', 'objects', 'refs']
+
+const isForeignFolder = (names: readonly string[]): boolean =>
+  [...exportEntryNames, ...checkoutEntryNames].some((name) => names.includes(name)) ||
+  bareRepositoryNames.every((name) => names.includes(name))
+
 /** Follows no link, and does not look into a folder such as `.git`. */
 async function listContent(folder: string, files: Files): Promise<FolderContent> {
-  const content: FolderContent = { paths: [], links: new Set(), dirs: [] }
+  const content: FolderContent = { paths: [], links: new Set(), dirs: [], foreignDirs: new Set() }
   async function walk(prefix: string): Promise<void> {
-    for (const name of await files.list(path.join(folder, prefix))) {
+    const names = await files.list(path.join(folder, prefix))
+    if (prefix !== '' && isForeignFolder(names)) content.foreignDirs.add(prefix.slice(0, -1))
+    for (const name of names) {
       const entry = `${prefix}${name}`
       if (entry === metadataFileName || entry === stagingName) continue
       const stats = await (files.statEntry ?? files.stat)(path.join(folder, entry))

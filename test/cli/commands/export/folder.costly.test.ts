@@ -202,6 +202,23 @@ describe('an exported folder', () => {
     expect(await readdir(outside)).toEqual(['c'])
   })
 
+  test.each(['.git', '.hg', '%export.jsonl', '.tsctl-files', 'HEAD objects refs'])(
+    'keeps the unlisted files of a subfolder with %s, also with --prune',
+    async (markers) => {
+      for (const name of ['b/empty', 'b/deep']) await mkdir(inFolder(name))
+      for (const name of [...markers.split(' '), 'deep/draft', '../stray'])
+        await writeFile(inFolder('b', name), 'mine')
+      const expected = listFiles().replace(' b/c', '').replace(' stray', '')
+      await etcd.delete('app/b/c')
+      const prune = () => tsctl('export', 'app', '--to-dir', folder, '--prune', '--strict=all')
+      expect(await prune()).toMatch(/^0 .*removed .*stray$/)
+      expect(await prune()).toMatch(
+        /^0 .*so they stay, and `import` would read them as keys: .*b\/deep\/draft/s,
+      )
+      expect(listFiles()).toBe(expected)
+    },
+  )
+
   test('has only the keys and the ignored files after --prune, which names the others', async () => {
     const outside = `${folder}-outside`
     for (const name of [outside, inFolder('.git'), inFolder('empty'), inFolder('old')])
