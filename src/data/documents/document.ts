@@ -156,7 +156,7 @@ export function flattenMapping(
 const valueBytes = (value: ScalarNode | ListNode): Buffer =>
   value.kind === 'list' ? Buffer.from(toJson(value)) : (value.bytes ?? Buffer.from(value.text))
 
-function toJson(value: DocumentNode): string {
+export function toJson(value: DocumentNode): string {
   if (value.kind === 'text') return value.literal ?? JSON.stringify(value.text)
   if (value.kind === 'list') return `[${value.items.map(toJson)}]`
   const members = Array.from(

@@ -24,6 +24,8 @@ export function describeForeignFormat(
   if (looksLikeCsv(text, file))
     return `the input looks like CSV or TSV, which is not supported; ${advice}`
   if (looksLikeTable(text)) return `the input is a table, which is not supported; ${advice}`
+  if (holdsKeys && /^\{\n[^{}]*"key(Base64)?"/.test(text) && text.includes('\n}\n{\n'))
+    return 'the JSON is indented; write one object per line, as `jq -c` does'
   if (!holdsKeys || !looksLikeGetOutput(text)) return undefined
   const problem = 'the input looks like the plain output of `get`'
   return `${problem}, which does not mark where a value ends; ${advice}`

@@ -69,8 +69,11 @@ export function printNotices(
 }
 
 /** Reports the notices of an input of `import`, which all say that it may be misread. */
-export function reportInputMistakes(ctx: CommandContext, { notices = [] }: Source): void {
-  for (const notice of notices) ctx.mistake(notice, { acceptedBy: 'force' })
+export function reportInputMistakes(ctx: CommandContext, source: Source): void {
+  const { notices = [], isRewritten } = source
+  // A released level of --strict accepts such a file, and must not refuse more.
+  if (isRewritten) printNotices(ctx, notices)
+  else for (const notice of notices) ctx.mistake(notice, { acceptedBy: 'force' })
 }
 
 /** Opens a source, calls `action` with it, and closes it. */

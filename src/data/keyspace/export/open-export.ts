@@ -4,7 +4,7 @@ import path from 'node:path'
 import type { Files } from '../../../platform/files/files.js'
 import { utf16EncodingOf } from '../../documents/file-text.js'
 import { SourceError } from '../sources/source.js'
-import { openExportFile, readJsonRows } from './export-file.js'
+import { openExportFile, type ReadRows, readJsonRows } from './export-file.js'
 import type { ExportSource } from './export-source.js'
 import { metadataFileName } from './file-names.js'
 import type { EmptyFolderListener } from './key-files.js'
@@ -88,10 +88,33 @@ async function detectAndOpen(
   if (encoding !== undefined)
     return detectAndOpen(await convertToUtf8(text, encoding), openOtherFormat)
   const startText = start.toString('utf8', 0, size)
-  if (/^\ufeff?\s*\{\s*"tsctlExport"/.test(startText)) return openExportFile(text, readJsonRows)
-  if (!/^\ufeff?(\s|---\s|#.*[\r\n])*tsctlExport:/.test(startText)) return openOtherFormat?.(text)
-  const { readYamlRows } = await import('./yaml-rows.js')
-  return openExportFile(text, readYamlRows)
+  const readRows = await chooseRowReader(startText)
+  const openRewritten = async () =>
+    (await import('./rewritten-export.js')).openRewrittenExport(text)
+  if (readRows === undefined) {
+    const rewritten = exportFieldPattern.test(startText) ? await openRewritten() : undefined
+    return rewritten ?? openOtherFormat?.(text)
+  }
+  try {
+    return await openExportFile(text, readRows)
+  } catch (error) {
+    const rewritten = error instanceof SourceError && (await openRewritten())
+    if (!rewritten) throw error
+    return rewritten
+  }
+}
+
+/** Matches a first object that has the field `tsctlExport` before any nested value. */
+const jsonHeaderPattern = /^\ufeff?\s*\{(?:"(?:[^"\\]|\\.)*"|[^"{}[])*?"tsctlExport"\s*:/
+
+/** In any order of its fields, an export has one of these before its first key. */
+const exportFieldPattern = /\b(tsctlExport|keys|end)["']?\s*:/
+
+/** Returns undefined unless the file begins with the header of an export. */
+async function chooseRowReader(startText: string): Promise<ReadRows | undefined> {
+  if (jsonHeaderPattern.test(startText)) return readJsonRows
+  if (!/^\ufeff?(\s|---\s|#.*[\r\n])*tsctlExport:/.test(startText)) return undefined
+  return (await import('./yaml-rows.js')).readYamlRows
 }
 
 /** How much is read to detect the format. Blank lines and comments may precede the header. */

@@ -23,12 +23,14 @@ import {
 import { findTextMistakes } from '../../documents/text-mistakes.js'
 import type { KeyEntry } from './entry-source.js'
 import { formatOfFileName, type InputFormat } from './input-format.js'
-import { parseConsulExport, parseGetOutput } from './key-lists.js'
+import { mayBeEmptyDump, parseConsulExport, parseGetDocument, parseGetOutput } from './key-lists.js'
 
 export interface ParsedEntries extends FlatSettings {
   readonly entries: KeyEntry[]
   /** `get` and Consul list the full keys of a store, whereas a person writes names of settings. */
   readonly origin: 'get' | 'consul' | 'settings'
+  /** See `Source.isRewritten`. */
+  readonly isRewritten?: boolean
   /** The names at the top level of a file of settings. */
   readonly topNames: readonly WrittenName[]
 }
@@ -52,7 +54,8 @@ export function parseEntries(fileText: string, options: ParseOptions): Promise<P
   const mayBeToml = format !== 'env' && format !== 'properties'
   return parseFileText(fileText, { file, formats, mayBeToml, holdsKeys: true }, async (text) => {
     const listedKeys = parseGetOutput(text, onMistake)
-    if (listedKeys !== undefined) return keyList('get', listedKeys)
+    if (listedKeys !== undefined)
+      return { ...keyList('get', listedKeys), isRewritten: !/"header"\s*:\s*\{/.test(text) }
     for (const mistake of findTextMistakes(text, { isCrLineEnd: format === 'properties' }))
       onMistake?.(mistake)
     if (format === 'properties') return flatSettings(await parseProperties(text, onMistake))
@@ -156,10 +159,17 @@ async function findAmbiguousEntry(
 function fromDocument(root: DocumentNode, text: string, options: ParseOptions): ParsedEntries {
   if (root.kind === 'list') return keyList('consul', parseConsulExport(root))
   if (root.kind === 'text') throw new WrittenProblem(root.line, notAMappingMessage)
+  const listedKeys = parseGetDocument(root, options.onMistake)
+  if (listedKeys !== undefined) return { ...keyList('get', listedKeys), isRewritten: true }
   if (text.length > nestedCharactersMax) throw new WrittenProblem(1, tooLargeMessage)
   const topNames = Array.from(root.nameLines, ([name, line]) => ({ name, line }))
   const { entries, ...names } = flattenMapping(root, options)
-  return { entries: entries.map(withoutLease), ...names, origin: 'settings', topNames }
+  const isRewritten = mayBeEmptyDump(entries)
+  if (isRewritten) {
+    const problem = 'the input looks like the output of `get -w json` without any keys'
+    options.onMistake?.(new WrittenProblem(root.line, problem), 'reading `kvs` as a setting')
+  }
+  return { entries: entries.map(withoutLease), ...names, origin: 'settings', topNames, isRewritten }
 }
 
 const noNames = { emptyNames: [], possibleFields: [] }

@@ -20,13 +20,17 @@ import { readLines, type TextInput } from '../export/text-lines.js'
 import type { KeyDirectory } from '../key-directory.js'
 import { batchKeysMax, createKeyValue } from '../key-values.js'
 import { destinationDirectory, keyBelow } from './destination.js'
+import { type DumpRows, examineDumpRows, renameEncodedFields } from './dump-rows.js'
 import { collectTtls, createEntrySource, type KeyEntry } from './entry-source.js'
 import { formatOfFileName, type InputFormat } from './input-format.js'
 import { KeyBloomFilter } from './key-bloom-filter.js'
-import { getOutputStartPattern } from './key-lists.js'
+import { getOutputStartPattern, hasRevisionFields } from './key-lists.js'
 
 /** A JSON Lines file, with the directory that its keys are imported into. */
-type JsonLinesInput = TextInput & { readonly directory: KeyDirectory }
+type JsonLinesInput = TextInput & {
+  readonly directory: KeyDirectory
+  readonly dump: DumpRows | undefined
+}
 
 /** Joins the prefix and the keys, whatever --separator says, as in released versions. */
 export const jsonLinesSeparator = Buffer.from('/')
@@ -49,8 +53,17 @@ export async function openJsonLines(
 ): Promise<ExportSource | undefined> {
   if (!(await isJsonLines(file, format))) return undefined
   const directory = destinationDirectory(toPrefix, jsonLinesSeparator)
-  const text = { ...file, directory }
-  const { name } = text
+  const dump = await examineDumpRows(file)
+  const source = await openRows({ ...file, directory, dump }, { needsKeyOrder })
+  const notices = dump?.doubt === undefined ? [] : [`Warning: ${dump.doubt}`]
+  return { ...source, notices, isRewritten: dump !== undefined }
+}
+
+async function openRows(
+  text: JsonLinesInput & ClosableText,
+  { needsKeyOrder }: Pick<JsonLinesOptions, 'needsKeyOrder'>,
+): Promise<ExportSource> {
+  const { name, directory } = text
   const { count, isSorted, ttls } = await validateAndCount(text)
   if (needsKeyOrder && !isSorted) {
     const entries: KeyEntry[] = []
@@ -97,7 +110,7 @@ async function isJsonLines(text: TextInput, chosen: InputFormat | undefined): Pr
     const fields = readFieldNames(firstLine)
     const has = (...names: string[]): boolean => names.some((name) => fields.includes(name))
     if (!has('key', 'keyBase64')) return false
-    if (has('modRevision')) return true
+    if (has('modRevision') || hasRevisionFields(fields)) return true
     if (chosen !== undefined) return false
     if (secondLine !== undefined) return true
     // A single line is also a JSON document. If the extension says so, further fields are settings.
@@ -121,13 +134,14 @@ function readFieldNames(line: string): string[] {
 async function* readEntryBatches(
   text: JsonLinesInput,
 ): AsyncGenerator<KeyEntry[], void, undefined> {
-  const { name } = text
+  const { name, dump } = text
   for await (const { lines, line: firstLine } of readLines(text)) {
     let entries: KeyEntry[] = []
     for (const [index, lineText] of lines.entries()) {
       if (lineText.trim() === '') continue
       const line = firstLine + index
-      const row = parseJsonLine(lineText, { name, line })
+      const fields = parseJsonLine(lineText, { name, line })
+      const row = dump?.isBase64 ? renameEncodedFields(fields, dump) : fields
       const lineError = (reason: string) => new InputError(`${name}, line ${line}: ${reason}`)
       // Only an escape can produce a surrogate, and few lines have one.
       if (lineText.includes('\\u') && [row.key, row.value].some(hasUnpairedSurrogate))

@@ -3,9 +3,12 @@
 import {
   type DocumentNode,
   decodeBase64,
+  type ImportEntry,
   type ListNode,
+  type MappingNode,
   type MistakeListener,
   notAMappingMessage,
+  toJson,
   WrittenProblem,
 } from '../../documents/document.js'
 import { invalidLeaseMessage, parseLeaseField } from '../export/lease-field.js'
@@ -32,7 +35,9 @@ const damagedOutputPattern = /^\s*\{\s*"header"\s*:\s*\{\s*("cluster_id"|[^{}]*\
 export function parseGetOutput(text: string, onMistake?: MistakeListener): KeyEntry[] | undefined {
   const response = parseResponse(text)
   if (response === undefined) return undefined
-  const { header, kvs = [], more } = response
+  const { header, more } = response
+  // For an empty range, `jq '{kvs}'` prints null.
+  const kvs = response.kvs ?? []
   const isFromEtcd = isObject(header) && 'cluster_id' in header && 'member_id' in header
   const isRange = Object.keys(response).every((name) => rangeResponseFields.includes(name))
   if (!isRange || !Array.isArray(kvs) || !kvs.every(isKeyValue)) {
@@ -42,10 +47,7 @@ export function parseGetOutput(text: string, onMistake?: MistakeListener): KeyEn
       'this etcd response cannot be imported; only the output of `get -w json` can',
     )
   }
-  if (!isObject(header)) return undefined
-  const hasRevision = 'cluster_id' in header || 'revision' in header
-  const isEmptyList = 'kvs' in response && Object.keys(header).length === 0
-  if (!hasRevision && !isEmptyList && kvs.length === 0) return undefined
+  if (!isRangeResponse(response, kvs)) return undefined
   if (more === true)
     onMistake?.(
       new WrittenProblem(
@@ -60,6 +62,46 @@ export function parseGetOutput(text: string, onMistake?: MistakeListener): KeyEn
     return { key: decodeField(kv.key), value: decodeField(kv.value), lease, line: 1 }
   })
 }
+
+/** Tells a response from settings whose fields have the same names. */
+function isRangeResponse(response: JsonObject, kvs: readonly JsonObject[]): boolean {
+  const { header } = response
+  if (!isObject(header)) {
+    if (kvs.length === 0) return response.kvs === null && !header && !response.count
+    return kvs.some((kv) => hasRevisionFields(Object.keys(kv)))
+  }
+  const isEmptyList = 'kvs' in response && Object.keys(header).length === 0
+  return 'cluster_id' in header || 'revision' in header || isEmptyList || kvs.length > 0
+}
+
+export const hasRevisionFields = (names: readonly string[]): boolean =>
+  names.includes('mod_revision') || names.includes('create_revision')
+
+const isDumpItem = (node: DocumentNode): boolean =>
+  node.kind === 'names' && node.values.has('key') && hasRevisionFields([...node.values.keys()])
+
+/**
+ * Like `parseGetOutput`, for output that a script has converted to YAML, or given further fields.
+ * @throws WrittenProblem
+ */
+export function parseGetDocument(
+  root: MappingNode,
+  onMistake?: MistakeListener,
+): KeyEntry[] | undefined {
+  if (isDumpItem(root)) {
+    const problem = 'this is one item of `get -w json`; write it on one line, as `jq -c` does'
+    throw new WrittenProblem(root.line, problem)
+  }
+  const kvs = root.values.get('kvs')
+  if (kvs?.kind !== 'list' || !kvs.items.some(isDumpItem)) return undefined
+  const values = new Map([...root.values].filter(([name]) => rangeResponseFields.includes(name)))
+  return parseGetOutput(toJson({ ...root, values }), onMistake)
+}
+
+/** Returns whether settings may be the output of `get` from which a filter has removed all keys. */
+export const mayBeEmptyDump = (entries: readonly ImportEntry[]): boolean =>
+  entries.every(({ key }) => rangeResponseFields.includes(`${key}`)) &&
+  entries.some(({ key, value }) => `${key}` === 'kvs' && /^(\[\]|null)$/.test(`${value}`))
 
 const isKeyValue = (kv: unknown): kv is JsonObject => isObject(kv) && typeof kv.key === 'string'
 

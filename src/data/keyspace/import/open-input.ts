@@ -152,7 +152,7 @@ async function openAnyInput(
     const unused = format === 'jsonl' ? { lists: options.lists } : options
     warnOfUnusedOptions(`${name} is a list of keys in JSON Lines`, unused, findings)
     const isAlsoSettings = source.keyCount === 1 && formatOfFileName(name) === 'json'
-    if (isAlsoSettings && format === undefined)
+    if (isAlsoSettings && format === undefined && !source.isRewritten)
       findings.warn(
         `${name} is read as JSON Lines, so its fields "key" and "value" describe a single key; ` +
           'to make each field a key of its own, pass --format json',
@@ -188,7 +188,7 @@ async function parseInMemory(
   const { file, toPrefix, settingsPrefix, separator, format, lists } = options
   const locate = (line: number, message: string): string => `${file}, line ${line}: ${message}`
   const { parseEntries } = await import('./entries.js')
-  const { entries, origin, topNames, emptyNames, possibleFields } = await parseEntries(text, {
+  const parsed = await parseEntries(text, {
     file,
     separator: `${separator}`,
     format,
@@ -196,6 +196,7 @@ async function parseInMemory(
     onMistake: ({ line, message }, fallback) =>
       findings.reportMistake(locate(line, message), fallback),
   })
+  const { entries, origin, topNames, emptyNames, possibleFields, isRewritten } = parsed
   const prefix = toPrefix ?? (origin === 'settings' ? settingsPrefix : undefined) ?? noPrefix
   const directory = destinationDirectory(prefix, separator)
   const toKey = ({ name }: WrittenName): Buffer => keyBelow(directory, Buffer.from(name))
@@ -227,7 +228,7 @@ async function parseInMemory(
   }))
   const repeatedPrefixes = origin === 'settings' ? findRepeatedPrefix(relocated, directory) : []
   return {
-    source: createEntrySource(file, relocated, directory),
+    source: { ...createEntrySource(file, relocated, directory), isRewritten },
     kind: origin === 'settings' ? 'settings' : 'keyList',
     untouchedKeys: emptyNames.map(toKey),
     ambiguousKeys: [...mistypedFields, ...repeatedPrefixes],

@@ -1,0 +1,59 @@
+// This module decides whether JSON Lines are the items of `get -w json`, as `jq -c '.kvs[]'` prints
+// them. Those are base64, unless the script has decoded them. Text such as `/app` is valid base64
+// too, so one decision covers the whole file.
+import { isUtf8 } from 'node:buffer'
+import { type RowFields, readJsonRows } from '../export/export-file.js'
+import { startOfText, type TextInput } from '../export/text-lines.js'
+import { hasRevisionFields } from './key-lists.js'
+
+export interface DumpRows {
+  /** Whether the fields `key` and `value` must be decoded. */
+  readonly isBase64: boolean
+  /** A warning, if they are read as text although they may be base64. */
+  readonly doubt: string | undefined
+  readonly hasValues: boolean
+}
+
+/** Returns undefined if the first row has none of etcd's revision fields. */
+export async function examineDumpRows(text: TextInput): Promise<DumpRows | undefined> {
+  const keys = new FieldTally()
+  const values = new FieldTally()
+  for await (const { rows } of readJsonRows(text, startOfText)) {
+    for (const { fields } of rows) {
+      if (keys.count === 0 && !hasRevisionFields(Object.keys(fields))) return undefined
+      keys.add(fields.key)
+      if (fields.value) values.add(fields.value)
+    }
+  }
+  const isAllBase64 = keys.isAllBase64 && values.isAllBase64
+  const isBase64 = isAllBase64 && keys.printableCount === keys.count
+  const hasValues = values.count > 0
+  const hasEncodedValues = hasValues && values.printableCount === values.count
+  const isInDoubt = !isBase64 && (isAllBase64 || keys.printableCount > 0 || hasEncodedValues)
+  const doubt =
+    `${text.name} has keys or values that may be base64, but all are imported as they are ` +
+    'written; to decode them, name their fields keyBase64 and valueBase64'
+  return { isBase64, hasValues, doubt: isInDoubt ? doubt : undefined }
+}
+
+/** Returns the row with the field names of `get -w jsonl`. etcd omits an empty value. */
+export function renameEncodedFields(
+  { key, value, ...others }: RowFields,
+  { hasValues }: DumpRows,
+): RowFields {
+  return { ...others, keyBase64: key, ...(hasValues && { valueBase64: value ?? '' }) }
+}
+
+class FieldTally {
+  count = 0
+  isAllBase64 = true
+  /** The number of fields that are the base64 of printable text. */
+  printableCount = 0
+
+  add(field: unknown): void {
+    this.count++
+    const bytes = Buffer.from(typeof field === 'string' ? field : '', 'base64')
+    if (bytes.toString('base64') !== field) this.isAllBase64 = false
+    else if (isUtf8(bytes) && !/[^\P{Cc}\t\r\n]/u.test(`${bytes}`)) this.printableCount++
+  }
+}

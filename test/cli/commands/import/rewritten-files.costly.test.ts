@@ -1,0 +1,137 @@
+// Tests `import` of exports and of `get -w json` that a program such as jq or yq has saved again.
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import * as yaml from 'yaml'
+import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { run } from '../../framework/run.js'
+
+const original = { '/app/a': '1', '/app/empty': '', '/app/名前': '{"keys": [1], "end": 1}\n' }
+
+let server: EmbeddedServer
+const saved: Record<string, object[]> = {}
+
+const tsctl = (line: string, stdin = '') =>
+  run(line.split(' '), { connection: 'real', env: { ETCDCTL_ENDPOINTS: server.endpoint }, stdin })
+const output = async (line: string) => `${(await tsctl(line)).stdout}`
+const parseLines = (text: string) =>
+  text
+    .split('\n')
+    .filter(Boolean)
+    .map((it) => JSON.parse(it))
+const toLines = (items: object[]) => items.map((it) => `${JSON.stringify(it)}\n`).join('')
+
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+  await tsctl('import -', toLines(Object.entries(original).map(([key, value]) => ({ key, value }))))
+  saved.jsonl = parseLines(await output('export /app'))
+  saved.yaml = [yaml.parse(await output('export /app --format yaml'))]
+  saved.nested = [yaml.parse(await output('export /app --nested'))]
+  saved.get = parseLines(await output('get /app/ --prefix -w json'))
+  saved.items = saved.get[0].kvs
+})
+afterAll(() => server[Symbol.asyncDispose]())
+
+async function importText(text: string, flags = '') {
+  await tsctl('del ! --from-key')
+  const { code, stderr } = await tsctl(`import - --strict=all${flags}`, text)
+  const rows = parseLines(await output('get ! --from-key -w jsonl'))
+  return { code, stderr, keys: Object.fromEntries(rows.map(({ key, value }) => [key, value])) }
+}
+
+const imported = (keys: object = original) => ({ code: 0, stderr: '', keys })
+const refused = (cause: RegExp) => ({ code: 1, stderr: expect.stringMatching(cause), keys: {} })
+
+const orders = {
+  unchanged: (entries) => entries,
+  sorted: (entries) => entries.sort(),
+  descending: (entries) => entries.sort().reverse(),
+}
+const reorder = (documents: object[], order: string): object[] =>
+  JSON.parse(JSON.stringify(documents), (_, it) =>
+    it?.constructor === Object ? Object.fromEntries(orders[order](Object.entries(it))) : it,
+  )
+
+const layouts = {
+  compact: toLines,
+  indented: (items) => items.map((it) => `${JSON.stringify(it, null, 2)}\n`).join(''),
+  'in YAML': ([document]) => yaml.stringify(document),
+  'in YAML with a BOM and CRLF': ([it]) => `\ufeff${yaml.stringify(it)}`.replaceAll('\n', '\r\n'),
+}
+
+describe.each(Object.keys(orders))('with %s fields', (order) => {
+  test.each(Object.keys(layouts))('one document, %s', async (layout) => {
+    const read = (it: object[], flags = '') =>
+      importText(layouts[layout](reorder(it, order)), flags)
+    const [{ keys, end }] = saved.yaml
+    const [{ kvs, count }] = saved.get
+    for (const documents of [saved.yaml, saved.get, [{ kvs }], [{ at: 'noon', kvs, count }]])
+      expect(await read(documents)).toEqual(imported())
+    expect(await read(saved.nested, ' --to-prefix /app')).toEqual(imported())
+    expect(await read([{ keys, end }])).toEqual(refused(/header of that export is missing/))
+    const shortened = await read([{ ...saved.yaml[0], keys: keys.slice(1) }])
+    expect(shortened).toEqual(refused(/is not complete: it has 2 keys instead of 3/))
+  })
+
+  test('one document for each key', async () => {
+    const lines = reorder(saved.jsonl, order)
+    const items = reorder(saved.items, order)
+    for (const text of [toLines(lines), toLines(items), JSON.stringify(lines)])
+      expect(await importText(text)).toEqual(imported())
+    for (const documents of [lines, lines.slice(1), items, items.slice(0, 1)])
+      expect(await importText(layouts.indented(documents))).toEqual(refused(/as `jq -c` does/))
+    expect(await importText(toLines(lines.slice(1)))).toEqual(refused(/header line .* is missing/))
+    expect(await importText(toLines(lines.toReversed()))).toEqual(refused(/lines were reordered/))
+  })
+})
+
+test('an export as variables does not depend on the order of its lines', async () => {
+  await importText('A=1\nB=2\n', ' --to-prefix /app')
+  const lines = (await output('export /app --format env')).split('\n').reverse().join('\n')
+  expect(await importText(lines, ' --to-prefix /app')).toEqual(
+    imported({ '/app/A': '1', '/app/B': '2' }),
+  )
+})
+
+test.each([
+  ['decoded', { '/app/mode': 'live', '/app': 'true' }, false],
+  ['decoded, but valid base64', { '/app': 'live' }, true],
+  ['decoded only in their keys', { '/app/mode': 'bGl2ZQ==' }, true],
+  ['decoded only in their values', { L2FwcC9tb2Rl: 'on' }, true],
+])('items that are %s are read as they are', async (_, keys, warns) => {
+  const items = Object.entries(keys).map(([key, value]) => ({ key, value, mod_revision: 2 }))
+  const stderr = warns ? expect.stringContaining('may be base64') : ''
+  expect(await importText(toLines(items))).toEqual({ code: 0, stderr, keys })
+})
+
+test('items without any value do not empty their keys', async () => {
+  const items = saved.items.map(({ value: _, ...item }) => item)
+  expect(await importText(toLines(items))).toEqual(refused(/--keys-only/))
+})
+
+test('the warnings about a rewritten file do not fail strict mode', async () => {
+  const warned = { ...imported(), stderr: expect.stringMatching(/^Warning: /) }
+  expect(await importText(toLines([{ kvs: saved.items, more: true }]))).toEqual(warned)
+  const sorted = yaml.stringify(reorder(saved.yaml, 'sorted')[0])
+  expect(await importText(sorted, ' --format yaml')).toEqual(warned)
+})
+
+test.each(['{"kvs":null}', '{"kvs":[]}', '{"count":3,"kvs":[]}', 'kvs: null'])(
+  '--prune refuses %s',
+  async (text) => {
+    await tsctl('put /app/a 1')
+    const { code, stderr } = await tsctl('import - --to-prefix /app --prune --yes', text)
+    expect([code, stderr]).toEqual([1, expect.stringMatching(/(no|any) keys/)])
+    expect(await output('get /app/a')).toBe('/app/a\n1\n')
+  },
+)
+
+test.each([
+  { kvs: [{ key: 'YQ==', value: 'MQ==' }] },
+  { kvs: null, port: 1 },
+  { count: 1, keys: [{ key: 'a', value: '1' }] },
+  { start: 0, end: 1, keys: [{ key: 'a', value: '1' }] },
+  { keys: ['a'], end: 1 },
+])('%j holds ordinary settings', async (settings) => {
+  const keys = Object.entries(settings).map(([name, value]) => [name, JSON.stringify(value)])
+  for (const text of [JSON.stringify(settings), yaml.stringify(settings)])
+    expect(await importText(text)).toEqual(imported(Object.fromEntries(keys)))
+})
