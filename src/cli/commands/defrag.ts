@@ -128,8 +128,9 @@ const explainActiveAlarm =
 /** Returns the threshold of --min-free, which depends on the outcome. */
 async function compactIfRequested(
   ctx: CommandContext,
-  { compact, minFree, ...flags }: DefragOptions,
+  flags: DefragOptions,
 ): Promise<Threshold | undefined> {
+  const { compact, minFree } = flags
   const isAfterCompaction =
     compact !== undefined &&
     (await (await import('./defrag/compact.js')).compactMembers(ctx, compact, flags))

@@ -2,7 +2,13 @@
 // alone, because a defragmentation does not repair data.
 
 import type { MemberView } from '../../../health/cluster-view.js'
-import { hasReachedQuota, spaceOf } from '../../../health/database-space.js'
+import {
+  hasFreeSpace,
+  hasReachedQuota,
+  type MemberQuotas,
+  spaceOf,
+  spacesOf,
+} from '../../../health/database-space.js'
 import { memberLabel } from '../../../health/member-status.js'
 import { AlarmType } from '../../../protocol/etcd/gen/rpc_alarm_type.js'
 import { AlarmRequest_AlarmAction as Action } from '../../../protocol/etcd/gen/rpc_maintenance.js'
@@ -11,6 +17,7 @@ import { surveyMembers } from '../../framework/cluster/member-survey.js'
 import { memberTimeoutMs } from '../../framework/cluster/member-timeout.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { escapeControlCharacters } from '../../output/text/display-text.js'
+import { humanSize } from '../../output/text/numbers.js'
 import { disarmAlarms } from '../alarm/disarm.js'
 import { statusTimeout } from './timeouts.js'
 
@@ -21,7 +28,8 @@ export async function disarmNoSpace(
   const views = await surveyMembers(ctx, statusTimeout(ctx))
   const failed = views.filter((view) => view.result === undefined && !isSkipped(view))
   if (failed.length > 0) throw refusal(`the status of ${namesOf(failed)} cannot be read`)
-  await requireBelowQuota(ctx, views)
+  const quotas = await readQuotas(ctx, views, memberTimeoutMs(ctx, statusTimeout(ctx)))
+  requireBelowQuota(views, quotas)
   const budget = ctx.startCommandTimeout()
   const { maintenance } = await ctx.connect()
   const { alarms } = await maintenance.alarm({ action: Action.GET }, budget())
@@ -31,6 +39,7 @@ export async function disarmNoSpace(
   if (noSpace.length === 0) return
   await disarmAlarms(maintenance, noSpace, budget)
   await ctx.write('Disarmed the alarm NOSPACE\n')
+  warnIfNearlyFull(ctx, views, quotas)
   const skipped = views.filter(isSkipped)
   if (skipped.length === 0) return
   ctx.warning(
@@ -39,8 +48,23 @@ export async function disarmNoSpace(
   )
 }
 
-async function requireBelowQuota(ctx: CommandContext, views: readonly MemberView[]): Promise<void> {
-  const quotas = await readQuotas(ctx, views, memberTimeoutMs(ctx, statusTimeout(ctx)))
+/** etcd raises the alarm when a request does not fit, so a full file is still below its quota. */
+function warnIfNearlyFull(
+  ctx: CommandContext,
+  views: readonly MemberView[],
+  quotas: MemberQuotas,
+): void {
+  const [space] = spacesOf(views, quotas)
+  if (!space?.quotaBytes || space.quotaBytes < 0 || hasFreeSpace(space)) return
+  const sizes = `${humanSize(space.sizeBytes)} of its quota of ${humanSize(space.quotaBytes)}`
+  ctx.warning(
+    `the database still takes ${sizes}, so the next writes can raise the alarm again; ` +
+      'delete keys and repeat this command with --compact 0, ' +
+      'or restart the members with a larger --quota-backend-bytes',
+  )
+}
+
+function requireBelowQuota(views: readonly MemberView[], quotas: MemberQuotas): void {
   const full = views.filter(
     ({ result }) => result && hasReachedQuota(spaceOf(result.status, quotas)),
   )

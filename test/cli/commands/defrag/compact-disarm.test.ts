@@ -46,6 +46,9 @@ async function runDefrag(
     learner = '',
     version = '3.7.0',
     mayCompact = true,
+    quota = '10000',
+    /** The number of requests after which a member reports the space that a compaction freed. */
+    staleFor = Number.POSITIVE_INFINITY,
   } = {},
 ) {
   const events: string[] = []
@@ -73,8 +76,9 @@ async function runDefrag(
         if (ID === down) throw new Error('it is gone')
         const sizes = {
           dbSize: '999',
-          dbSizeInUse: '999',
-          dbSizeQuota: ID === full ? '999' : '1000',
+          dbSizeInUse:
+            events.filter((it) => it.endsWith(`at ${ID}`)).length > staleFor ? '9' : '999',
+          dbSizeQuota: ID === full ? '999' : quota,
         }
         return StatusResponse.fromPartial({
           header: { member_id: ID },
@@ -147,6 +151,21 @@ describe.each(['--rolling=false', '--rolling'])('%s', (mode) => {
     })
     expect([eventsOf('defragment'), eventsOf('disarm')]).toEqual([expected, disarmings])
   })
+})
+
+test.each([
+  ['--cluster=false', ['defragment 1']],
+  ['--rolling', defragmentations],
+])('--min-free with %s waits for the commits that free the pages', async (mode, expected) => {
+  const { eventsOf } = await runDefrag(`${mode} --compact 0 --min-free 40%`, { staleFor: 3 })
+  expect(eventsOf('defragment')).toEqual(expected)
+})
+
+test('--disarm warns of a database that is still nearly full, also in strict mode', async () => {
+  const { code, eventsOf, stderr } = await runDefrag('--disarm --strict=all', { quota: '1100' })
+  expect([code, eventsOf('disarm')]).toEqual([0, disarmings])
+  expect(stderr).toMatch(/raise the alarm again; delete keys .* --quota-backend-bytes/)
+  expect((await runDefrag('--disarm')).stderr).not.toContain('again')
 })
 
 test('--rolling compacts nothing if a member is down', async () => {
