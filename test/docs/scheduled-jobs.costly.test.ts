@@ -177,12 +177,15 @@ describe('on a machine', needsLinux, () => {
 
   test('the CronJob', async () => {
     const { spec } = parse(blocksOf('kubernetes', 'Save a daily snapshot', 'yaml')(0))
-    const { activeDeadlineSeconds, backoffLimit, template } = spec.jobTemplate.spec
+    const { activeDeadlineSeconds, backoffLimit, podFailurePolicy, template } =
+      spec.jobTemplate.spec
     const [{ command = ['tsctl'], args, env }] = template.spec.containers
     const script = [...command, ...args].join(' ')
     // The deadline also ends a Pod that never starts, and must leave time for every attempt.
     const attemptSeconds = 60 * Number(/--command-timeout=(\d+)m/.exec(script)?.[1])
     expect(activeDeadlineSeconds).toBeGreaterThan((backoffLimit + 1) * attemptSeconds)
+    const onExitCodes = { operator: 'In', values: expect.arrayContaining([7]) }
+    expect(podFailurePolicy.rules).toEqual([{ action: 'FailJob', onExitCodes }])
     expect(template.spec.restartPolicy).toBe('Never')
     await using host = await startJobHost()
     const variables: { name: string; value: string }[] = env
@@ -191,6 +194,8 @@ describe('on a machine', needsLinux, () => {
       env: Object.fromEntries(variables.map(({ name, value }) => [name, value])),
     }
     await expectBackupToSurvive(host, job, readSavedFile)
+    const listing = blocksOf('backup', 'Save a snapshot every night')(1)
+    expect(await host.succeed({ script: listing })).toMatch(/etcd-.*-r2\.db/)
   })
 })
 
@@ -223,6 +228,28 @@ function testBucketJobs(): void {
     expect(output).toContain('Removed s3://backups/nightly/etcd-')
     const script = `tsctl --context prod get /app/name --from ${/saved at (.*)/.exec(output)?.[1]}`
     await expectBackupToSurvive(host, job, { script, env })
+  })
+
+  test('a restore after three nights needs only the prefix', async () => {
+    await using host = await startHost()
+    // Every host has the same cluster ID, so this test needs a prefix of its own.
+    const block = (index: number) => save(index).replace('/nightly', '/nightly/three')
+    for (const change of ['put /app/name first', 'put /app/name second', 'del /app/name']) {
+      await host.succeed({ script: `tsctl --context prod ${change}` })
+      await host.succeed(parseCrontab(crontab + block(2)))
+    }
+    await host.stopCluster()
+    const listed = (await host.succeed({ script: block(3), env })).match(/s3:\S+/g) ?? []
+    expect(listed).toHaveLength(3)
+    await host.succeed({ script: block(4), env: { ...env, snapshot: listed[1] } })
+    const read = { script: 'tsctl get /app/name --from new.etcd && rm -r new.etcd' }
+    expect(await host.succeed(read)).toBe('/app/name\nsecond\n')
+
+    const snapshot = 's3://backups/nightly/three'
+    const { code, output } = await host.run({ script: block(4), env: { ...env, snapshot } })
+    expect([code, output]).toEqual([1, expect.stringContaining(listed.join('\n  '))])
+    await host.succeed({ script: /: (tsctl .*)/.exec(output)?.[1] ?? 'false', env })
+    expect(await host.succeed(read)).toBe('')
   })
 
   test('the checks of the service', async () => {

@@ -35,6 +35,14 @@ export function parseSnapshotName(name: string): RotatedFile | undefined {
   return clusterId && revision ? { name, clusterId, revision: BigInt(revision) } : undefined
 }
 
+/** Sorts the files of any clusters by the time in their names, the oldest first. */
+export function sortByTime(files: readonly RotatedFile[]): RotatedFile[] {
+  const timeOf = ({ name }: RotatedFile): string => name.split('-')[2] ?? ''
+  return files.toSorted(
+    (a, b) => timeOf(a).localeCompare(timeOf(b)) || Number(a.revision - b.revision),
+  )
+}
+
 export interface RotationPlan {
   /** The files to remove, the oldest first. */
   readonly expired: readonly string[]

@@ -3,6 +3,7 @@
 
 import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
 import { type EndpointView, queryEndpoint } from '../../../connection/diagnosis/endpoint-query.js'
+import { isKineHeader } from '../../../connection/kine/known-server.js'
 import { detectMixedClusters } from '../../../health/cluster-view.js'
 import { alarmsIn } from '../../../health/member-status.js'
 import { errorMessage } from '../../../platform/error-message.js'
@@ -31,6 +32,7 @@ export async function chooseHealthyEndpoint(
     .filter((view) => findProblem(view) === undefined)
     .sort((one, other) => appliedIndex(other) - appliedIndex(one))
   if (chosen === undefined) {
+    for (const { result } of views) refuseKine(result?.status)
     const problems = views.map(describeProblem).join('; ')
     const flagAdvice = isRotating ? ' and omit --keep' : ''
     const advice = `to use a member anyway, pass only its endpoint${flagAdvice}`
@@ -57,6 +59,13 @@ function describeProblem(view: EndpointView): string {
 function findProblem({ result, error }: EndpointView): string | undefined {
   if (result === undefined) return errorMessage(error)
   return result.isServing === false ? 'it serves no reads' : findStatusProblem(result.status)
+}
+
+/** kine reports no leader, but that is not why it sends no snapshot. */
+export function refuseKine(status: StatusResponse | undefined): void {
+  if (!isKineHeader(status?.header)) return
+  const advice = 'back up its SQL database, or save the keys with `export`'
+  throw new CommandError(`the server is kine, which has no snapshots; ${advice}`, notSaved)
 }
 
 export function findStatusProblem(status: StatusResponse): string | undefined {

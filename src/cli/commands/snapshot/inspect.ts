@@ -9,6 +9,7 @@ import { findDigestProblem } from '../../../data/snapshot/file/digest.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { withSpinner } from '../../framework/terminal/progress-line.js'
+import { findRotatedSnapshots } from './keep/find-snapshots.js'
 
 export const printStatuses = (ctx: CommandContext, paths: readonly string[]): Promise<void> =>
   inspectFiles(ctx, paths, {
@@ -21,7 +22,7 @@ export const printStatuses = (ctx: CommandContext, paths: readonly string[]): Pr
       )
       return { row: { file, status }, problem }
     },
-    print: (rows) => ctx.print({ kind: 'snapshotStatus', rows, withFile: paths.length > 1 }),
+    print: (rows, layout) => ctx.print({ kind: 'snapshotStatus', rows, ...layout }),
   })
 
 export const printVerifications = (ctx: CommandContext, paths: readonly string[]): Promise<void> =>
@@ -33,20 +34,26 @@ export const printVerifications = (ctx: CommandContext, paths: readonly string[]
       const problem = `snapshot file verification failed. ${report.findingCount} problems found.`
       return { row: { file, report }, problem: report.findingCount > 0 ? problem : undefined }
     },
-    print: (rows) => ctx.print({ kind: 'snapshotVerify', rows, withFile: paths.length > 1 }),
+    print: (rows, layout) => ctx.print({ kind: 'snapshotVerify', rows, ...layout }),
   })
 
 interface Inspection<Row> {
   /** Throws if the file is too damaged to have a row. */
   read(file: string): Promise<{ row: Row; problem: string | undefined }>
-  print(rows: readonly Row[]): Promise<void>
+  print(rows: readonly Row[], layout: { withFile: boolean }): Promise<void>
 }
 
 async function inspectFiles<Row>(
   ctx: CommandContext,
-  paths: readonly string[],
+  locations: readonly string[],
   { read, print }: Inspection<Row>,
 ): Promise<void> {
+  const paths: string[] = []
+  for (const location of locations) {
+    const rotated = await findRotatedSnapshots(ctx, location)
+    paths.push(...(rotated.length > 0 ? rotated : [location]))
+  }
+  const isOneFile = paths.length === 1 && paths[0] === locations[0]
   const rows: Row[] = []
   const failures: { file: string; problem: string }[] = []
   for (const file of paths) {
@@ -55,13 +62,13 @@ async function inspectFiles<Row>(
       rows.push(row)
       if (problem !== undefined) failures.push({ file, problem })
     } catch (error) {
-      if (paths.length === 1) throw error
+      if (isOneFile) throw error
       failures.push({ file, problem: errorMessage(error) })
     }
   }
-  if (rows.length > 0) await print(rows)
+  if (rows.length > 0) await print(rows, { withFile: !isOneFile })
   if (failures[0] === undefined) return
-  if (paths.length === 1) throw new CommandError(failures[0].problem)
+  if (isOneFile) throw new CommandError(failures[0].problem)
   for (const { file, problem } of failures) {
     ctx.warning(problem.split(/:? /).includes(file) ? problem : `${file}: ${problem}`)
   }

@@ -41,7 +41,7 @@ import { withSpinner } from '../../framework/terminal/progress-line.js'
 import { yesFlag } from './confirm-users.js'
 import type { RestoreReport } from './restore-backup.js'
 
-interface RestoreCommandOptions {
+interface RestoreCommandOptions extends Pick<CommandLine, 'argv'> {
   file: string
   restore: RestoreOptions
   /** Whether the start revision is still to be read from the clock. */
@@ -109,7 +109,8 @@ const declareFlags = (command: ArgsDeclaration) =>
 export const restoreCommand = defineCommand({
   declareArgs: declareFlags,
   options: parseRestoreOptions,
-  async run(ctx, { file, restore: given, startsAtClock, replaces, yes }) {
+  async run(ctx, { file, restore: given, startsAtClock, replaces, yes, argv }) {
+    await (await import('./keep/find-snapshots.js')).refuseRotatedFolder(ctx, file, argv)
     const restore = startsAtClock ? withClockRevision(given, ctx.clock.wall()) : given
     // Catch Ctrl-C, so that the partly restored directory is removed before the command exits.
     ctx.catchInterrupts()
@@ -128,7 +129,7 @@ export const restoreCommand = defineCommand({
 function parseRestoreOptions(
   flags: FlagsOf<typeof declareFlags>,
   args: readonly string[],
-  { values }: CommandLine,
+  { values, argv }: CommandLine,
 ): RestoreCommandOptions {
   const file = requireOneArg(args, 'snapshot restore requires exactly one argument')
   // etcdutl reads an empty directory as NAME.etcd, but never replaces what is there.
@@ -158,6 +159,7 @@ function parseRestoreOptions(
     startsAtClock: flags.startRevision === 'clock',
     replaces: flags.replace,
     yes: flags.yes,
+    argv,
   }
 }
 

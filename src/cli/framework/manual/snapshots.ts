@@ -99,7 +99,8 @@ and exits with code 7.
 
 # snapshot status
 Prints the hash, revision, key count and size of a snapshot file, and checks its digest.
-Under the name tsctl, it takes several files, and then has the column \`file\`.
+Under the name tsctl, it takes several files, or a folder or prefix of \`snapshot save --keep\`, and
+then has the column \`file\`.
 - inspect a snapshot
 < tsctl put a 1
 < tsctl snapshot save backup.db

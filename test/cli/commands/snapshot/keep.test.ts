@@ -157,12 +157,37 @@ test('refuses a second run while the first one downloads', async () => {
   expect(await readdir(dir)).toEqual([newName])
 })
 
-test('exits with 1 if an old file cannot be removed', async () => {
+test('exits with 1 if an old file cannot be removed, after removing the others', async () => {
+  await writeFile(path.join(dir, oldName.replace('r5', 'r6')), '')
   const remove = (file: string) =>
     file.endsWith(oldName) ? Promise.reject(new Error('denied')) : systemFiles.remove(file)
   const result = await save({}, { files: { ...systemFiles, remove } })
   expect(result.code).toBe(1)
   expect(lastLine(result)).toContain(`was saved, but ${oldName} could not be removed`)
+  expect((await readdir(dir)).sort()).toEqual([newName, oldName])
+})
+
+test.each(['a:1', 'a:1,b:1'])('names kine at %s as the cause', (endpoints) => {
+  const kine = member({ header: {}, leader: '0' })
+  return expectNothingSaved(save(kine, { env: { ETCDCTL_ENDPOINTS: endpoints } }), 'is kine')
+})
+
+test('`status` lists the folder by time, and `restore` only names its files', async () => {
+  const files = ['etcd-ff-20190101T000000Z-r70.db', oldName].map((name) => path.join(dir, name))
+  for (const file of [...files, path.join(dir, 'other.db')]) await writeFile(file, content)
+  const status = ['snapshot', 'status', dir]
+  expect(await run(status)).toEqual(await run(['snapshot', 'status', ...files]))
+  for (const program of ['etcdctl', 'etcdutl'])
+    expect((await run(status, { program })).code).toBe(1)
+
+  const { code, stderr } = await run(['snapshot', 'restore', dir, `--data-dir=${dir}/new`])
+  expect([code, stderr]).toEqual([1, expect.stringContaining(files.join('\n  '))])
+  expect(await readdir(dir)).not.toContain('new')
+
+  await rm(files[0])
+  expect(`${(await run(status)).stdout}`).toContain(files[1])
+  await rm(files[1])
+  expect((await run(status)).code).toBe(1)
 })
 
 test('a denied read names the role root, and no permission for a key', async () => {

@@ -10,7 +10,7 @@ import { cancelableFiles } from '../../../../platform/files/cancelable-files.js'
 import type { FileHandle } from '../../../../platform/files/files.js'
 import { type CommandContext, CommandError } from '../../../framework/command.js'
 import { rethrowAsNotSaved } from '../save-error.js'
-import { type FolderDeps, openSnapshotFolder } from './folder.js'
+import { type FolderDeps, openSnapshotFolder, type SnapshotFolder } from './folder.js'
 
 export type RotationDeps = FolderDeps & Pick<CommandContext, 'signal' | 'write'>
 
@@ -36,13 +36,27 @@ export async function saveAndRotate(deps: RotationDeps, options: RotationOptions
       code: 'conditionNotMet',
     })
   }
-  for (const expired of plan.expired) {
-    await folder.remove(expired).catch((cause: unknown) => {
-      const problem = `the snapshot was saved, but ${expired} could not be removed`
-      throw new CommandError(`${problem}: ${errorMessage(cause)}`, { cause })
-    })
-    await deps.write(`Removed ${folder.pathOf(expired)}\n`)
+  await removeExpired(deps, folder, plan.expired)
+}
+
+/** One file that cannot be removed, as under a legal hold, must not let the folder grow. */
+async function removeExpired(
+  deps: RotationDeps,
+  folder: SnapshotFolder,
+  names: readonly string[],
+): Promise<void> {
+  const failures = new Map<string, unknown>()
+  for (const name of names) {
+    await folder.remove(name).then(
+      () => deps.write(`Removed ${folder.pathOf(name)}\n`),
+      (error: unknown) => failures.set(name, error),
+    )
   }
+  if (failures.size === 0) return
+  const [cause] = failures.values()
+  const remaining = [...failures.keys()].join(', ')
+  const problem = `the snapshot was saved, but ${remaining} could not be removed`
+  throw new CommandError(`${problem}: ${errorMessage(cause)}`, { cause })
 }
 
 async function save(deps: RotationDeps, { location, keep, openSender }: RotationOptions) {

@@ -10,7 +10,7 @@ import { hexId } from '../../../../protocol/etcd/ids.js'
 import { isEtcdError } from '../../../../protocol/etcd/rpc-errors.js'
 import type { CommandContext } from '../../../framework/command.js'
 import { withSpinner } from '../../../framework/terminal/progress-line.js'
-import { chooseHealthyEndpoint, findStatusProblem } from '../choose-endpoint.js'
+import { chooseHealthyEndpoint, findStatusProblem, refuseKine } from '../choose-endpoint.js'
 import type { SnapshotSender } from './rotate.js'
 
 export async function openSender(ctx: CommandContext): Promise<SnapshotSender> {
@@ -19,7 +19,9 @@ export async function openSender(ctx: CommandContext): Promise<SnapshotSender> {
       ? { endpoints: [await chooseHealthyEndpoint(ctx, { isRotating: true })] }
       : undefined,
   )
-  const problem = findStatusProblem(await connection.maintenance.status(ctx.commandTimeout()))
+  const status = await connection.maintenance.status(ctx.commandTimeout())
+  refuseKine(status)
+  const problem = findStatusProblem(status)
   if (problem !== undefined) {
     throw new SnapshotError(`the member is not healthy (${problem}); to use it anyway, omit --keep`)
   }
