@@ -157,15 +157,9 @@ const databaseFailures: Failure[] = [
 const dataFailures: Failure[] = [
   ...databaseFailures,
   ['a changed byte in the WAL', /wal is damaged/, ({ wal }) => overwrite(wal, '<15>', '<51>')],
-  ['zeros before the checkpoint', /but the WAL .* ends at/, ({ wal }) => loseRecord(wal, '<5>')],
+  ['zeros before the checkpoint', /entries 6 to 21.*doctor/, ({ wal }) => loseRecord(wal, '<5>')],
   ['zeros after the checkpoint', /the committed entries/, ({ wal }) => loseRecord(wal, '<15>')],
   ['a cut WAL', /but the WAL .* ends at/, ({ wal }) => editFile(wal, (it) => it.subarray(0, 4001))],
-  [
-    'an empty last segment',
-    /damaged at byte 0/,
-    ({ dir }) =>
-      writeFile(`${dir}/member/wal/0000000000000001-0000000000000016.wal`, Buffer.alloc(512)),
-  ],
   ['no WAL', /there is no WAL/, ({ wal }) => rm(wal)],
   ['another --wal-dir', /check --wal-dir/, ({ parent }) => [`--wal-dir=${parent}/wal`]],
   ['a newer storage version', /3\.99/, (it) => store(it, 'meta', 'storageVersion', '3.99.0')],

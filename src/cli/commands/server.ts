@@ -18,6 +18,7 @@ import { resolveServerConfig, type ServerConfig } from '../../server/config.js'
 import { effectiveConfigLogFields } from '../../server/effective-config.js'
 import { createSystemPlatform } from '../../server/platform.js'
 import { startServer } from '../../server/server.js'
+import { CorruptionError } from '../../storage/errors.js'
 import { emptyMeans, textOf } from '../framework/arguments/flag-values.js'
 import {
   type CommandContext,
@@ -177,6 +178,8 @@ async function serve(ctx: CommandContext, options: ServerOptions): Promise<void>
  * command that finds the listening process.
  */
 function describeServerError(error: Error): string {
+  if (error instanceof CorruptionError)
+    return `${error.message}; \`tsctl doctor --from\` with the data directory prints the remedy`
   const { code, address, port } = Object(error.cause ?? error) as NetError
   if (code !== 'EADDRINUSE') return error.message
   const isTcp = port !== undefined && port > 0

@@ -127,6 +127,8 @@ async function planRestart(
     onDamaged: (file) => damagedSnapFiles.push(file),
   })
   const wal = await inspectWal(walDir, snap ?? { index: 0, term: 0 }, options)
+  // Without syncs, a power failure can tear any number of writes, and the user has accepted that.
+  if (!config.unsafeNoFsync) await checkNoCommittedLoss(wal.tail, { wal }, files)
   const forcedLog = config.forceNewCluster ? planForcedCluster(config, wal, snap) : undefined
   const { hardState, entries } = forcedLog ?? wal
   const log = createMemoryLog(hardState, entries, snap)
@@ -141,9 +143,6 @@ async function planRestart(
   // A database written by etcd 3.4 stores no term.
   const consistent = { index, term: log.term(index) ?? term }
   checkPosition(dataDir, consistent, { snap, last: wal.lastIndex })
-  // Without syncs, a power failure can tear any number of writes, and the user has accepted that.
-  if (!config.unsafeNoFsync)
-    await checkNoCommittedLoss(wal.tail, { wal, databaseIndex: index }, files)
   const appliedEntries = wal.entries.filter(({ Index }) => Index <= index)
   reconcileMembers(state.membership, snap, appliedEntries)
 

@@ -1,8 +1,9 @@
 // This module creates a new write-ahead log (WAL), or opens an existing one for appending and
 // repairs a torn write at its end.
 import path from 'node:path'
+import type { FileHandle } from '../../platform/files/files.js'
 import type { Entry, HardState } from '../../protocol/etcd/gen/raft.js'
-import { CorruptionError, DataDirError, toDataDirError } from '../errors.js'
+import { DataDirError, toDataDirError } from '../errors.js'
 import { LogWriter, type Wal } from './log-writer.js'
 import { readWal, type WalContents } from './reader.js'
 import { RecordWriter, type SnapshotPosition, type WalMetadata } from './record.js'
@@ -123,11 +124,6 @@ export async function inspectWal(
 ): Promise<InspectedWal> {
   const contents = await readWal(dir, from, options)
   const tail = await readTail(dir, contents, options.files)
-  // A segment gets its name only after its first records are on disk, so those are never torn.
-  if (tail.start === 0) {
-    const damage = { file: tail.file, offset: 0, found: 'no valid record', expected: 'a checksum' }
-    throw new CorruptionError('wal', damage)
-  }
   await (await options.files.open(tail.file, 'write')).close()
   return { ...contents, tail }
 }
@@ -135,7 +131,7 @@ export async function inspectWal(
 /** Opens the WAL for appending. Any bytes after its last record are copied, and then erased. */
 export async function openWal(dir: string, wal: InspectedWal, options: WalOptions): Promise<Wal> {
   const { files, log, segmentBytes = defaultSegmentBytes } = options
-  const { metadata, hardState: state, segments, lastIndex, end, tail } = wal
+  const { metadata, hardState: state, segments, lastIndex, tail } = wal
   const handle = await files.open(tail.file, 'write')
   try {
     await options.onSegmentOpened?.(tail.file, handle)
@@ -146,7 +142,7 @@ export async function openWal(dir: string, wal: InspectedWal, options: WalOption
       log.warn('repairing WAL: the last write is incomplete', {
         file: tail.file,
         offset: tail.start,
-        found: end.torn ?? 'data after a length of zero',
+        found: wal.end.torn ?? 'data after a length of zero',
         copy,
       })
       // These bytes would look like a damaged record if they were partly overwritten.
@@ -156,9 +152,26 @@ export async function openWal(dir: string, wal: InspectedWal, options: WalOption
       // A killed process may have written its last records without syncing them.
       await handle.sync()
     }
+    const end = tail.start === 0 ? await restoreSegmentStart(handle, wal, options) : wal.end
+    return new LogWriter({ dir, options, metadata, segments, handle, end, lastIndex, state })
   } catch (error) {
     await handle.close()
     throw error
   }
-  return new LogWriter({ dir, options, metadata, segments, handle, end, lastIndex, state })
+}
+
+/** etcd accepts an empty last segment, but no reader can begin there without these records. */
+async function restoreSegmentStart(
+  handle: FileHandle,
+  { metadata, hardState, end, tail }: InspectedWal,
+  { log }: WalOptions,
+): Promise<{ offset: number; crc: number }> {
+  log.warn('the last WAL file has no records, so the last writes may be lost', { file: tail.file })
+  const frames = new RecordWriter(end.crc)
+  frames.addChecksum()
+  frames.addMetadata(metadata)
+  frames.addState(hardState)
+  await handle.write([frames.bytes], 0)
+  await handle.sync()
+  return { offset: frames.length, crc: frames.crc }
 }

@@ -48,7 +48,8 @@ export async function readTail(dir: string, wal: WalContents, files: Files): Pro
 }
 
 /**
- * Checks that the tail hides no synced and committed entry that the database lacks.
+ * Checks that the tail hides no synced and committed entry. A caller that only reads keys needs
+ * none up to `databaseIndex`.
  *
  * A member writes entries and then a hard state, and syncs them before it writes further entries.
  * An entry after a hard state therefore shows that the entries which that state commits were on
@@ -57,7 +58,7 @@ export async function readTail(dir: string, wal: WalContents, files: Files): Pro
  */
 export async function checkNoCommittedLoss(
   { file, start, end }: WalTail,
-  { wal, databaseIndex }: { wal: WalContents; databaseIndex: number },
+  { wal, databaseIndex = 0 }: { wal: WalContents; databaseIndex?: number },
   files: Files,
 ): Promise<void> {
   if (start === end) return

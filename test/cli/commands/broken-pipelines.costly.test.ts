@@ -97,7 +97,7 @@ describe('import of a broken input', () => {
       () => `${lines(fullExport)[1]}\n`,
       /complete|already start with app\//,
     ],
-    ['a sort that mixed the lines', () => lines(fullExport).toSorted().join('\n'), /invalid JSON/],
+    ['a sort that mixed the lines', () => lines(fullExport).toSorted().join('\n'), /reordered/],
     ['two exports in one', () => fullExport + fullExport, /unexpected data after "end"/],
     ['a compressed export', () => gzipSync(fullExport), /is compressed: unpack it first/],
     ['a backup instead of an export', () => readFile(tempPath('other.db')), /not UTF-8/],

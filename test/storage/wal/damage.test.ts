@@ -254,3 +254,19 @@ test('listing the snapshots of a torn log does not repair it', async () => {
   expect(await readWalSnapshots(dir, disk.options)).toEqual([origin])
   expect(await disk.files.list(dir)).toEqual([firstName])
 })
+
+test('an empty last segment gets its first records, so that a reader can begin there', async () => {
+  const disk = await emptyDisk()
+  await replaceFile(disk, firstFile, intact)
+  await replaceFile(disk, `${dir}/0000000000000001-0000000000000008.wal`, Buffer.alloc(0))
+  const { wal } = await reopenWal(dir, origin, disk.options)
+  const snapshot = { index: 8, term: 1 }
+  await wal.save(undefined, [entry(8), entry(9)], true)
+  await wal.saveSnapshot(snapshot)
+  await wal.close()
+  expect((await readWal(dir, origin, disk.options)).entries).toHaveLength(9)
+  expect(await readWal(dir, snapshot, disk.options)).toMatchObject({
+    metadata,
+    entries: [entry(9)],
+  })
+})
