@@ -38,7 +38,7 @@ export function parseGetOutput(text: string, onMistake?: MistakeListener): KeyEn
   const { header, more } = response
   // For an empty range, `jq '{kvs}'` prints null.
   const kvs = response.kvs ?? []
-  const isFromEtcd = isObject(header) && 'cluster_id' in header && 'member_id' in header
+  const isFromEtcd = isObject(header) && isEtcdHeader(Object.keys(header))
   const isRange = Object.keys(response).every((name) => rangeResponseFields.includes(name))
   if (!isRange || !Array.isArray(kvs) || !kvs.every(isKeyValue)) {
     if (!isFromEtcd) return undefined
@@ -74,6 +74,9 @@ function isRangeResponse(response: JsonObject, kvs: readonly JsonObject[]): bool
   return 'cluster_id' in header || 'revision' in header || isEmptyList || kvs.length > 0
 }
 
+const isEtcdHeader = (names: readonly string[]): boolean =>
+  names.includes('cluster_id') && names.includes('member_id')
+
 export const hasRevisionFields = (names: readonly string[]): boolean =>
   names.includes('mod_revision') || names.includes('create_revision')
 
@@ -93,7 +96,12 @@ export function parseGetDocument(
     throw new WrittenProblem(root.line, problem)
   }
   const kvs = root.values.get('kvs')
-  if (kvs?.kind !== 'list' || !kvs.items.some(isDumpItem)) return undefined
+  const header = root.values.get('header')
+  const hasHeader =
+    [...root.values.keys()].every((name) => rangeResponseFields.includes(name)) &&
+    header?.kind === 'names' &&
+    isEtcdHeader([...header.values.keys()])
+  if (!hasHeader && (kvs?.kind !== 'list' || !kvs.items.some(isDumpItem))) return undefined
   const values = new Map([...root.values].filter(([name]) => rangeResponseFields.includes(name)))
   return parseGetOutput(toJson({ ...root, values }), onMistake)
 }

@@ -10,6 +10,7 @@ import type { Source } from '../sources/source.js'
 import { type AmbiguousKey, keyBelow } from './destination.js'
 import { errorFieldsMax, isErrorMessage } from './error-message.js'
 import { matchKeys } from './key-set.js'
+import { findMisreadKeys } from './misread-lists.js'
 import type { ImportInput } from './open-input.js'
 import type { ImportTarget } from './plan-import.js'
 
@@ -73,7 +74,8 @@ export async function checkPrunePlan(plan: PrunePlan, report: MistakeReporter): 
 
 /** Returns an ambiguous key that the plan creates while it deletes the other reading. */
 async function findReplacedKey(plan: PrunePlan): Promise<AmbiguousKey | undefined> {
-  const { ambiguousKeys = [] } = plan.input
+  const { kind, source, ambiguousKeys: mistyped = [] } = plan.input
+  const ambiguousKeys = [...mistyped, ...(kind === 'export' ? [] : await findMisreadKeys(source))]
   if (ambiguousKeys.length === 0) return undefined
   const isRelevant = matchKeys(ambiguousKeys.flatMap(({ key, otherKey }) => [key, otherKey]))
   const created: Buffer[] = []

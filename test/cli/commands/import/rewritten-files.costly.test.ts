@@ -114,15 +114,18 @@ test('the warnings about a rewritten file do not fail strict mode', async () => 
   expect(await importText(sorted, ' --format yaml')).toEqual(warned)
 })
 
-test.each(['{"kvs":null}', '{"kvs":[]}', '{"count":3,"kvs":[]}', 'kvs: null'])(
-  '--prune refuses %s',
-  async (text) => {
-    await tsctl('put /app/a 1')
-    const { code, stderr } = await tsctl('import - --to-prefix /app --prune --yes', text)
-    expect([code, stderr]).toEqual([1, expect.stringMatching(/(no|any) keys/)])
-    expect(await output('get /app/a')).toBe('/app/a\n1\n')
-  },
-)
+test.each([
+  '{"kvs":null}',
+  '{"kvs":[]}',
+  '{"count":3,"kvs":[]}',
+  'kvs: null',
+  'header: {cluster_id: 1, member_id: 2}',
+])('--prune refuses %s', async (text) => {
+  await tsctl('put /app/a 1')
+  const { code, stderr } = await tsctl('import - --to-prefix /app --prune --yes', text)
+  expect([code, stderr]).toEqual([1, expect.stringMatching(/(no|any) keys/)])
+  expect(await output('get /app/a')).toBe('/app/a\n1\n')
+})
 
 test.each([
   { kvs: [{ key: 'YQ==', value: 'MQ==' }] },
@@ -134,4 +137,15 @@ test.each([
   const keys = Object.entries(settings).map(([name, value]) => [name, JSON.stringify(value)])
   for (const text of [JSON.stringify(settings), yaml.stringify(settings)])
     expect(await importText(text)).toEqual(imported(Object.fromEntries(keys)))
+})
+
+test('--prune does not replace keys with a list of them that has lost its origin', async () => {
+  await importText(toLines(saved.jsonl))
+  const kvs = saved.items.map(({ key, value = '' }) => ({ key, value }))
+  const prune = (text: string) => tsctl('import - --to-prefix /app --prune --yes', text)
+  for (const documents of [[{ keys: saved.yaml[0].keys }], [{ kvs }], kvs]) {
+    const stderr = expect.stringMatching(/would replace .* looks like a filtered export/)
+    expect(await prune(toLines(documents))).toMatchObject({ code: 1, stderr })
+  }
+  expect((await prune('keys: [{key: a, value: 1}]')).code).toBe(0)
 })
