@@ -75,9 +75,9 @@ function createExclusion<Row extends KeyedRow>(
       const value = column.value(row)
       // A missing ID is compared as 0.
       if (value === undefined) return column.kind?.isId === true
-      if (!isWord || !(value instanceof JsonText) || value.type !== 'object') return true
+      if (!isWord || !(value instanceof JsonText) || !holdsObject(value)) return true
       if (!hasWarned) {
-        const problem = `${column.name} of ${displayText(row.key)} is an object`
+        const problem = `${column.name} of ${displayText(row.key)} holds an object`
         warn(`${problem}, so this key and others like it stay; compare a field of that object`)
       }
       hasWarned = true
@@ -107,10 +107,13 @@ function createExclusion<Row extends KeyedRow>(
   }
 }
 
+const holdsObject = (json: JsonText): boolean =>
+  json.type === 'array' ? [...json.children().values()].some(holdsObject) : json.type === 'object'
+
 function refuseImpossibleText({ name, kind }: Column<never>, text: string): void {
   const form =
     (kind?.isId && !/^-?0*[0-9a-f]{1,16}$/i.test(text) && 'a hexadecimal ID, or 0 for none') ||
-    (kind?.isCount && !/^(0|[1-9]\d*)$/.test(text) && 'a whole number without a sign or a unit')
+    (kind?.isCount && !/^(0|[1-9]\d*)$/.test(text) && 'only digits, without leading zeros')
   if (!form) return
   const problem = `${name} is never ${quoteGoString(text)}, so != would exclude no key`
   throw new UnsupportedFormatError(`nothing deleted: ${problem}; write ${form}`)

@@ -8,7 +8,9 @@ import { type AstNode, type CharMatcher, parseRegex } from './regex-syntax.js'
 
 export function hasAllMatchingEmptyAlternative(regex: string, keyPrefix: string): boolean {
   const root = parseRegex(toRegExp(regex))
-  return [[], [...keyPrefix]].some((prefix) => {
+  // The prefix `/app` usually stands for the keys below `/app/`.
+  const directory = keyPrefix.replace(/[\p{L}\d]$/u, '$&/')
+  return [[], [...keyPrefix], [...directory]].some((prefix) => {
     const starts = Array.from({ length: endOf(prefix) + 1 }, (_, start) => start)
     const matchesAll = (mayBeEmpty: (at: number, start: number) => boolean): boolean =>
       starts.some((start) => {

@@ -98,7 +98,9 @@ function isSelected(field: unknown, operator: string, wanted: unknown): boolean 
   const items = Array.isArray(field) && !field.some(isObject) ? field : []
   const isEqual = [field, ...items].some((it) => textOf(it) === textOf(wanted))
   if (operator === '=') return isEqual
-  return !isEqual && !(isObject(field) && ['string', 'number'].includes(typeof wanted))
+  return (
+    !isEqual && !([field].flat().some(isObject) && ['string', 'number'].includes(typeof wanted))
+  )
 }
 
 test('every column, JSON type and operator deletes what the manual says', async () => {
@@ -167,7 +169,7 @@ test('an object stays with one warning, also in strict mode', async () => {
   await store([{ status: { phase: 'Running' } }, { status: {} }, { status: 'Failed' }])
   const result = await tsctl('del /j/ --prefix --where value.status!=Running --strict=all')
   expect(result).toMatchObject({ code: 0, lines: ['1'] })
-  expect(result.stderr).toMatch(/^value.status of \/j\/0 is an object, .*\n$/)
+  expect(result.stderr).toMatch(/^value.status of \/j\/0 holds an object, .*\n$/)
 })
 
 test('selectors without --prefix name that flag in a pipe, also in strict mode', async () => {

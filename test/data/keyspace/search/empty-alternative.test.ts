@@ -17,3 +17,8 @@ test.each([
 ])('%s is meant', (regex) => {
   expect(hasAllMatchingEmptyAlternative(regex, '/app/job/')).toBe(false)
 })
+
+test('a prefix may lack its last slash', () => {
+  expect(hasAllMatchingEmptyAlternative('^/app/job/(old|)', '/app/job')).toBe(true)
+  expect(hasAllMatchingEmptyAlternative('job(s|)', '/app/job')).toBe(false)
+})
