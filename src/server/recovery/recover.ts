@@ -22,15 +22,9 @@ import { WatchHub } from '../../storage/mvcc/watch-hub.js'
 import { decodeUint64, type MemberRecord, metaKey } from '../../storage/schema.js'
 import { findNewestSnapshot, type SnapFile, setSnapFileAside } from '../../storage/snap-file.js'
 import { checkStorageVersion } from '../../storage/storage-version.js'
-import {
-  inspectWal,
-  openWal,
-  prepareWal,
-  type Wal,
-  type WalOptions,
-} from '../../storage/wal/open.js'
-import { readWalSnapshots } from '../../storage/wal/reader.js'
-import { checkNoCommittedLoss } from '../../storage/wal/tail.js'
+import { openWal, prepareWal, type Wal, type WalOptions } from '../../storage/wal/open.js'
+import { readWal, readWalSnapshots, type WalContents } from '../../storage/wal/reader.js'
+import { checkNoCommittedLoss, readWithTail } from '../../storage/wal/tail.js'
 import { ConfigError, initialClusterMembers, type ServerConfig } from '../config.js'
 import type { JoinResult } from '../membership/join.js'
 import { Membership } from '../membership/membership.js'
@@ -120,15 +114,12 @@ async function planRestart(
 ): Promise<PlannedMember> {
   const { files } = options
   const { dbFile, snapDir, walDir } = dataDir
-  if (dataDir.hasDb) await checkStorageVersion(dbFile, files)
-  const damagedSnapFiles: string[] = []
-  const snap = await findNewestSnapshot(snapDir, await readWalSnapshots(walDir, options), {
-    ...options,
-    onDamaged: (file) => damagedSnapFiles.push(file),
-  })
-  const wal = await inspectWal(walDir, snap ?? { index: 0, term: 0 }, options)
+  const wal = await readWithTail(walDir, files, () => readLog(dataDir, options))
+  const { snap, damagedSnapFiles } = wal
   // Without syncs, a power failure can tear any number of writes, and the user has accepted that.
-  if (!config.unsafeNoFsync) await checkNoCommittedLoss(wal.tail, { wal }, files)
+  if (!config.unsafeNoFsync) await checkNoCommittedLoss(wal, { files })
+  // A segment that belongs to another user must refuse the start before anything is written.
+  await (await files.open(wal.tail.file, 'write')).close()
   const forcedLog = config.forceNewCluster ? planForcedCluster(config, wal, snap) : undefined
   const { hardState, entries } = forcedLog ?? wal
   const log = createMemoryLog(hardState, entries, snap)
@@ -170,6 +161,22 @@ async function planRestart(
       }
     },
   }
+}
+
+/** Reads the newest usable snapshot, and the WAL after it. */
+async function readLog(
+  { hasDb, dbFile, snapDir, walDir }: DataDir,
+  options: WalOptions,
+): Promise<WalContents & { snap: SnapFile | undefined; damagedSnapFiles: readonly string[] }> {
+  // The log of a newer release must not be reported as damaged.
+  if (hasDb) await checkStorageVersion(dbFile, options.files)
+  const damagedSnapFiles: string[] = []
+  const snap = await findNewestSnapshot(snapDir, await readWalSnapshots(walDir, options), {
+    ...options,
+    onDamaged: (file) => damagedSnapFiles.push(file),
+  })
+  const wal = await readWal(walDir, snap ?? { index: 0, term: 0 }, options)
+  return { ...wal, snap, damagedSnapFiles }
 }
 
 /** Returns a database that the leader sent, if this member stopped before installing it. */

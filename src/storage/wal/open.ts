@@ -5,8 +5,7 @@ import type { FileHandle } from '../../platform/files/files.js'
 import type { Entry, HardState } from '../../protocol/etcd/gen/raft.js'
 import { DataDirError, toDataDirError } from '../errors.js'
 import { LogWriter, type Wal } from './log-writer.js'
-import { readWal, type WalContents } from './reader.js'
-import { RecordWriter, type SnapshotPosition, type WalMetadata } from './record.js'
+import { RecordWriter, type WalMetadata } from './record.js'
 import { copyTail } from './repair-copies.js'
 import {
   defaultSegmentBytes,
@@ -16,7 +15,7 @@ import {
   type WalOptions,
   zeroTail,
 } from './segment.js'
-import { readTail, type WalTail } from './tail.js'
+import type { WalWithTail } from './tail.js'
 
 export type { Wal } from './log-writer.js'
 export type { SnapshotPosition, WalMetadata } from './record.js'
@@ -107,29 +106,8 @@ export async function prepareWal(
   }
 }
 
-/** A WAL that has been read, and not changed. */
-export interface InspectedWal extends WalContents {
-  tail: WalTail
-}
-
-/**
- * Reads the WAL after the snapshot `from`, which must have a record in it, and checks that this
- * process may append to it.
- * @throws CorruptionError
- */
-export async function inspectWal(
-  dir: string,
-  from: SnapshotPosition,
-  options: WalOptions,
-): Promise<InspectedWal> {
-  const contents = await readWal(dir, from, options)
-  const tail = await readTail(dir, contents, options.files)
-  await (await options.files.open(tail.file, 'write')).close()
-  return { ...contents, tail }
-}
-
 /** Opens the WAL for appending. Any bytes after its last record are copied, and then erased. */
-export async function openWal(dir: string, wal: InspectedWal, options: WalOptions): Promise<Wal> {
+export async function openWal(dir: string, wal: WalWithTail, options: WalOptions): Promise<Wal> {
   const { files, log, segmentBytes = defaultSegmentBytes } = options
   const { metadata, hardState: state, segments, lastIndex, tail } = wal
   const handle = await files.open(tail.file, 'write')
@@ -163,7 +141,7 @@ export async function openWal(dir: string, wal: InspectedWal, options: WalOption
 /** etcd accepts an empty last segment, but no reader can begin there without these records. */
 async function restoreSegmentStart(
   handle: FileHandle,
-  { metadata, hardState, end, tail }: InspectedWal,
+  { metadata, hardState, end, tail }: WalWithTail,
   { log }: WalOptions,
 ): Promise<{ offset: number; crc: number }> {
   log.warn('the last WAL file has no records, so the last writes may be lost', { file: tail.file })

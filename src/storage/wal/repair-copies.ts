@@ -86,8 +86,7 @@ export async function findCurrentCopy(
   const candidates = copies.filter(({ segment }) => segment === lastSegment)
   if (candidates.length === 0) return undefined
   const cut = await findRecordsEnd(lastSegment, files)
-  if (cut === undefined || (await findDataEnd(lastSegment, cut.offset, files)) > cut.offset)
-    return undefined
+  if (cut === undefined || (await findDataEnd(lastSegment, files)) > cut.offset) return undefined
   const matches: RepairCopy[] = []
   for (const copy of candidates) if (await wasCutAt(cut, copy, files)) matches.push(copy)
   // Two cuts at one offset show that the member has written in between.

@@ -1,17 +1,21 @@
 // This module examines the tail of a write-ahead log (WAL): the bytes of its last segment that
 // follow the last valid record. An intact log has only zeros there. A power failure can leave any
 // sectors of the last write, and a failing disk can hide many writes behind one lost sector.
+
+import { awaitBoth } from '../../platform/await-both.js'
 import type { Files } from '../../platform/files/files.js'
 import { HardState } from '../../protocol/etcd/gen/raft.js'
 import { CorruptionError } from '../errors.js'
 import { scanDamagedSegment } from './damaged-scan.js'
 import type { WalContents } from './reader.js'
 import { RecordType } from './record.js'
+import { segmentPaths } from './segment.js'
 
-const chunkBytes = 1024 * 1024
+/** It is a power of two, which uncached reads and the bisection of a chunk need. */
+const chunkBytes = 4 * 1024 * 1024
 
-/** Returns the offset just past the last byte other than zero, but at least `offsetMin`. */
-export async function findDataEnd(file: string, offsetMin: number, files: Files): Promise<number> {
+/** Returns the offset just past the last byte other than zero. */
+export async function findDataEnd(file: string, files: Files): Promise<number> {
   await using handle = await files.open(file, 'read')
   // Most of a new segment is a hole. Filling the page cache with its zeros would make a restart a
   // quarter slower.
@@ -19,19 +23,18 @@ export async function findDataEnd(file: string, offsetMin: number, files: Files)
   const size = await handle.size()
   const zeros = Buffer.alloc(Math.min(chunkBytes, size))
   const buffer = Buffer.allocUnsafeSlow(zeros.length)
-  for (
-    let start = size - (size % chunkBytes);
-    start + chunkBytes > offsetMin;
-    start -= chunkBytes
-  ) {
+  for (let start = size - (size % chunkBytes); start >= 0; start -= chunkBytes) {
     const length = await (uncached ?? handle)
       .read(buffer, start)
       .catch(() => handle.read(buffer, start))
-    const chunk = buffer.subarray(Math.max(0, offsetMin - start), length)
-    if (!chunk.equals(zeros.subarray(0, chunk.length)))
-      return Math.max(start, offsetMin) + chunk.findLastIndex((byte) => byte !== 0) + 1
+    const isZero = (from: number, to: number) => buffer.compare(zeros, from, to, from, to) === 0
+    if (isZero(0, length)) continue
+    let end = length
+    for (let step = chunkBytes / 2; step >= 1; step /= 2)
+      if (step < end && isZero(end - step, end)) end -= step
+    return start + end
   }
-  return offsetMin
+  return 0
 }
 
 export interface WalTail {
@@ -42,9 +45,21 @@ export interface WalTail {
   readonly end: number
 }
 
-export async function readTail(dir: string, wal: WalContents, files: Files): Promise<WalTail> {
-  const file = `${dir}/${wal.lastSegment.name}`
-  return { file, start: wal.end.offset, end: await findDataEnd(file, wal.end.offset, files) }
+export interface WalWithTail extends WalContents {
+  tail: WalTail
+}
+
+/** Finds the tail while `read` reads the records, because that takes as long for a short log. */
+export async function readWithTail<Contents extends WalContents>(
+  dir: string,
+  files: Files,
+  read: () => Promise<Contents>,
+): Promise<Contents & WalWithTail> {
+  // `read` reports a WAL without segments.
+  const file = (await segmentPaths(dir, files)).at(-1) ?? ''
+  const [wal, dataEnd] = await awaitBoth(read(), findDataEnd(file, files))
+  const start = wal.end.offset
+  return { ...wal, tail: { file, start, end: Math.max(start, dataEnd) } }
 }
 
 /**
@@ -57,10 +72,10 @@ export async function readTail(dir: string, wal: WalContents, files: Files): Pro
  * @throws CorruptionError
  */
 export async function checkNoCommittedLoss(
-  { file, start, end }: WalTail,
-  { wal, databaseIndex = 0 }: { wal: WalContents; databaseIndex?: number },
-  files: Files,
+  wal: WalWithTail,
+  { files, databaseIndex = 0 }: { files: Files; databaseIndex?: number },
 ): Promise<void> {
+  const { file, start, end } = wal.tail
   if (start === end) return
   let commitIndex = 0
   let syncedCommitIndex = 0

@@ -2,14 +2,11 @@
 
 import { silentLog } from '../../../src/platform/log.js'
 import type { Entry, HardState } from '../../../src/protocol/etcd/gen/raft.js'
-import {
-  createWal,
-  inspectWal,
-  openWal,
-  type SnapshotPosition,
-} from '../../../src/storage/wal/open.js'
+import { createWal, openWal, type SnapshotPosition } from '../../../src/storage/wal/open.js'
+import { readWal } from '../../../src/storage/wal/reader.js'
 import { readFrameHeader } from '../../../src/storage/wal/record.js'
 import type { WalOptions } from '../../../src/storage/wal/segment.js'
+import { readWithTail } from '../../../src/storage/wal/tail.js'
 import { FakeFiles, seededRandom } from '../../support/disks/fake-files.js'
 
 export const dir = '/data/member/wal'
@@ -67,7 +64,7 @@ export async function writeSmallLog({ options }: Disk): Promise<Entry[]> {
 
 /** Reads a WAL and opens it for appending, as a start does. */
 export async function reopenWal(walDir: string, from: SnapshotPosition, options: WalOptions) {
-  const inspected = await inspectWal(walDir, from, options)
+  const inspected = await readWithTail(walDir, options.files, () => readWal(walDir, from, options))
   const { metadata, hardState, entries } = inspected
   return { metadata, hardState, entries, wal: await openWal(walDir, inspected, options) }
 }

@@ -1,11 +1,11 @@
 // `tsctl snapshot status` and `tsctl snapshot verify` read snapshot files. Among several files, one
 // that is damaged fails the command only after the others have been listed.
 
-import { awaitBoth } from '../../../data/snapshot/await-both.js'
 import { snapshotStatus } from '../../../data/snapshot/checks/status.js'
 import { verifySnapshot } from '../../../data/snapshot/checks/verify.js'
 import { withUnpackedSnapshot } from '../../../data/snapshot/file/compressed.js'
 import { findDigestProblem } from '../../../data/snapshot/file/digest.js'
+import { awaitBoth } from '../../../platform/await-both.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { withSpinner } from '../../framework/terminal/progress-line.js'

@@ -2,11 +2,11 @@
 // without a server. It can read at the newest revision or at any older one that has not been
 // compacted.
 
+import { awaitBoth } from '../../../platform/await-both.js'
 import type { Files } from '../../../platform/files/files.js'
 import { hasErrorCode } from '../../../platform/operating-error.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { Change, KeyValueView } from '../../../protocol/etcd/key-value-view.js'
-import { awaitBoth } from '../../snapshot/await-both.js'
 import { findDigestProblem } from '../../snapshot/file/digest.js'
 import { readRecordChanges } from '../../snapshot/keys/changes.js'
 import { toInterval } from '../../snapshot/keys/interval.js'

@@ -1,13 +1,14 @@
 // This module runs every check on a snapshot file that is possible without a server: the digest,
 // both meta pages, every page, every record, and every item in the metadata buckets. Problems are
 // collected instead of thrown, so that one run reports them all.
+
+import { awaitBoth } from '../../../platform/await-both.js'
 import type { Files } from '../../../platform/files/files.js'
 import { checkDatabase } from '../../../storage/bbolt/check.js'
 import type { Leaf } from '../../../storage/bbolt/leaf.js'
 import { checkMetaPages } from '../../../storage/bbolt/reader.js'
 import { CorruptionError } from '../../../storage/errors.js'
 import { bucketNames, decodeRevision, type RevisionKey } from '../../../storage/schema.js'
-import { awaitBoth } from '../await-both.js'
 import {
   blockSize,
   type DigestResult,

@@ -1,7 +1,8 @@
 // This module writes buckets as a snapshot file: a database, followed by its digest.
+
+import { awaitBoth } from '../../../platform/await-both.js'
 import type { Files } from '../../../platform/files/files.js'
 import { type Bucket, type BucketStream, writeDatabase } from '../../../storage/bbolt/writer.js'
-import { awaitBoth } from '../await-both.js'
 import { readDigest } from './digest.js'
 import { writeThroughPartFile } from './part-file.js'
 

@@ -11,6 +11,7 @@
 // and appear in the data directory only when all of them are complete.
 
 import path from 'node:path'
+import { awaitBoth } from '../../../platform/await-both.js'
 import type { FileHandle, Files } from '../../../platform/files/files.js'
 import { type Log, silentLog } from '../../../platform/log.js'
 import {
@@ -35,7 +36,6 @@ import { writeSnapFile } from '../../../storage/snap-file.js'
 import { createWal } from '../../../storage/wal/open.js'
 import { isClaimEntry } from '../../claim/folder-claim.js'
 import { ClaimError } from '../../claim/target.js'
-import { awaitBoth } from '../await-both.js'
 import { SnapshotError } from '../errors.js'
 import { unpackSnapshot } from '../file/compressed.js'
 import { diagnoseFile } from '../file/diagnose-file.js'
