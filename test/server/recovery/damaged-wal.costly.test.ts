@@ -118,6 +118,7 @@ describe.each(['whole', 'partial'])('the salvage after a repair with a %s copy',
     const stale = await salvage(member)
     expect([...stale.keys.keys()]).toEqual(['k2', 'k3', 'k4', 'k5'])
     expect(stale.notices).toMatch(/\.broken has what a start cut off the WAL; it was not used/)
+    expect(stale.notices).not.toContain('it was read from')
   })
 })
 
