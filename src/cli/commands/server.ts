@@ -179,7 +179,7 @@ async function serve(ctx: CommandContext, options: ServerOptions): Promise<void>
  */
 function describeServerError(error: Error): string {
   if (error instanceof CorruptionError)
-    return `${error.message}; \`tsctl doctor --from\` with the data directory prints the remedy`
+    return `${error.message}; \`doctor --from\` with the data directory prints the remedy`
   const { code, address, port } = Object(error.cause ?? error) as NetError
   if (code !== 'EADDRINUSE') return error.message
   const isTcp = port !== undefined && port > 0
