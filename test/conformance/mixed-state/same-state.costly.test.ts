@@ -139,6 +139,15 @@ async function makeLeader(target: ClusterMember): Promise<void> {
   })
 }
 
+/** Waits until the member that runs etcd has migrated its storage to version 3.`minor`. */
+async function waitForStorageVersion(minor: number): Promise<void> {
+  await eventually(`etcd has the storage version 3.${minor}`, async () => {
+    const response = await fetch(`${memberAt(programs.indexOf('etcd')).clientUrl}/version`)
+    const { storage } = (await response.json()) as { storage: string }
+    return storage === `3.${minor}.0` || undefined
+  })
+}
+
 /** Checks that the members have the same state, and that each one's writes apply on all. */
 async function expectAgreement(root: Session, logins: readonly Login[] = []) {
   await clients.catchUp()
@@ -206,6 +215,19 @@ describeWithEtcd('a cluster that is shared with etcd', () => {
       expect(reads).toEqual(programs.map(() => 'ok'))
     },
   )
+
+  // This test must precede those that send unknown enum values. etcd reads its WAL when it lowers
+  // its storage version, and panics if it finds such a value.
+  test('agrees after a downgrade is enabled and cancelled', async () => {
+    const root = await openSession(memberAt(0), rootLogin)
+    const isSupported = minorVersion >= 6
+    const outcome = await root.outcome('Downgrade', { action: 1, version: `3.${minorVersion - 1}` })
+    expect(outcome).toMatch(isSupported ? /^ok$/ : /cannot be downgraded/)
+    if (isSupported) await waitForStorageVersion(minorVersion - 1)
+    await root.call('Downgrade', { action: 2 })
+    if (isSupported) await waitForStorageVersion(minorVersion)
+    await expectAgreement(root)
+  })
 
   // etcd's own members disagree on the requests below, so only the bundled server receives them.
 
@@ -301,13 +323,5 @@ describeWithEtcd('a cluster that is shared with etcd', () => {
     const { members } = await expectAgreement(root)
     expect(members.filter(({ isLearner }) => isLearner)).toMatchObject([{ ID }])
     await root.call('MemberRemove', { ID })
-  })
-
-  test('agrees after a downgrade is enabled and cancelled', async () => {
-    const root = await openSession(memberAt(0), rootLogin)
-    const outcome = await root.outcome('Downgrade', { action: 1, version: `3.${minorVersion - 1}` })
-    expect(outcome).toMatch(minorVersion < 6 ? /cannot be downgraded/ : /^ok$/)
-    await root.call('Downgrade', { action: 2 })
-    await expectAgreement(root)
   })
 })
