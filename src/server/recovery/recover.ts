@@ -24,7 +24,7 @@ import { findNewestSnapshot, type SnapFile, setSnapFileAside } from '../../stora
 import { checkStorageVersion } from '../../storage/storage-version.js'
 import { openWal, prepareWal, type Wal, type WalOptions } from '../../storage/wal/open.js'
 import { readWal, readWalSnapshots, type WalContents } from '../../storage/wal/reader.js'
-import { checkNoCommittedLoss, readWithTail } from '../../storage/wal/tail.js'
+import { checkNoCommittedLoss, withTail } from '../../storage/wal/tail.js'
 import { ConfigError, initialClusterMembers, type ServerConfig } from '../config.js'
 import type { JoinResult } from '../membership/join.js'
 import { Membership } from '../membership/membership.js'
@@ -114,7 +114,7 @@ async function planRestart(
 ): Promise<PlannedMember> {
   const { files } = options
   const { dbFile, snapDir, walDir } = dataDir
-  const wal = await readWithTail(walDir, files, () => readLog(dataDir, options))
+  const wal = await withTail(await readLog(dataDir, options), walDir, files)
   const { snap, damagedSnapFiles } = wal
   // Without syncs, a power failure can tear any number of writes, and the user has accepted that.
   if (!config.unsafeNoFsync) await checkNoCommittedLoss(wal, { files })

@@ -2,7 +2,6 @@
 // follow the last valid record. An intact log has only zeros there. A power failure can leave any
 // sectors of the last write, and a failing disk can hide many writes behind one lost sector.
 
-import { awaitBoth } from '../../platform/await-both.js'
 import type { Files } from '../../platform/files/files.js'
 import { HardState } from '../../protocol/etcd/gen/raft.js'
 import { CorruptionError } from '../errors.js'
@@ -49,15 +48,15 @@ export interface WalWithTail extends WalContents {
   tail: WalTail
 }
 
-/** Finds the tail while `read` reads the records, because that takes as long for a short log. */
-export async function readWithTail<Contents extends WalContents>(
+/** Adds the tail to the contents that were read from the WAL in `dir`. */
+export async function withTail<Contents extends WalContents>(
+  wal: Contents,
   dir: string,
   files: Files,
-  read: () => Promise<Contents>,
 ): Promise<Contents & WalWithTail> {
-  // `read` reports a WAL without segments.
+  // A WAL that could be read has a segment.
   const file = (await segmentPaths(dir, files)).at(-1) ?? ''
-  const [wal, dataEnd] = await awaitBoth(read(), findDataEnd(file, files))
+  const dataEnd = await findDataEnd(file, files)
   const start = wal.end.offset
   return { ...wal, tail: { file, start, end: Math.max(start, dataEnd) } }
 }

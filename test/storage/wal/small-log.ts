@@ -6,7 +6,7 @@ import { createWal, openWal, type SnapshotPosition } from '../../../src/storage/
 import { readWal } from '../../../src/storage/wal/reader.js'
 import { readFrameHeader } from '../../../src/storage/wal/record.js'
 import type { WalOptions } from '../../../src/storage/wal/segment.js'
-import { readWithTail } from '../../../src/storage/wal/tail.js'
+import { withTail } from '../../../src/storage/wal/tail.js'
 import { FakeFiles, seededRandom } from '../../support/disks/fake-files.js'
 
 export const dir = '/data/member/wal'
@@ -64,7 +64,7 @@ export async function writeSmallLog({ options }: Disk): Promise<Entry[]> {
 
 /** Reads a WAL and opens it for appending, as a start does. */
 export async function reopenWal(walDir: string, from: SnapshotPosition, options: WalOptions) {
-  const inspected = await readWithTail(walDir, options.files, () => readWal(walDir, from, options))
+  const inspected = await withTail(await readWal(walDir, from, options), walDir, options.files)
   const { metadata, hardState, entries } = inspected
   return { metadata, hardState, entries, wal: await openWal(walDir, inspected, options) }
 }

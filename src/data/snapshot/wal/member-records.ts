@@ -22,7 +22,7 @@ import { checkNotBeingReplaced } from '../../../storage/replacement-marker.js'
 import { decodeMember, decodeUint64, type MemberRecord, metaKey } from '../../../storage/schema.js'
 import { readWal, readWalSnapshots } from '../../../storage/wal/reader.js'
 import { segmentPaths } from '../../../storage/wal/segment.js'
-import { checkNoCommittedLoss, readWithTail } from '../../../storage/wal/tail.js'
+import { checkNoCommittedLoss, withTail } from '../../../storage/wal/tail.js'
 import { SnapshotError } from '../errors.js'
 import { openSnapshot } from '../keys/key-bucket.js'
 import { openRecords, type Records } from '../keys/records.js'
@@ -181,12 +181,11 @@ export async function readUnappliedRequests(
   const from = (await readWalSnapshots(walDir, options)).findLast(
     (snapshot) => snapshot.index <= index,
   )
-  const wal = await readWithTail(walDir, files, () =>
-    readWal(walDir, from ?? { index: 0, term: 0 }, {
-      ...options,
-      keepsData: ({ Index }) => Index > index,
-    }),
-  )
+  const contents = await readWal(walDir, from ?? { index: 0, term: 0 }, {
+    ...options,
+    keepsData: ({ Index }) => Index > index,
+  })
+  const wal = await withTail(contents, walDir, files)
   await checkNoCommittedLoss(wal, { files, databaseIndex: index })
   const { entries, hardState } = wal
   const unapplied = entries.filter(({ Index }) => Index > index)
