@@ -1,4 +1,4 @@
-// `BcryptThread` runs the rounds of bcrypt on a worker thread, one hash at a time. The worker
+// `BcryptThread` computes bcrypt hashes on a worker thread, one hash at a time. The worker
 // starts with its first hash and ends after a minute without one. An idle worker does not keep the
 // process alive, so nothing has to close it.
 import { availableParallelism } from 'node:os'
@@ -7,7 +7,7 @@ import { errorMessage } from '../../platform/error-message.js'
 import type { Log } from '../../platform/log.js'
 import { GeneralError } from '../../platform/operating-error.js'
 import { type Clock, systemClock, type Timer } from '../../platform/time/clock.js'
-import { createBlowfish, type KeySchedule } from './blowfish.js'
+import { bcryptEngine, type HashRequest, workerSource } from './bcrypt-engine.js'
 
 /** Each worker takes about 15 MB, and four file descriptors of the server's reserve. */
 const threadsMax = 3
@@ -32,17 +32,10 @@ export function createBcryptThreads(log: Log): BcryptThread[] {
 }
 
 export function startWorker(): Worker {
-  const source = `
-    const blowfish = (${createBlowfish})()
-    const { parentPort } = require('node:worker_threads')
-    parentPort.on('message', ({ schedule, rounds }) => {
-      blowfish.runRounds(schedule, rounds)
-      parentPort.postMessage(schedule.state)
-    })`
   // Without `execArgv` and `env`, the worker would load the modules that the process has preloaded.
   // Without `stdout` and `stderr`, Node would open those of the process, which changes the flags of
   // a pipe that other processes share.
-  return new Worker(source, { eval: true, execArgv: [], env: {}, stdout: true, stderr: true })
+  return new Worker(workerSource, { eval: true, execArgv: [], env: {}, stdout: true, stderr: true })
 }
 
 export class BcryptThread {
@@ -50,13 +43,13 @@ export class BcryptThread {
   #worker: Worker | undefined
   #idleTimer: Timer | undefined
   #isReserved = false
-  #pending: { resolve(state: Int32Array): void; reject(error: unknown): void } | undefined
+  #pending: { resolve(response: unknown): void; reject(error: unknown): void } | undefined
 
   constructor(deps: BcryptThreadDeps) {
     this.#deps = deps
   }
 
-  /** Reserves the thread for one call of `runRounds`, unless it is busy or has just failed. */
+  /** Reserves the thread for one call of `hash`, unless it is busy or has just failed. */
   tryReserve(): boolean {
     if (this.#isReserved) return false
     this.#isReserved = true
@@ -64,20 +57,14 @@ export class BcryptThread {
     return true
   }
 
-  /** Returns the state after `rounds`, or undefined if the worker could not start or has died. */
-  async runRounds(schedule: KeySchedule, rounds: number): Promise<Int32Array | undefined> {
+  /** Returns the hash, or undefined if the worker could not start or has died. */
+  async hash(request: HashRequest): Promise<string | undefined> {
     const { clock, log } = this.#deps
     try {
-      const worker = this.#worker ?? this.#start()
-      worker.ref()
-      const state = await new Promise<Int32Array>((resolve, reject) => {
-        this.#pending = { resolve, reject }
-        worker.postMessage({ schedule, rounds })
-      })
-      worker.unref()
+      const hash = await bcryptEngine.hashOnWorker(request, (message) => this.#call(message))
       this.#idleTimer = clock.after(idleTimeoutMs, () => this.#stop())
       this.#isReserved = false
-      return state
+      return hash
     } catch (error) {
       log.warn('a thread that hashes passwords failed; concurrent logins are slower for a minute', {
         error: errorMessage(error),
@@ -90,6 +77,17 @@ export class BcryptThread {
     }
   }
 
+  async #call(message: object): Promise<unknown> {
+    const worker = this.#worker ?? this.#start()
+    worker.ref()
+    const response = await new Promise((resolve, reject) => {
+      this.#pending = { resolve, reject }
+      worker.postMessage(message)
+    })
+    worker.unref()
+    return response
+  }
+
   #start(): Worker {
     const worker = this.#deps.startWorker()
     const onEnd = (error: unknown): void => {
@@ -97,7 +95,7 @@ export class BcryptThread {
       this.#worker = undefined
       this.#pending?.reject(error)
     }
-    worker.on('message', (state: Int32Array) => this.#pending?.resolve(state))
+    worker.on('message', (response: unknown) => this.#pending?.resolve(response))
     worker.on('error', onEnd)
     worker.on('exit', (code) => onEnd(new GeneralError(`the thread exited with code ${code}`)))
     this.#worker = worker

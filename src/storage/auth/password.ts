@@ -1,26 +1,13 @@
 // `PasswordHasher` creates and verifies bcrypt hashes without blocking the server. It computes one
-// hash at a time on the event loop, for about a millisecond per turn, so even a thousand concurrent
-// logins delay only each other. Hashes that would have to wait go to worker threads, if it has any.
+// hash at a time itself, so even a thousand concurrent logins delay only each other. Hashes that
+// would have to wait go to worker threads, if it has any.
 
 import { timingSafeEqual } from 'node:crypto'
-// `nextTurn` is imported instead of using the global `setImmediate`, so that logins keep working in
-// tests that use fake timers.
-import { setImmediate as nextTurn } from 'node:timers/promises'
 import { OperatingError } from '../../platform/operating-error.js'
 import type { Random } from '../../platform/random.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
-import {
-  type BcryptHash,
-  bcryptSteps,
-  costMax,
-  costMin,
-  digestOf,
-  formatHash,
-  parseHash,
-  passwordBytesMax,
-  saltBytes,
-  startKeySchedule,
-} from './bcrypt.js'
+import { costMax, costMin, formatHash, parseHash, passwordBytesMax, saltBytes } from './bcrypt.js'
+import { bcryptEngine, type HashRequest } from './bcrypt-engine.js'
 import type { BcryptThread } from './bcrypt-thread.js'
 
 /** etcd's default bcrypt cost. It also replaces a cost that is outside bcrypt's valid range. */
@@ -53,9 +40,8 @@ interface HasherOptions {
   queuedHashesMax?: number
 }
 
-interface HashJob extends Omit<BcryptHash, 'digest'> {
-  password: Buffer
-  resolve(digest: Buffer): void
+interface HashJob extends HashRequest {
+  resolve(hash: string): void
   reject(error: unknown): void
 }
 
@@ -66,7 +52,7 @@ export class PasswordHasher {
   readonly #queuedHashesMax: number
   readonly #waiting: HashJob[] = []
   #queuedCount = 0
-  #isEventLoopHashing = false
+  #isHashingWithoutThread = false
 
   /** `cost` is the bcrypt cost. Each increment doubles the work needed to guess a password. */
   constructor(cost: number, random: Random, options: HasherOptions = {}) {
@@ -82,12 +68,10 @@ export class PasswordHasher {
    * @throws EtcdError tooManyRequests if too many hashes are queued.
    */
   async hash(password: string): Promise<string> {
-    const bytes = Buffer.from(password)
-    if (bytes.length > passwordBytesMax) {
+    if (Buffer.byteLength(password) > passwordBytesMax) {
       throw new PasswordError(`bcrypt: password length exceeds ${passwordBytesMax} bytes`)
     }
-    const params = this.#createHashParams()
-    return formatHash({ ...params, digest: await this.#enqueue(bytes, params) })
+    return await this.#enqueue(this.#createRequest(password))
   }
 
   /**
@@ -97,8 +81,16 @@ export class PasswordHasher {
   async matches(password: string, hash: string): Promise<boolean> {
     const expected = parseHash(hash)
     if (expected === undefined) return false
-    const digest = await this.#enqueue(Buffer.from(password), expected)
-    return timingSafeEqual(digest, expected.digest)
+    const { cost, salt } = expected
+    const expectedHash = formatHash(expected)
+    const result = await this.#enqueue({
+      password: Buffer.from(password),
+      cost,
+      salt,
+      expectedHash,
+    })
+    if (result.length !== expectedHash.length) return false
+    return timingSafeEqual(Buffer.from(result), Buffer.from(expectedHash))
   }
 
   /**
@@ -106,12 +98,7 @@ export class PasswordHasher {
    * contain plaintext passwords, because applying an entry is synchronous.
    */
   hashSync(password: string): string {
-    const params = this.#createHashParams()
-    const steps = bcryptSteps(Buffer.from(password), params)
-    for (;;) {
-      const step = steps.next()
-      if (step.done) return formatHash({ ...params, digest: step.value })
-    }
+    return bcryptEngine.hashSync(this.#createRequest(password))
   }
 
   /** Generates a password of 256 random bits, which is short enough for bcrypt to hash in full. */
@@ -119,35 +106,41 @@ export class PasswordHasher {
     return this.#random.bytes(32).toString('base64url')
   }
 
-  #createHashParams(): Omit<BcryptHash, 'digest'> {
-    return { cost: this.#cost, salt: this.#random.bytes(saltBytes) }
+  #createRequest(password: string): HashRequest {
+    return {
+      password: Buffer.from(password),
+      cost: this.#cost,
+      salt: this.#random.bytes(saltBytes),
+    }
   }
 
-  async #enqueue(password: Buffer, { cost, salt }: Omit<BcryptHash, 'digest'>): Promise<Buffer> {
+  async #enqueue(request: HashRequest): Promise<string> {
     if (this.#queuedCount >= this.#queuedHashesMax) throw new EtcdError('tooManyRequests')
     this.#queuedCount++
-    return new Promise<Buffer>((resolve, reject) => {
-      this.#waiting.push({ password, cost, salt, resolve, reject })
+    return new Promise<string>((resolve, reject) => {
+      this.#waiting.push({ ...request, resolve, reject })
       this.#startWaitingJobs()
     }).finally(() => this.#queuedCount--)
   }
 
-  /** Starts jobs in call order. The event loop comes first, so a lone login needs no thread. */
+  /** Starts jobs in call order. A lone login needs no worker thread. */
   #startWaitingJobs(): void {
     for (let job = this.#waiting[0]; job !== undefined; job = this.#waiting[0]) {
-      const running = this.#isEventLoopHashing ? this.#tryThread(job) : this.#runOnEventLoop(job)
+      const running = this.#isHashingWithoutThread
+        ? this.#tryThread(job)
+        : this.#runWithoutThread(job)
       if (running === undefined) return
       this.#waiting.shift()
       running.catch(job.reject).finally(() => this.#startWaitingJobs())
     }
   }
 
-  async #runOnEventLoop(job: HashJob): Promise<void> {
-    this.#isEventLoopHashing = true
+  async #runWithoutThread(job: HashJob): Promise<void> {
+    this.#isHashingWithoutThread = true
     try {
-      job.resolve(await runSteps(bcryptSteps(job.password, job)))
+      job.resolve(await bcryptEngine.hash(job))
     } finally {
-      this.#isEventLoopHashing = false
+      this.#isHashingWithoutThread = false
     }
   }
 
@@ -159,17 +152,8 @@ export class PasswordHasher {
 
   /** If the thread fails, the job returns to the head of the queue. */
   async #runOnThread(job: HashJob, thread: BcryptThread): Promise<void> {
-    const schedule = await runSteps(startKeySchedule(job.password, job.salt))
-    const state = await thread.runRounds(schedule, 2 ** job.cost)
-    if (state === undefined) this.#waiting.unshift(job)
-    else job.resolve(digestOf(state))
-  }
-}
-
-async function runSteps<T>(steps: Generator<void, T, void>): Promise<T> {
-  for (;;) {
-    const step = steps.next()
-    if (step.done) return step.value
-    await nextTurn()
+    const hash = await thread.hash(job)
+    if (hash === undefined) this.#waiting.unshift(job)
+    else job.resolve(hash)
   }
 }
