@@ -1,5 +1,5 @@
-// This module records which bytecode the most common commands use, so that the single executable
-// can store that bytecode contiguously and read fewer pages at startup.
+// This module records which code the most common commands use, so that the single executable can
+// store that code contiguously and read fewer pages at startup.
 //
 // A preliminary build of the executable does the recording. It runs the commands against a server
 // that is also that executable.
@@ -24,7 +24,8 @@ export async function codeOrders(executable, folder) {
     const endpoint = String(line).trim().split(' ').at(-1)
     const record = (variables) => (command) => {
       const file = path.join(folder, `${recordCount++}.order`)
-      const recordingEnv = { ...env, ...variables, BUN_BYTECODE_ORDER_OUT: file }
+      const outputs = { BUN_AOT_ORDER_OUT: file, BUN_BYTECODE_ORDER_OUT: file }
+      const recordingEnv = { ...env, ...variables, ...outputs }
       const options = { env: recordingEnv, input: commandInput, timeout: 60_000 }
       execFileSync(executable, command.split(' '), options)
       return file

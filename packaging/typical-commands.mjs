@@ -1,5 +1,5 @@
 // The commands that a build runs to learn which code a start needs, the most common ones first.
-// They fill V8's code caches on Node, and order the bytecode of the single executable.
+// They fill V8's code caches on Node, and order the code of the single executable.
 
 export const fastPathCommands = ['put k v', 'get k', 'del other', 'member list']
 

@@ -47,6 +47,7 @@ jobs:
         include:
           - { subject: package, runner: ubuntu-24.04 }
           - { subject: linux-x64, runner: ubuntu-24.04 }
+          - { subject: linux-x64-bytecode, runner: ubuntu-24.04 }
           - { subject: linux-arm64, runner: ubuntu-24.04-arm }
           - { subject: linux-x64-musl, runner: ubuntu-24.04 }
           - { subject: linux-arm64-musl, runner: ubuntu-24.04-arm }
@@ -90,9 +91,36 @@ jobs:
           path: release
           if-no-files-found: error
 
+  # The executables that are compiled ahead of time pass all tests of the program.
+  suite:
+    needs: [build, image]
+    strategy:
+      fail-fast: false
+      matrix:
+        subject: [archive, image]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    container:
+      image: buildpack-deps:bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with: { persist-credentials: false, fetch-depth: 0 }
+      - uses: ./.github/actions/setup-node
+        with: { node-version: 24 }
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+        with: { init-shell: none }
+      - uses: actions/download-artifact@3e5f45b2cfb9172054b4087a40e8e0b5a5461e7c # v8.0.1
+        with: { path: release, merge-multiple: true }
+      - name: Give the checkout and the home folder to the container's user
+        run: chown -R root:root . "$HOME"
+      - run: .ci/install-programs
+      - run: node scripts/release/main.mjs suite ${{ matrix.subject }}
+        env: { INTEROP: required }
+
   publish:
     if: github.event_name == 'push'
-    needs: [ci, scheduled, build, test, image]
+    needs: [ci, scheduled, build, test, image, suite]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     permissions:

@@ -22,6 +22,8 @@ jobs:
           - etcd-3.5
           - etcd-3.6
           - etcd-3.7
+          - executable-hardened
+          - executable-bytecode
           - executable
           - kine
           - drills
@@ -58,10 +60,10 @@ jobs:
           apt-get update -qq
           apt-get install -y -qq busybox-static chromium haproxy hyperfine iproute2 nginx procps strace tmux
         env: { DEBIAN_FRONTEND: noninteractive }
-      - if: contains(fromJSON('["suite", "executable", "install", "kubernetes"]'), matrix.step)
+      - if: startsWith(matrix.step, 'executable') || contains(fromJSON('["suite", "install", "kubernetes"]'), matrix.step)
         uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with: { init-shell: none }
-      - if: contains(fromJSON('["suite", "executable", "install"]'), matrix.step)
+      - if: startsWith(matrix.step, 'executable') || contains(fromJSON('["suite", "install"]'), matrix.step)
         name: Install the programs of CI, and let no test be skipped for lack of one
         run: |
           .ci/install-programs

@@ -11,7 +11,7 @@ import fs from 'node:fs'
 import path from 'node:path'
 import { root } from '../../packaging/options.mjs'
 import { makeRootFolder } from '../../packaging/root-folder.mjs'
-import { hostTarget } from '../../packaging/targets.mjs'
+import { allTargets, hostTarget, platformOf } from '../../packaging/targets.mjs'
 import { inTemporaryFolder } from '../release/programs.mjs'
 
 const binaries = '/usr/local/bin'
@@ -76,7 +76,8 @@ export function checkJobContainer(node) {
 export function checkBinary() {
   const options = { cwd: root, stdio: ['ignore', 'inherit', 'inherit'] }
   inTemporaryFolder((folder) => {
-    const args = ['scripts/release/main.mjs', 'dry-run', hostTarget(), `--folder=${folder}`]
+    const targets = allTargets.filter((target) => platformOf(target) === hostTarget())
+    const args = ['scripts/release/main.mjs', 'dry-run', targets.join(','), `--folder=${folder}`]
     execFileSync(process.execPath, args, options)
   })
   checkInRootFolder(makeRootFolder, standaloneChecks)
@@ -88,6 +89,7 @@ export function checkBinary() {
     'conformance/golden',
     'conformance/mixed-cluster',
     'conformance/runtimes/environment',
+    'conformance/runtimes/passwords',
     'conformance/runtimes/streams',
     'server/recovery/crash',
     'server/failed-starts',

@@ -5,7 +5,12 @@ import path from 'node:path'
 import { copyDocuments } from '../../packaging/documents.mjs'
 import { root } from '../../packaging/options.mjs'
 import { needsSignature } from '../../packaging/signing.mjs'
-import { builtExecutable, executableExtension, hostTarget } from '../../packaging/targets.mjs'
+import {
+  builtExecutable,
+  executableExtension,
+  hostTarget,
+  platformOf,
+} from '../../packaging/targets.mjs'
 import { checkProgram } from './program-check.mjs'
 import { inTemporaryFolder, run } from './programs.mjs'
 /** @import { Release } from './release.mjs' */
@@ -38,7 +43,15 @@ export function buildArchives(release, targets) {
 
 /** @type {(release: Release, target: string) => void} */
 export function testArchive(release, target) {
-  if (target !== hostTarget()) {
+  withUnpackedExecutable(release, target, (executable) => {
+    if (needsSignature(target)) run('codesign', ['--verify', '--strict', executable])
+    checkProgram(executable, release)
+  })
+}
+
+/** @type {(release: Release, target: string, test: (executable: string) => void) => void} */
+export function withUnpackedExecutable(release, target, test) {
+  if (platformOf(target) !== hostTarget()) {
     throw new Error(`${target} must be tested on its own system, but this one is ${hostTarget()}`)
   }
   const { file, executable } = describeArchive(release, target)
@@ -46,7 +59,8 @@ export function testArchive(release, target) {
   const tar = process.platform === 'win32' ? `${process.env.SystemRoot}\\System32\\tar.exe` : 'tar'
   inTemporaryFolder((cwd) => {
     run(tar, ['-xf', file], { cwd })
-    if (needsSignature(target)) run('codesign', ['--verify', '--strict', executable], { cwd })
-    checkProgram(path.join(cwd, executable), release)
+    // Some tests run the program as another user.
+    fs.chmodSync(cwd, 0o755)
+    test(path.join(cwd, executable))
   })
 }

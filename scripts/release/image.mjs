@@ -15,6 +15,13 @@ export const imageArchitectures = ['x64', 'arm64']
 export const imageFile = ({ folder }, architecture) =>
   path.join(folder, `image-${architecture}.tar`)
 
+/**
+ * Returns the path of a copy of the image's executable.
+ * @type {(release: Release, architecture: string) => string}
+ */
+export const imageExecutable = ({ folder }, architecture) =>
+  path.join(folder, `image-${architecture}`, 'tsctl')
+
 /** @type {(release: Release, architecture: string) => string} */
 const imageTag = ({ repository, version }, architecture) =>
   `${repository?.image ?? 'tsctl'}:${version}-${architecture}`
@@ -33,7 +40,11 @@ export function buildImage(release) {
   const output = outputOf('docker', [...container, 'run', '--', 'sh', '-c', job])
   if (output !== 'OK\ngreeting\nhello\n') throw new Error(`in the image, ${job} printed: ${output}`)
 
-  fs.mkdirSync(release.folder, { recursive: true })
+  const executable = imageExecutable(release, process.arch)
+  fs.mkdirSync(path.dirname(executable), { recursive: true })
+  const id = outputOf('docker', ['create', tag]).trim()
+  run('docker', ['cp', `${id}:/usr/local/bin/tsctl`, executable])
+  run('docker', ['rm', id])
   run('docker', ['save', `--output=${imageFile(release, process.arch)}`, tag])
 }
 

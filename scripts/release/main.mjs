@@ -13,6 +13,7 @@ const usage = `usage: npm run release -- STEP [--folder FOLDER]
   build [TARGETS]                builds the tarball, the archives, the checksums and the notes
   test package|TARGET            installs one of these files, and runs the smoke test with it
   image                          builds, tests and saves the image for this architecture
+  suite archive|image            runs all tests of the program on its executable for linux-x64
   publish package|image|github   publishes one part, only in the workflow for a tag
 
 TARGETS is a comma-separated list, and all by default. FOLDER is release/ by default.`

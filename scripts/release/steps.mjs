@@ -3,7 +3,7 @@ import fs from 'node:fs'
 import path from 'node:path'
 import { root } from '../../packaging/options.mjs'
 import { canSign, needsSignature } from '../../packaging/signing.mjs'
-import { allTargets, hostTarget, parseTargets } from '../../packaging/targets.mjs'
+import { allTargets, hostTarget, parseTargets, platformOf } from '../../packaging/targets.mjs'
 import { buildArchives, describeArchive, testArchive } from './archives.mjs'
 import { verifyChecksums, writeChecksums } from './checksums.mjs'
 import { publishOnGitHub } from './github.mjs'
@@ -11,10 +11,11 @@ import { buildImage, imageArchitectures, imageFile, publishImage } from './image
 import { releaseNotes } from './notes.mjs'
 import { publishPackage } from './npm-registry.mjs'
 import { buildPackage, testPackage } from './package.mjs'
+import { runSuite } from './suite.mjs'
 /** @import { Release } from './release.mjs' */
 
 /** @type {Record<string, (release: Release, argument?: string) => void>} */
-export const steps = { build, test, image: buildImage, publish, 'dry-run': dryRun }
+export const steps = { build, test, image: buildImage, suite: runSuite, publish, 'dry-run': dryRun }
 
 /** @type {(release: Release, targetList?: string) => void} */
 function build(release, targetList = 'all') {
@@ -65,7 +66,7 @@ function publish(release, part = '') {
 /** @type {(release: Release, targetList?: string) => void} */
 function dryRun(release, targetList = 'all') {
   build(release, targetList)
-  const testable = parseTargets(targetList).filter((target) => target === hostTarget())
+  const testable = parseTargets(targetList).filter((target) => platformOf(target) === hostTarget())
   const subjects = ['package', ...testable]
   for (const subject of subjects) test(release, subject)
   console.log(`The files are in ${release.folder}. Tested: ${subjects.join(', ')}.`)

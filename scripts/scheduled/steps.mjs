@@ -22,6 +22,13 @@ const script = (name, ...args) => ({
   argv: ['npx', 'tsx', `scripts/${name}.ts`, ...args.map(String)],
 })
 
+/** The flags of each build. The default comes last, so that it remains for the benchmark. */
+const executableBuilds = {
+  'executable-hardened': ['--aot-harden'],
+  'executable-bytecode': ['--bytecode'],
+  executable: [],
+}
+
 /** The seeds of each simulation, in a short and in a full run. */
 const seedCounts = {
   cluster: [20, 3000],
@@ -74,16 +81,16 @@ export function defineSteps({ seed, isShort, serversDir }) {
           vitest(sized(['test/conformance/', 'test/simulation/'], []), { USING: 'etcd' }),
         ]),
     })),
-    {
-      name: 'executable',
+    ...Object.entries(executableBuilds).map(([name, flags]) => ({
+      name,
       prepare: () => [
-        { argv: npmRun('build:binary') },
+        { argv: npmRun('build:binary', ...flags) },
         vitest(sized(['test/conformance/runtimes/'], []), {
           USING: 'program',
           TSCTL_BINARY: builtExecutable(hostTarget()),
         }),
       ],
-    },
+    })),
     {
       name: 'kine',
       prepare: () => [{ ...vitest([], { USING: 'kine' }), programsDir: ensureKine(serversDir) }],

@@ -10,8 +10,8 @@ const jitDelayMs = 100
 
 /** Runs the command line of this process with the full CLI, and exits. */
 export function start(fastPathResult?: Io['fastPathResult']): Promise<void> {
-  // The executable is built with a policy that holds back JIT compilation, because short commands
-  // do not benefit from it.
+  // The bytecode build has a policy that holds back JIT compilation, because short commands do not
+  // benefit from it. A build that is compiled ahead of time has no JIT, and ignores the call.
   setTimeout(() => Bun.unsafe.setJITPolicy(1), jitDelayMs).unref()
   return runProcess({ fastPathResult })
 }

@@ -23,6 +23,9 @@
 const foldOffsets = [144, 54, 39, 14, 0].map((words) => 8 * words)
 export const foldWindowBytes = 8 * 209
 
+/** The size of the memory in pages of 64 KiB. It must hold the layout that `crc32c` defines. */
+const memoryPages = 2
+
 // The indexes of `sum`'s three parameters and four local variables.
 const [crcLocal, atLocal, endLocal, ...wordLocals] = [0, 1, 2, 3, 4, 5, 6]
 /** The first parameter of `fold`. Its other two are those of `sum`. */
@@ -170,7 +173,7 @@ const exportEntry = (name: string, ...descriptor: Code): Code => [
  * Assembles the binary module. The magic number "\0asm" and the version 1 are followed by these
  * sections: 1 (types), 3 (functions), 5 (memory), 7 (exports) and 10 (code).
  */
-function moduleBytes(pageCount: number): Uint8Array<ArrayBuffer> {
+export function moduleBytes(): Uint8Array<ArrayBuffer> {
   const { type } = i32
   const functionType = (...results: Code[]) => [
     0x60,
@@ -191,7 +194,7 @@ function moduleBytes(pageCount: number): Uint8Array<ArrayBuffer> {
     0,
     ...section(1, vector(functionType([type]), functionType())),
     ...section(3, vector([0], [1])),
-    ...section(5, vector([0, pageCount])),
+    ...section(5, vector([0, memoryPages])),
     ...section(7, vector(...exports)),
     ...section(10, vector(sum, fold)),
   ])
@@ -220,7 +223,12 @@ export interface WasmCrc {
   fold(window: number, start: number, end: number): void
 }
 
-const wasmPageBytes = 65536
+/**
+ * Bun compiles WebAssembly ahead of time only if it is a constant, and otherwise interprets it. The
+ * build of the single executable therefore defines this name as `moduleBytes()` in base64. The
+ * compiler recognizes it by the call of `atob`.
+ */
+declare const BUILT_CRC_MODULE: string | undefined
 
 /**
  * Declares the parts of the WebAssembly API that are used here, because Node's type definitions do
@@ -231,13 +239,13 @@ declare const WebAssembly: {
   Instance: new (module: object) => { exports: object }
 }
 
-/**
- * Instantiates the module. Its memory starts with `tables`, followed by space for `dataBytes` of
- * input.
- */
-export function createWasmCrc(tables: Int32Array, dataBytes: number): WasmCrc {
-  const pages = Math.ceil((tables.byteLength + dataBytes) / wasmPageBytes)
-  const { exports } = new WebAssembly.Instance(new WebAssembly.Module(moduleBytes(pages)))
+/** Instantiates the module. Its memory starts with `tables`, followed by space for the input. */
+export function createWasmCrc(tables: Int32Array): WasmCrc {
+  const bytes =
+    typeof BUILT_CRC_MODULE === 'string'
+      ? Buffer.from(atob(BUILT_CRC_MODULE), 'latin1')
+      : moduleBytes()
+  const { exports } = new WebAssembly.Instance(new WebAssembly.Module(bytes))
   // The cast is safe because `moduleBytes` defines exactly these three exports.
   const { memory, sum, fold } = exports as Omit<WasmCrc, 'memory'> & {
     memory: { buffer: ArrayBuffer }

@@ -20,7 +20,7 @@ const table = buildTable()
  * The minimum input size for `WasmCrc`. For shorter inputs, copying the data into WebAssembly
  * memory costs more than it saves.
  */
-const wasmInputBytesMin = 512
+const wasmInputBytesMin = 64
 /**
  * The number of bytes that are copied into WebAssembly memory at a time. It is small enough to stay
  * in the CPU cache together with the tables.
@@ -41,7 +41,7 @@ export function crc32c(data: Uint8Array, previousCrc = 0, length = data.length):
   if (length < wasmInputBytesMin || !isLittleEndian) {
     return ~updateCrc(~previousCrc, data, 0, length) >>> 0
   }
-  wasmCrc ??= createWasmCrc(table, wasmChunkBytes + 2 * foldWindowBytes)
+  wasmCrc ??= createWasmCrc(table)
   const end = length - (length % sliceCount)
   let crc = ~previousCrc
   for (let at = 0; at < end; at += wasmChunkBytes) {

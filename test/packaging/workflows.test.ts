@@ -5,6 +5,7 @@ import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { manifest } from '../../packaging/options.mjs'
 import { allTargets } from '../../packaging/targets.mjs'
+import { suiteSubjects } from '../../scripts/release/suite.mjs'
 
 const files = ['ci', 'release', 'scheduled'].map((name) => `.github/workflows/${name}.yml`)
 const [ci, release, scheduled] = files.map((file) => parse(readFileSync(file, 'utf8')))
@@ -37,6 +38,7 @@ test('a release needs no stored secret', () => {
 test('a release tests the package and every executable', () => {
   const subjects = release.jobs.test.strategy.matrix.include.map(({ subject }) => subject)
   expect(subjects).toEqual(['package', ...allTargets])
+  expect(release.jobs.suite.strategy.matrix.subject).toEqual(Object.keys(suiteSubjects))
 })
 
 test('a release waits for CI and for every step of the scheduled run on its own commit', () => {

@@ -7,6 +7,8 @@ import type { ProgramName } from '../framework/process/program.js'
 
 /** The build replaces this name. It is undefined when the source runs directly. */
 declare const BUILT_COMMIT: string | undefined
+/** Only the single executable has this name. It is `aot`, `aot-hardened` or `bytecode`. */
+declare const BUILT_COMPILATION: string | undefined
 
 export const versionCommand = defineCommand({
   options: () => undefined,
@@ -28,9 +30,15 @@ export function formatFullVersion({
   program: ProgramName
   isTerminal: boolean
 }): string {
-  const commit = isTerminal && typeof BUILT_COMMIT === 'string' ? BUILT_COMMIT : ''
+  const build = isTerminal ? formatBuild() : ''
+  return `${formatEtcdVersion(program)}tsctl version: ${tsctlVersion}\n${build}`
+}
+
+function formatBuild(): string {
+  const commit = typeof BUILT_COMMIT === 'string' ? BUILT_COMMIT : ''
   const commitLine = commit === '' ? '' : `Git commit: ${commit}\n`
-  return `${formatEtcdVersion(program)}tsctl version: ${tsctlVersion}\n${commitLine}`
+  if (typeof BUILT_COMPILATION !== 'string') return commitLine
+  return `${commitLine}Build: ${BUILT_COMPILATION}, Bun ${process.versions.bun}\n`
 }
 
 function formatEtcdVersion(program: ProgramName): string {

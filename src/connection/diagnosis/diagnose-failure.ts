@@ -105,7 +105,6 @@ const symptomsByFault: Readonly<Partial<Record<DialFault, Symptom>>> = {
   noHttp2OverTls: 'noHttp2OverTls',
   certificateMissing: 'certificateMissing',
   noSignatureUsage: 'noSignatureUsage',
-  unsupportedConstraint: 'unsupportedConstraint',
 }
 
 /** Diagnoses a dial error, probing the port if the error is ambiguous. */

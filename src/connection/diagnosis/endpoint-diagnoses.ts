@@ -129,14 +129,6 @@ export const endpointDiagnoses = {
         'add digitalSignature to its keyUsage extension, or use the npm package of tsctl',
       ),
     ),
-    unsupportedConstraint: variant(
-      'tlsFailed',
-      permanent(
-        'the authority of {where} has a name constraint that cannot be checked here; the single ' +
-          'executable supports none for IP addresses',
-        "trust the server's own certificate with {cacertFlag}FILE, or use the npm package of tsctl",
-      ),
-    ),
     certificateMissing: permanent(
       '{where} requires a client certificate',
       'give a client certificate and its key: {certFlag}FILE {keyFlag}FILE',

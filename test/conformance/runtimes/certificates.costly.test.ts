@@ -144,12 +144,10 @@ const cases: Record<string, Case> = {
   },
   'an address that its CA permits': {
     root: { permits: 'IP:127.0.0.0/8' },
-    executableError: 'name constraint',
   },
   'an address that its CA forbids': {
     root: { permits: 'IP:10.0.0.0/8' },
     error: 'subtree violation',
-    executableError: 'name constraint',
   },
   'a trusted certificate from a CA for an IP range': {
     root: { permits: 'IP:127.0.0.0/8' },

@@ -45,7 +45,11 @@ const cases: Record<string, Case> = {
   'a client CA that permits the address of the client': {
     clientCa: { permits: 'IP:127.0.0.0/8' },
     client: { altName: address },
-    executableError: 'constraint',
+  },
+  'a client CA that forbids the address of the client': {
+    clientCa: { permits: 'IP:10.0.0.0/8' },
+    client: { altName: address },
+    error: 'constraint',
   },
 }
 

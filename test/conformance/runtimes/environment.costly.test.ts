@@ -1,7 +1,7 @@
 // These tests start both runtimes in unusual surroundings, and give them unusual commands to run.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
-import { needsLinuxShell, onEachRuntime, runScript } from './runtimes.js'
+import { needsExecutable, needsLinuxShell, onEachRuntime, runScript } from './runtimes.js'
 
 let server: EmbeddedServer
 beforeAll(async () => {
@@ -78,5 +78,29 @@ describe('the built program', needsLinuxShell, () => {
   test('hides a password from the process list', async () => {
     const script = `tsctl --user=a:secret lock job -- sh -c 'tr -d "\\0" </proc/$PPID/cmdline'`
     expect((await run(script)).stdout).toBe('tsctl (arguments hidden)')
+  })
+})
+
+describe('the built program as the executable', { ...needsLinuxShell, ...needsExecutable }, () => {
+  const runExecutable = (script: string) =>
+    runScript('executable', script, { ETCDCTL_ENDPOINTS: server.endpoint })
+
+  test('names its build only on a terminal', async () => {
+    const onTerminal = await runExecutable(`script -qec 'tsctl --version' /dev/null`)
+    expect(onTerminal.stdout).toMatch(/^Build: (aot|aot-hardened|bytecode), Bun \d/m)
+    expect((await run('tsctl --version')).stdout).not.toContain('Build')
+  })
+
+  test('honors --preload in BUN_OPTIONS', async () => {
+    const script = `echo 'console.log("loaded")' >a.js; BUN_OPTIONS='--preload ./a.js' tsctl put k v`
+    expect(await runExecutable(script)).toEqual({ code: 0, stdout: 'loaded\nOK\n', stderr: '' })
+  })
+
+  test.each([450, 512, 600, 700, 1024])('with a stack of %i kB, works or refuses', async (size) => {
+    const result = await runExecutable(`seq 50000 | tsctl put long >/dev/null; set -o pipefail
+      ulimit -s ${size}; tsctl get long --prefix | wc -l`)
+    const success = { code: 0, stdout: '50002\n', stderr: '' }
+    const refusal = { code: 1, stdout: '0\n', stderr: expect.stringContaining('ulimit -s') }
+    expect(size < 1024 ? [success, refusal] : [success]).toContainEqual(result)
   })
 })

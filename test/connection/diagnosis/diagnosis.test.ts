@@ -114,7 +114,6 @@ describe('the diagnosis table', () => {
       'authorityExpired',
       'addressAsName',
       'noSignatureUsage',
-      'unsupportedConstraint',
       'ownChainIncomplete',
       'ownWrongPurpose',
       'ownExpiresSoon',

@@ -32,7 +32,6 @@ export type DialFault =
   | 'wrongName'
   // The server's certificate may be valid, but the TLS library of the single executable rejects it.
   | 'noSignatureUsage'
-  | 'unsupportedConstraint'
   // The next two are problems with the client's certificate. The last two are fallbacks:
   // `tlsFailed` for any other TLS error, and `other` for everything else.
   | 'certificateMissing'
@@ -102,8 +101,7 @@ function classifyError(error: unknown, hint: string): FaultAndReason {
   if (code === hostnameMismatchCode) return ['wrongName', error.message]
   // The rarer faults of a chain have the TLS library's texts, and most have no code of their own.
   if (['UNSPECIFIED', 'PATH_LENGTH_EXCEEDED', 'CERT_SIGNATURE_FAILURE'].includes(code)) {
-    const isConstraint = error.message === 'unsupported name constraint type'
-    return [isConstraint ? 'unsupportedConstraint' : 'tlsFailed', `TLS failed: ${error.message}`]
+    return ['tlsFailed', `TLS failed: ${error.message}`]
   }
   if (code === 'EPROTO' || code.startsWith('ERR_SSL_')) {
     return ['tlsFailed', `TLS failed: ${sslReason(error)}`]

@@ -207,9 +207,7 @@ const reasonsByErrorCode: Readonly<Record<string, string>> = {
   ERR_SSL_KEY_USAGE_BIT_INCORRECT:
     `${verifyFailurePrefix}lacks the key usage digitalSignature, ` +
     'which the single executable requires',
-  UNSPECIFIED:
-    `${verifyFailurePrefix}has a weak key or signature, or violates a constraint of its chain; ` +
-    'the single executable supports no name constraint for IP addresses',
+  UNSPECIFIED: `${verifyFailurePrefix}has a weak key or signature, or violates a CA's constraint`,
   CERT_HAS_EXPIRED: expiredText,
   CERT_NOT_YET_VALID: expiredText,
 }
