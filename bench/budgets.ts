@@ -6,6 +6,8 @@
 export const budgets = {
   heldTime: { atMost: 1.1 },
   heldRate: { atLeast: 0.9 },
+  /** The executable's time for a short command on loopback, without TLS, a context or a login. */
+  shortCommands: { oneKey: { atMost: 0.9 }, others: { atMost: 1.3 } },
   /** What a context and TLS add to a command of the full CLI, relative to the fast path. */
   contextAndTls: { atMost: 1.5 },
   /** The executable's time at 30 ms of latency, and the round trips on both runtimes. */
@@ -18,24 +20,21 @@ export const budgets = {
     withLogin: { atMost: 1.1 },
     roundTrips: { atMost: 1 },
   },
-  /** Large outputs on both runtimes. A table is compared with etcdctl's simple format. */
+  /** Large outputs of the executable. A table is compared with etcdctl's simple format. */
   formats: {
-    watchCost: { atMost: 0.8 },
+    watchCost: { atMost: 0.7 },
     watchTableCost: { atMost: 2.5 },
     getTableMemory: { atMost: 1 },
   },
-  /** The time of 40 logins, 8 at once. */
-  logins: { atMost: 1.2 },
-  /** The rate and the processor time of three members with TLS, under etcd's benchmark tool. */
+  /** The executable as three members with TLS, under etcd's benchmark tool. */
   threeMembers: {
-    keepAlives: { rate: { atLeast: 1 }, cost: { atMost: 1 } },
-    largePuts: { rate: { atLeast: 1.1 }, cost: { atMost: 1 } },
-    watches: { rate: { atLeast: 1.1 }, cost: { atMost: 0.9 } },
+    requests: { cost: { atMost: 0.55 } },
+    streams: { rate: { atLeast: 1.5 }, cost: { atMost: 0.55 } },
+    largePuts: { cost: { atMost: 1 } },
   },
   /** The processor time of `watch -- true` to a bare loop of spawns, and a terminal to a pipe. */
   watchExec: { pipe: { atMost: 1.3 }, terminal: { atMost: 1.1 } },
-  /** The duration relative to tsctl's own `snapshot restore`, and the absolute peak memory. */
-  salvage: { wall: { atMost: 3 }, peakMebibytes: 300 },
+  salvagePeakMebibytes: 300,
   /** The keys per second relative to `make-mirror`, and absolute limits for lag and memory. */
   mirror: { rate: { atLeast: 5 }, lagMs: 1000, peakMib: 200 },
 } as const

@@ -10,6 +10,9 @@
 // The baselines are the last release and the first etcd on the PATH. NEWER_ETCDCTL=FILE adds a
 // second etcdctl. TSCTL_CHECKOUT=FOLDER measures the build of another checkout. OTHER_TSCTL=FOLDER
 // names such a build that replaces the last release, and leaves out etcd in most rows.
+//
+// Most benchmarks run tsctl on Node, and some on both runtimes. BENCH_RUNTIME=executable or node
+// selects one, except for `get`, `short-commands`, `latency` and `watch-exec`.
 import '../test/support/s3/aws-isolation.mjs'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { cpus, tmpdir } from 'node:os'
@@ -22,6 +25,7 @@ import { benchFormats } from './commands/formats.js'
 import { benchGrowth } from './commands/growth.js'
 import { benchImportExport } from './commands/imports.js'
 import { benchLatency } from './commands/latency.js'
+import { benchRollback } from './commands/rollback.js'
 import { benchSample } from './commands/sample.js'
 import { benchSelectedDeletion } from './commands/selected-deletion.js'
 import { benchShortCommands } from './commands/short-commands.js'
@@ -85,6 +89,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   page: { run: benchWebUi, needsEtcd: false },
   screen: { run: benchTerminalUi, needsEtcd: false },
   growth: { run: benchGrowth, needsEtcd: false },
+  rollback: { run: benchRollback, needsEtcd: false },
   backup: { run: benchBackup, needsEtcd: false },
   mirror: { run: benchMirror, needsEtcd: true },
 }

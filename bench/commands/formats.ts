@@ -1,11 +1,9 @@
 // This benchmark measures what it costs the client to print 200,000 JSON values of 500 bytes, as
 // events and as a table. The server is etcd, and etcdctl is the baseline.
-import { checkout } from '../../test/support/programs/program.js'
 import { budgets } from '../budgets.js'
 import type { BenchContext } from '../core-benchmarks.js'
-import type { Goal } from '../harness/comparison.js'
+import type { Goal, Print } from '../harness/comparison.js'
 import { loadDataset } from '../harness/dataset.js'
-import { findExecutable, findLastRelease } from '../harness/last-release.js'
 import {
   clientEnv,
   etcdctl,
@@ -13,16 +11,16 @@ import {
   measureUntilOutput,
   type Program,
   type RunMetrics,
-  tsctl,
+  runtimes,
 } from '../harness/processes.js'
 import { etcd, startServer } from '../harness/servers.js'
-import { takeTurns } from '../harness/turns.js'
+import { findSides, takeTurns } from '../harness/turns.js'
 
 const prefix = 'bench/json/'
 const count = 200_000
 const valueBytes = 500
 const rounds = 4
-const sampleRounds = 2
+const sampleRounds = 6
 
 /** The value of the last event. */
 const endMarker = 'the end of the benchmark'
@@ -30,13 +28,16 @@ const endMarker = 'the end of the benchmark'
 interface Job {
   readonly command: 'watch' | 'get'
   readonly format: 'simple' | 'json' | 'table'
+  /** These goals are for the executable. On Node, the same figures are held. */
   readonly cost?: Goal
   readonly memory?: Goal
 }
 
-const jobs: readonly Job[] = [
+const jsonWatch: Job = { command: 'watch', format: 'json', cost: budgets.formats.watchCost }
+
+const allJobs: readonly Job[] = [
   { command: 'watch', format: 'simple', cost: budgets.formats.watchCost },
-  { command: 'watch', format: 'json', cost: budgets.formats.watchCost },
+  jsonWatch,
   { command: 'watch', format: 'table', cost: budgets.formats.watchTableCost },
   { command: 'get', format: 'table', memory: budgets.formats.getTableMemory },
 ]
@@ -47,19 +48,28 @@ const sampleJobs: readonly Job[] = [
 ]
 
 export async function benchFormats({ print }: BenchContext): Promise<void> {
-  const executable = findExecutable({ name: '', folder: checkout })
-  if (executable === undefined) print('executable: SKIPPED, `npm run build:binary` makes it')
+  await compareJobs(allJobs, { keysPerTransaction: 100, print })
+  // etcd sends the events of 1,000 revisions in one response.
+  print('with a revision for each value, so that the responses are small:')
+  await compareJobs([jsonWatch], { keysPerTransaction: 1, print })
+}
+
+async function compareJobs(
+  jobs: readonly Job[],
+  { keysPerTransaction, print }: { keysPerTransaction: number; print: Print },
+): Promise<void> {
   await using server = await startServer(etcd)
-  await loadServices(server.port)
+  await loadServices(server.port, keysPerTransaction)
   const env = clientEnv(server.port)
   for (const job of jobs) {
-    for (const ours of executable ? [executable, tsctl] : [tsctl]) {
-      const turns = { rounds, sides: { ours, theirs: etcdctl }, print }
+    for (const runtime of runtimes) {
+      const { cost = 'held', memory = 'held' } = runtime === 'executable' ? job : {}
+      const turns = { rounds, sides: findSides(etcdctl, runtime), print }
       const printRow = await takeTurns(turns, (program) => measureJob(program, job, env))
       const ms = { digits: 0, unit: 'ms' }
-      const mebibytes = { digits: 0, unit: 'MiB', goal: job.memory }
+      const mebibytes = { digits: 0, unit: 'MiB', goal: memory } as const
       printRow(`${job.command} -w ${job.format} of 200,000 values`, ({ wallMs }) => wallMs, ms)
-      printRow('  processor time', ({ cpuMs }) => cpuMs, { ...ms, goal: job.cost })
+      printRow('  processor time', ({ cpuMs }) => cpuMs, { ...ms, goal: cost })
       printRow('  peak memory', ({ peakBytes }) => peakBytes / 2 ** 20, mebibytes)
     }
   }
@@ -67,10 +77,7 @@ export async function benchFormats({ print }: BenchContext): Promise<void> {
 
 /** Compares the executable's processor time with that of etcdctl and of the last release. */
 export async function benchFormatsSample({ print }: BenchContext): Promise<void> {
-  const ours = findExecutable({ name: '', folder: checkout })
-  if (ours === undefined) return print('large outputs: SKIPPED, the executable is not built')
-  const release = findLastRelease()
-  const sides = { ours, theirs: etcdctl, release: release && findExecutable(release) }
+  const sides = findSides(etcdctl, 'executable')
   await using server = await startServer(etcd)
   await loadServices(server.port)
   const env = clientEnv(server.port)
@@ -82,8 +89,8 @@ export async function benchFormatsSample({ print }: BenchContext): Promise<void>
   }
 }
 
-async function loadServices(port: number): Promise<void> {
-  await loadDataset(port, { prefix, count, textOf: serviceOf })
+async function loadServices(port: number, keysPerTransaction = 100): Promise<void> {
+  await loadDataset(port, { prefix, count, keysPerTransaction, textOf: serviceOf })
   await loadDataset(port, { prefix: `${prefix}z`, count: 1, textOf: () => endMarker })
 }
 

@@ -36,7 +36,7 @@ const linearGoal: ScalingGoal = { growthMax: 12 }
 const constantGoal: ScalingGoal = { growthMax: 2 }
 /** A server sends the changes of 1,000 transactions in one message, which is 70 MB here. */
 const undeleteGoal: ScalingGoal = { ...linearGoal, peakBytesMax: 350 * 2 ** 20 }
-/** The time limit for an undo, which a user waits for. */
+/** The time limit for a small undo, which a user waits for. rollback.ts holds a large one. */
 const interactiveLimit = { wallMaxMs: 5_000 }
 
 interface Measurement {
@@ -145,10 +145,7 @@ async function measureCommands(
   ])
   const largeDeleteRevision = await deleteKeys(connection, '/app/', '/app0')
   await run('history', ['history', '/app/'])
-  await run('rollback', ['rollback', '--changes', `${largeDeleteRevision}`], {
-    ...linearGoal,
-    ...interactiveLimit,
-  })
+  await run('rollback', ['rollback', '--changes', `${largeDeleteRevision}`])
   const [first, third] = [1, 3].map((index) => String(size / 25 + index).padStart(8, '0'))
   const twoKeyDeleteRevision = await deleteKeys(
     connection,
@@ -165,7 +162,7 @@ async function measureCommands(
   for (const [label, othersCount] of [['quiet', 0] as const, ['busy', 25] as const]) {
     const changes = await simulateImport(connection, { size, othersCount })
     const undo = ['rollback', '/app/', '--changes', changes]
-    await run(`undo of an import, ${label}`, undo, { ...linearGoal, ...interactiveLimit })
+    await run(`undo of an import, ${label}`, undo)
   }
   const middleRevision = await writeLargeValuesTwice(connection, size / 10_000)
   await run('diff of values of 1.4 MB', ['diff', '--from', `${middleRevision}`])

@@ -24,6 +24,7 @@ import {
   measureRun,
   type Program,
   tsctl,
+  tsctlOn,
 } from '../harness/processes.js'
 import { bundledServer, startServer, tlsFlags, withTls } from '../harness/servers.js'
 
@@ -137,7 +138,7 @@ function findPrograms({ print }: BenchContext): Programs {
   print(runProgram(theirs, ['version'], clientEnv(0)).split('\n')[0] ?? '')
   const executable = findExecutable({ name: '', folder: checkout })
   if (executable === undefined) print('executable: SKIPPED, `npm run build:binary` makes it')
-  return { ours: executable ? [executable, tsctl] : [tsctl], theirs }
+  return { ours: executable ? [executable, tsctlOn.node] : [tsctlOn.node], theirs }
 }
 
 async function compareEverydayCommands(
@@ -146,7 +147,7 @@ async function compareEverydayCommands(
   setting: Setting,
 ): Promise<void> {
   const { timed } = setting
-  const executables = ours.flatMap((program) => (program === tsctl ? [] : program.argv))
+  const executables = ours.flatMap((program) => (program === tsctlOn.node ? [] : program.argv))
   const options = { env: timed.env, dir, executables }
   for (const { label: name, commandLine, goal: goalWithoutLogin } of everydayCommands) {
     const label = name + setting.suffix
@@ -164,7 +165,10 @@ async function compareEverydayCommands(
         )
       // The time has no goal on Node, whose own start-up takes as long as a round trip.
       print(
-        compare(ourMs[index] ?? [], theirMs, { unit: 'ms', ...(program !== tsctl && { goal }) }),
+        compare(ourMs[index] ?? [], theirMs, {
+          unit: 'ms',
+          ...(program !== tsctlOn.node && { goal }),
+        }),
       )
       const count = await countRoundTrips(program, commandLine, setting)
       print(

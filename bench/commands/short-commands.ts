@@ -14,13 +14,21 @@ import type { BenchContext } from '../core-benchmarks.js'
 import {
   compareSamples,
   formatSamples,
+  type Goal,
   isClearOfLimit,
   median,
   pairedRatios,
 } from '../harness/comparison.js'
 import { findExecutable, findLastRelease } from '../harness/last-release.js'
 import { timeCommandsMs } from '../harness/launcher.js'
-import { bareNode, clientEnv, isInstalled, type Program, tsctl } from '../harness/processes.js'
+import {
+  argvOfBuild,
+  bareNode,
+  clientEnv,
+  isInstalled,
+  type Program,
+  tsctl,
+} from '../harness/processes.js'
 import { bundledServer, startServer, tlsFlags, withTls } from '../harness/servers.js'
 import { benchFloor } from './floor.js'
 
@@ -53,6 +61,9 @@ const plainCommands: Readonly<Record<string, readonly string[]>> = {
   'endpoint status -w table': ['endpoint', 'status', '-w', 'table'],
 }
 
+const goalOf = (label: string): Goal =>
+  budgets.shortCommands[['get', 'put', 'del'].includes(label) ? 'oneKey' : 'others']
+
 interface Contender extends Program {
   /** Returns the arguments for a row, if they are not `row.args`. */
   argsOf?(row: Row): readonly string[]
@@ -64,6 +75,8 @@ interface Row {
   /** The arguments of etcdctl, if they differ. */
   readonly etcdctlArgs?: readonly string[]
   readonly env: NodeJS.ProcessEnv
+  /** The goal of the executable, relative to etcdctl. */
+  readonly goal?: Goal
 }
 
 type Pair = readonly [subject: Contender, baseline: Contender]
@@ -74,7 +87,7 @@ type Extent = 'full' | 'sample'
 interface Lineup {
   /** A build of tsctl and its last release. */
   readonly held: readonly Pair[]
-  /** These comparisons have no goal. */
+  /** Of these comparisons, only those of the executable can have a goal. */
   readonly others: readonly Pair[]
   readonly executables: readonly string[]
   readonly extent: Extent
@@ -112,7 +125,7 @@ export async function benchShortCommands(
   if (executable === undefined) print('executable: SKIPPED, `npm run build:binary` makes it')
   const [onNode, releasedOnNode] = builds.map(({ name, folder }) => ({
     name: `Node ${name}`.trim(),
-    argv: [process.execPath, path.join(folder, 'bin/tsctl.js')],
+    argv: argvOfBuild(folder, 'node'),
   }))
   const etcdctls = theirs.map((program) => ({
     ...program,
@@ -139,7 +152,12 @@ export async function benchShortCommands(
   // A token expires after five minutes without use, so its row comes first.
   const rows = [
     ...createLoginRows(authServer.port),
-    ...Object.entries(plainCommands).map(([label, args]) => ({ label, args, env })),
+    ...Object.entries(plainCommands).map(([label, args]) => ({
+      label,
+      args,
+      env,
+      goal: goalOf(label),
+    })),
     ...createContextRows('a context', plainContext, dir),
     ...createTlsRows(tlsServer.tlsPort),
     ...productionRows,
@@ -196,7 +214,10 @@ async function benchRow(
   const contenders = [...new Set(others.flat())]
   const samples = await timeCommandsMs(contenders.map(commandOf), options)
   const samplesOf = (contender: Contender) => samples[contenders.indexOf(contender)]
-  for (const pair of others) print(compare(pair, pair.map(samplesOf)))
+  for (const pair of others) {
+    const isExecutable = executables.includes(pair[0].argv[0] ?? '')
+    print({ ...compare(pair, pair.map(samplesOf)), goal: isExecutable ? row.goal : undefined })
+  }
 }
 
 const isUndecided = (ratios: readonly number[], limit: number, extent: Extent): boolean =>

@@ -14,7 +14,13 @@ import { budgets } from '../budgets.js'
 import type { BenchContext } from '../core-benchmarks.js'
 import type { Goal } from '../harness/comparison.js'
 import { findExecutable } from '../harness/last-release.js'
-import { clientEnv, isInstalled, type Program, runTimeoutMs, tsctl } from '../harness/processes.js'
+import {
+  clientEnv,
+  isInstalled,
+  type Program,
+  runTimeoutMs,
+  tsctlOn,
+} from '../harness/processes.js'
 import { takeTurns } from '../harness/turns.js'
 
 const run = promisify(execFile)
@@ -34,7 +40,9 @@ export async function benchWatchExec(bench: BenchContext): Promise<void> {
   const { dir, server, print } = bench
   const revision = await putEvents(server.port)
   const args = ['watch', key, `--rev=${revision}`, `--count=${eventCount}`, '--', 'true']
-  const runtimes = [{ name: 'Node', watch: tsctl.argv, loop: [process.execPath, loopSource] }]
+  const runtimes = [
+    { name: 'Node', watch: tsctlOn.node.argv, loop: [process.execPath, loopSource] },
+  ]
   const executable = findExecutable({ name: '', folder: checkout })
   if (executable === undefined) print('executable: SKIPPED, `npm run build:binary` makes it')
   else runtimes.push({ name: 'executable', watch: executable.argv, loop: [compileLoop(dir)] })

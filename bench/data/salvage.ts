@@ -1,5 +1,6 @@
 // This benchmark salvages a data directory with a 1 GB database and a purged log, after each of
-// three kinds of damage. The baseline is `snapshot restore` of the undamaged database.
+// three kinds of damage. The baselines are the last release, and `snapshot restore` of the
+// undamaged database.
 import { closeSync, cpSync, fsyncSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs'
 import path from 'node:path'
 import { readMetas, readTree } from '../../test/simulation/salvage/bbolt-image.js'
@@ -7,6 +8,7 @@ import { budgets } from '../budgets.js'
 import type { BenchContext } from '../core-benchmarks.js'
 import { compareSamples } from '../harness/comparison.js'
 import { clientEnv, measureRun, type RunMetrics, tsctl } from '../harness/processes.js'
+import { findSides, takeTurns } from '../harness/turns.js'
 import { writeKilledDirectory } from './salvage-directory.js'
 
 /** The database size. For a quick run: BENCH_FILE_BYTES=5e7 npm run bench -- salvage */
@@ -15,7 +17,7 @@ const databaseBytes = Number(process.env.BENCH_FILE_BYTES ?? 1e9)
 /** An undamaged data directory to copy, which saves the minutes that etcd needs to write one. */
 const preparedDir = process.env.BENCH_SALVAGE_DIR
 
-const runCount = Number(process.env.BENCH_SALVAGE_RUNS ?? 3)
+const rounds = Number(process.env.BENCH_SALVAGE_RUNS ?? 2)
 const env = clientEnv(0)
 
 interface Page {
@@ -36,25 +38,25 @@ export async function benchSalvage({ dir, print }: BenchContext): Promise<void> 
   const output = path.join(dir, 'salvage-output')
   const restoreArgs = ['restore', database, '--skip-hash-check', `--data-dir=${output}`]
   const salvageArgs = ['save', output, `--from=${dataDir}`, '--salvage']
-  const measure = async (args: readonly string[], exitCodes: readonly number[]) => {
-    const metrics = await measureRun(tsctl, ['snapshot', ...args], { env, exitCodes })
-    rmSync(output, { recursive: true })
-    return metrics
-  }
+  const restore = { ...tsctl, name: 'restore' }
+  const sides = findSides(restore)
 
   if (preparedDir === undefined) await writeKilledDirectory(dataDir, databaseBytes)
   else cpSync(preparedDir, dataDir, { recursive: true })
   for (const { name, pages, exitCodes } of planDamage(readFileSync(database))) {
     const zeroedPages = pages.map((page) => ({ ...page, bytes: Buffer.alloc(page.bytes.length) }))
     const salvages: RunMetrics[] = []
-    const restores: RunMetrics[] = []
-    for (let run = 0; run < runCount; run++) {
-      writePages(database, zeroedPages)
-      salvages.push(await measure(salvageArgs, exitCodes))
+    const printRow = await takeTurns({ rounds, sides, print }, async (program) => {
+      const isSalvage = program !== restore
+      if (isSalvage) writePages(database, zeroedPages)
+      const args = ['snapshot', ...(isSalvage ? salvageArgs : restoreArgs)]
+      const metrics = await measureRun(program, args, { env, exitCodes })
       writePages(database, pages)
-      restores.push(await measure(restoreArgs, [0]))
-    }
-    print(compareDurations(`salvage after ${name}`, { salvages, restores }))
+      rmSync(output, { recursive: true })
+      if (program === sides.ours) salvages.push(metrics)
+      return metrics.wallMs
+    })
+    printRow(`salvage after ${name}`, (wallMs) => wallMs, { digits: 0, unit: 'ms', goal: 'held' })
     print(comparePeaks(salvages))
   }
   rmSync(dataDir, { recursive: true })
@@ -91,18 +93,10 @@ function writePages(file: string, pages: readonly Page[]): void {
   closeSync(descriptor)
 }
 
-const compareDurations = (label: string, runs: Record<'salvages' | 'restores', RunMetrics[]>) =>
-  compareSamples(
-    label,
-    { name: 'salvage', samples: runs.salvages.map(({ wallMs }) => wallMs) },
-    { name: 'restore', samples: runs.restores.map(({ wallMs }) => wallMs) },
-    { digits: 0, unit: 'ms', goal: budgets.salvage.wall },
-  )
-
 const comparePeaks = (salvages: readonly RunMetrics[]) =>
   compareSamples(
     '  its peak memory',
     { name: 'salvage', samples: salvages.map(({ peakBytes }) => peakBytes / 2 ** 20) },
-    { name: 'budget', samples: [budgets.salvage.peakMebibytes] },
+    { name: 'budget', samples: [budgets.salvagePeakMebibytes] },
     { digits: 0, unit: 'MiB', goal: { atMost: 1 } },
   )

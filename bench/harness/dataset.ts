@@ -1,19 +1,18 @@
-// This module loads many keys into a server before a measurement, with 100 keys per transaction and
-// several transactions in flight.
+// This module loads many keys into a server before a measurement, with several transactions in
+// flight.
 import { connect } from '../../src/sdk/index.js'
 
-const keysPerTransaction = 100
-const transactionsInFlight = 8
+const keysInFlight = 800
 
 /** The values are filler of one size, or are made from the index of their key. */
-export type Dataset = { prefix: string; count: number } & (
+export type Dataset = { prefix: string; count: number; keysPerTransaction?: number } & (
   | { valueBytes: number }
   | { textOf(index: number): string }
 )
 
 /** Writes the keys of a data set to the local server at `port`. */
 export async function loadDataset(port: number, dataset: Dataset): Promise<void> {
-  const { prefix, count } = dataset
+  const { prefix, count, keysPerTransaction = 100 } = dataset
   const connection = await connect({ endpoints: [`127.0.0.1:${port}`] })
   const filler = Buffer.alloc('valueBytes' in dataset ? dataset.valueBytes : 0, 'v')
   const putOf = (index: number) => ({
@@ -32,7 +31,7 @@ export async function loadDataset(port: number, dataset: Dataset): Promise<void>
     }
   }
   try {
-    await Promise.all(Array.from({ length: transactionsInFlight }, worker))
+    await Promise.all(Array.from({ length: keysInFlight / keysPerTransaction }, worker))
   } finally {
     await connection.close()
   }

@@ -12,10 +12,28 @@ export interface Program {
   readonly argv: readonly string[]
 }
 
-export const tsctl: Program = {
-  name: 'tsctl',
-  argv: [process.execPath, path.join(checkout, 'bin/tsctl.js')],
+export type Runtime = 'node' | 'executable'
+
+/** The runtimes of the benchmarks that measure both. The others measure the first. */
+export const runtimes = parseRuntimes(process.env.BENCH_RUNTIME)
+
+function parseRuntimes(name: string | undefined): readonly [Runtime, ...Runtime[]] {
+  if (name === undefined) return ['node', 'executable']
+  if (name === 'node' || name === 'executable') return [name]
+  throw new Error(`BENCH_RUNTIME must be node or executable, not '${name}'`)
 }
+
+/** Returns the arguments that start the build in the checkout `folder`. */
+export const argvOfBuild = (folder: string, runtime: Runtime): string[] =>
+  runtime === 'node'
+    ? [process.execPath, path.join(folder, 'bin/tsctl.js')]
+    : [path.join(folder, 'dist/bin/tsctl')]
+
+export const tsctlOn: Readonly<Record<Runtime, Program>> = {
+  node: { name: 'tsctl', argv: argvOfBuild(checkout, 'node') },
+  executable: { name: 'executable', argv: argvOfBuild(checkout, 'executable') },
+}
+export const tsctl = tsctlOn[runtimes[0]]
 export const etcdctl: Program = { name: 'etcdctl', argv: ['etcdctl'] }
 /**
  * etcdutl exists from etcd 3.5 on. From 3.6 on, it is the only etcd tool that works on snapshot

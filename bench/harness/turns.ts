@@ -1,10 +1,9 @@
 // This module measures tsctl, its last release and a program of etcd in turns, and prints how tsctl
 // compares with each of the two.
-import path from 'node:path'
 import { budgets } from '../budgets.js'
 import { compareSamples, type Goal, median, type Print, pairedRatios } from './comparison.js'
 import { findLastRelease } from './last-release.js'
-import { type Program, tsctl } from './processes.js'
+import { argvOfBuild, type Program, runtimes, tsctlOn } from './processes.js'
 
 export interface Sides {
   readonly release?: Program | undefined
@@ -13,20 +12,17 @@ export interface Sides {
 }
 
 /** With OTHER_TSCTL, that build is the only baseline. */
-export function findSides(theirs: Program): Sides {
+export function findSides(theirs?: Program, runtime = runtimes[0]): Sides {
   const build = findLastRelease()
-  const release = build && {
-    name: build.name,
-    argv: [process.execPath, path.join(build.folder, 'bin/tsctl.js')],
-  }
-  return { release, ours: tsctl, theirs: process.env.OTHER_TSCTL ? undefined : theirs }
+  const release = build && { name: build.name, argv: argvOfBuild(build.folder, runtime) }
+  return { release, ours: tsctlOn[runtime], theirs: process.env.OTHER_TSCTL ? undefined : theirs }
 }
 
 export interface RowFormat {
   readonly digits: number
   /** More is better for `/s`, and less for every other unit. */
   readonly unit: string
-  /** A goal relative to etcd's program, or `held` for one relative to the last release. */
+  /** `held` is a goal relative to the last release. One relative to etcd's program implies it. */
   readonly goal?: Goal | 'held' | undefined
 }
 
@@ -97,6 +93,6 @@ export async function compareRounds<Result>(
     }
     const held = unit === '/s' ? budgets.heldRate : budgets.heldTime
     if (theirs) compareWith(theirs, goal === 'held' ? undefined : goal)
-    if (release) compareWith(release, goal === 'held' ? held : undefined)
+    if (release) compareWith(release, goal && held)
   }
 }

@@ -6,14 +6,20 @@
 // tool spreads its requests over all members.
 //
 // Every round starts new servers and runs the load three times. There is no warm-up, so the first
-// run includes V8's compilation, and its rate is also printed separately. BENCH_LOADS=PATTERN
+// run includes JIT compilation, and its rate is also printed separately. BENCH_LOADS=PATTERN
 // selects the loads whose first label matches, such as `three` or `three.*keep-alives`.
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { budgets } from '../budgets.js'
 import type { BenchContext } from '../core-benchmarks.js'
 import type { Goal, Print } from '../harness/comparison.js'
-import { isInstalled, runTimeoutMs } from '../harness/processes.js'
+import {
+  isInstalled,
+  peakResidentBytes,
+  type Runtime,
+  runTimeoutMs,
+  runtimes,
+} from '../harness/processes.js'
 import {
   etcd,
   type ServerKind,
@@ -36,14 +42,16 @@ interface ToolLoad {
   readonly args: string
   readonly usesTls?: true
   readonly hasThreeMembers?: true
-  /** The goals relative to etcd. Without them, the rate and the processor time are held. */
-  readonly goals?: { readonly rate: Goal; readonly cost: Goal }
+  /** The executable's goals relative to etcd. Every rate and processor time is also held. */
+  readonly goals?: { readonly rate?: Goal; readonly cost: Goal }
 }
 
 interface ToolResult {
   readonly rates: readonly number[]
   /** The servers' processor time while the tool ran, which includes accepting its connections. */
   readonly cpuSeconds: number
+  /** The peak resident memory of the largest member since its start. */
+  readonly peakBytes: number
 }
 
 const smallPuts =
@@ -99,9 +107,9 @@ const threeMemberLoads: readonly ToolLoad[] = [
   transactions,
   {
     ...watches('--watched-key-total 500 --key-space-size 500 --sequential-keys'),
-    goals: budgets.threeMembers.watches,
+    goals: budgets.threeMembers.streams,
   },
-  { ...keepAlives, goals: budgets.threeMembers.keepAlives },
+  { ...keepAlives, goals: budgets.threeMembers.streams },
   {
     labels: ['puts of 100 kB'],
     args: largePuts({ total: 2000, bytes: 100_000 }),
@@ -113,7 +121,13 @@ const loads: readonly ToolLoad[] = [
   ...oneMemberLoads,
   ...threeMemberLoads.map((load): ToolLoad => {
     const labels = load.labels.map((label) => `three members: ${label}`)
-    return { ...load, labels, usesTls: true, hasThreeMembers: true }
+    return {
+      goals: budgets.threeMembers.requests,
+      ...load,
+      labels,
+      usesTls: true,
+      hasThreeMembers: true,
+    }
   }),
 ]
 
@@ -124,11 +138,14 @@ export async function benchEtcdTool({ print }: BenchContext): Promise<void> {
   }
   const pattern = new RegExp(process.env.BENCH_LOADS ?? '')
   const selected = loads.filter(({ labels: [first = ''] }) => pattern.test(first))
-  for (const load of selected) await compareServers(load, print)
+  for (const runtime of runtimes) {
+    for (const load of selected) await compareServers(load, runtime, print)
+  }
 }
 
-async function compareServers(load: ToolLoad, print: Print): Promise<void> {
-  const sides = findSides(etcd.program)
+async function compareServers(load: ToolLoad, runtime: Runtime, print: Print): Promise<void> {
+  const sides = findSides(etcd.program, runtime)
+  const goals = runtime === 'executable' ? load.goals : undefined
   const printRow = await takeTurns({ rounds, sides, print }, async (program) => {
     await using cluster = await startMembers(serverOf(program), load)
     const runs: ToolResult[] = []
@@ -138,12 +155,14 @@ async function compareServers(load: ToolLoad, print: Print): Promise<void> {
   for (const [index, label] of load.labels.entries()) {
     const ratesOf = (runs: ToolResult[]) => runs.flatMap(({ rates }) => rates[index] ?? [])
     const format = { digits: 0, unit: '/s' }
-    printRow(label, ratesOf, { ...format, goal: load.goals?.rate ?? 'held' })
+    printRow(label, ratesOf, { ...format, goal: goals?.rate ?? 'held' })
     printRow('  first run', (runs) => ratesOf(runs.slice(0, 1)), format)
   }
   const costsOf = (runs: ToolResult[]) => runs.map((it) => it.cpuSeconds)
-  const costFormat = { digits: 2, unit: 's', goal: load.goals?.cost ?? 'held' } as const
+  const costFormat = { digits: 2, unit: 's', goal: goals?.cost ?? 'held' } as const
   printRow('  processor time of the server', costsOf, costFormat)
+  const peakOf = (runs: ToolResult[]) => (runs.at(-1)?.peakBytes ?? 0) / 2 ** 20
+  printRow('  peak memory of a member', peakOf, { digits: 0, unit: 'MiB', goal: 'held' })
 }
 
 async function startMembers(kind: ServerKind, load: ToolLoad): Promise<MeasuredCluster> {
@@ -169,5 +188,6 @@ async function runTool(cluster: MeasuredCluster, load: ToolLoad): Promise<ToolRe
   if (stdout.includes('Error distribution') || rates.length !== load.labels.length) {
     throw new Error(`${tool} ${load.args} failed on ${cluster.members[0]?.name}:\n${stdout}`)
   }
-  return { rates, cpuSeconds: cluster.cpuSeconds() - cpuSecondsBefore }
+  const peakBytes = Math.max(...cluster.members.map(({ pid }) => peakResidentBytes(pid)))
+  return { rates, peakBytes, cpuSeconds: cluster.cpuSeconds() - cpuSecondsBefore }
 }

@@ -1,14 +1,8 @@
-// This benchmark measures logins with a password, at the default bcrypt cost. It measures the
-// single executable too, if that has been built. Every round starts new servers, and warms them up
-// with eight logins.
-import { existsSync } from 'node:fs'
-import path from 'node:path'
+// This benchmark measures logins with a password, at the default bcrypt cost. Every round starts
+// new servers, and warms them up with eight logins.
 import { TokenClient } from '../../test/server/token-client.js'
-import { checkout } from '../../test/support/programs/program.js'
-import { budgets } from '../budgets.js'
 import type { BenchContext } from '../core-benchmarks.js'
-import type { Goal } from '../harness/comparison.js'
-import { cpuSeconds, type Program } from '../harness/processes.js'
+import { cpuSeconds, type Program, runtimes } from '../harness/processes.js'
 import { etcd, type MeasuredServer, serverOf, startServer } from '../harness/servers.js'
 import { findSides, takeTurns } from '../harness/turns.js'
 
@@ -19,11 +13,10 @@ interface LoginLoad {
   label: string
   total: number
   inFlight: number
-  goal?: Goal
 }
 
 const loads: readonly LoginLoad[] = [
-  { label: '40 logins, 8 at once', total: 40, inFlight: 8, goal: budgets.logins },
+  { label: '40 logins, 8 at once', total: 40, inFlight: 8 },
   { label: '10 logins, one at a time', total: 10, inFlight: 1 },
 ]
 
@@ -33,15 +26,13 @@ interface LoadTimes {
 }
 
 export async function benchLogins({ print }: BenchContext): Promise<void> {
-  const onNode = findSides(etcd.program)
-  const file = path.join(checkout, 'dist/bin/tsctl')
-  const asExecutable = { ours: { name: 'executable', argv: [file] }, theirs: etcd.program }
-  for (const sides of existsSync(file) ? [onNode, asExecutable] : [onNode]) {
+  for (const runtime of runtimes) {
+    const sides = findSides(etcd.program, runtime)
     const printRow = await takeTurns({ rounds, sides, print }, runLoads)
-    for (const [index, { label, goal }] of loads.entries()) {
+    for (const [index, { label }] of loads.entries()) {
       const metric = (name: keyof LoadTimes) => (all: LoadTimes[]) => all[index]?.[name] ?? []
       const format = { digits: 0, unit: 'ms' }
-      printRow(label, metric('wallMs'), { ...format, goal })
+      printRow(label, metric('wallMs'), { ...format, goal: 'held' })
       printRow('  processor time of the server', metric('cpuMs'), format)
     }
   }
