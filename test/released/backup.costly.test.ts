@@ -22,6 +22,7 @@ import { systemFiles } from '../../src/platform/files/files.js'
 import { currentProcessOwner } from '../../src/storage/dir-lock.js'
 import { liveRun } from '../cli/framework/live-run.js'
 import { run } from '../cli/framework/run.js'
+import { tsctl as tsctlTool } from '../conformance/tools.js'
 import { repetitions } from '../support/runner/repetitions.js'
 import { describeWithS3, startS3Server } from '../support/s3/s3-server.js'
 import { startScriptedS3 } from '../support/s3/scripted-s3.js'
@@ -53,9 +54,9 @@ afterEach(async () => {
 })
 
 async function tsctl(line: string, env: Env = {}): Promise<string> {
-  const { code, stdout, stderr } = await run(line.split(' '), { env, connection: 'real' })
-  expect(code, `${line}: ${stderr}`).toBe(0)
-  return stdout.toString()
+  const { code, stdout, lastError } = await tsctlTool.run(line.split(' '), { TZ: 'UTC', ...env })
+  expect(code, `${line}: ${lastError}`).toBe(0)
+  return Buffer.from(stdout, 'latin1').toString()
 }
 
 /** Starts `backup follow`. Disposal stops it. */

@@ -7,7 +7,9 @@ import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { tsctl } from '../conformance/tools.js'
 import { TokenClient } from '../server/token-client.js'
-import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
+import { binary } from '../support/programs/program.js'
+import { startEmbedded } from '../support/servers/embedded.js'
+import { startServerProcess } from '../support/servers/server-process.js'
 import { unpackArchive } from './archive.js'
 import { type Release, releases } from './releases.js'
 
@@ -19,6 +21,10 @@ afterAll(() => rm(dir, { recursive: true, force: true }))
 
 const unpack = ({ name, folder }: Release, which: 'stopped' | 'killed'): Promise<string> =>
   unpackArchive(path.join(folder, `${which}.tar.gz`), { to: path.join(dir, name, which) })
+
+/** Starts the server in this process, unless the single executable is under test. */
+const startOn = (dataDir: string) =>
+  binary === undefined ? startEmbedded({ dataDir }) : startServerProcess([`--data-dir=${dataDir}`])
 
 /** Every start triggers an election, so the Raft term is the only number that differs. */
 const withoutTerm = (text: string): string => text.replace(/"raft_term":\d+/g, '"raft_term":0')
@@ -40,7 +46,7 @@ describe.each(releases)('data of $name', (release) => {
   const { folder, answers } = release
 
   test('a killed member retains all acknowledged writes and its users', async () => {
-    await using server = await startEmbedded({ dataDir: await unpack(release, 'killed') })
+    await using server = await startOn(await unpack(release, 'killed'))
     // The recorded password hash has the default cost, so the commands share one login.
     await using client = new TokenClient(server.port)
     const token = await client.logIn('root', 'secret')
@@ -53,10 +59,10 @@ describe.each(releases)('data of $name', (release) => {
   })
 
   describe('a stopped member', () => {
-    let server: EmbeddedServer
+    let server: Awaited<ReturnType<typeof startOn>>
     let env: Env
     beforeAll(async () => {
-      server = await startEmbedded({ dataDir: await unpack(release, 'stopped') })
+      server = await startOn(await unpack(release, 'stopped'))
       env = { ETCDCTL_ENDPOINTS: server.endpoint }
     })
     afterAll(() => server[Symbol.asyncDispose]())
@@ -92,7 +98,7 @@ describe.each(releases)('data of $name', (release) => {
   test('a snapshot is restored in full', async () => {
     const dataDir = path.join(dir, release.name, 'restored')
     await outputOf(release, `snapshot restore FILE --data-dir ${dataDir}`)
-    await using server = await startEmbedded({ dataDir })
+    await using server = await startOn(dataDir)
     const env = { ETCDCTL_ENDPOINTS: server.endpoint }
     const before = answers.snapshot['get  --from-key -w json --snapshot FILE'] ?? ''
     expect(parseKvs(await outputOf(release, 'get  --from-key -w json', env))).toEqual(
