@@ -17,12 +17,12 @@ export async function benchRollback({ print }: BenchContext): Promise<void> {
     return print('rollback: SKIPPED, this clone lacks the last release')
   await using server = await startServer(bundledServer)
   await loadDataset(server.port, dataset)
-  await using connection = await connect({ endpoints: [`127.0.0.1:${server.port}`] })
+  const connection = await connect({ endpoints: [`127.0.0.1:${server.port}`] })
   const printRow = await takeTurns({ rounds, sides, print }, async (program) => {
     const { header } = await connection.kv.deleteRange(range)
     const args = ['rollback', `--changes=${header?.revision}`, '--command-timeout=60s']
     return await measureRun(program, args, { env: clientEnv(server.port) })
-  })
+  }).finally(() => connection.close())
   const format = { digits: 0, goal: 'held' } as const
   printRow('rollback of 100,000 keys', ({ wallMs }) => wallMs, { ...format, unit: 'ms' })
   printRow('  peak memory', ({ peakBytes }) => peakBytes / 2 ** 20, { ...format, unit: 'MiB' })
