@@ -18,9 +18,9 @@ const table = buildTable()
 
 /**
  * The minimum input size for `WasmCrc`. For shorter inputs, copying the data into WebAssembly
- * memory costs more than it saves.
+ * memory costs more than it saves. Compiled ahead of time, `updateCrc` takes six times as long.
  */
-const wasmInputBytesMin = 64
+const wasmInputBytesMin = process.versions.bun === undefined ? 512 : 64
 /**
  * The number of bytes that are copied into WebAssembly memory at a time. It is small enough to stay
  * in the CPU cache together with the tables.
