@@ -52,7 +52,8 @@ async function expectUsableWhenFull(limits: ProcessLimits): Promise<void> {
   expect((await failure(put(client, 'more'))).message).toBe(
     'etcdserver: no room left in the memory of this member',
   )
-  expect(first.log.filter((line) => line.includes('memory is full'))).toHaveLength(1)
+  // The log can arrive after the response.
+  await expect.poll(() => first.log.filter((it) => it.includes('memory is full'))).toHaveLength(1)
   expect(count).toBeGreaterThan(20_000)
   await client.close()
   await first.stop('SIGKILL')
