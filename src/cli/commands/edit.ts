@@ -5,6 +5,7 @@ import { planChange } from '../../data/keyspace/plans/plan.js'
 import { indentForEditing } from '../../data/values/json-layout.js'
 import { textOf } from '../../data/values/value-kind.js'
 import { startChild } from '../../platform/process/child-process.js'
+import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import {
   argToBytes,
   type CommandContext,
@@ -45,6 +46,7 @@ export const editCommand = defineCommand({
       throw new CommandError(`there is no key ${displayText(key)}; create it with \`tsctl put\``)
     }
     requireEditable(kv)
+    const modRevision = toRevisionNumber(kv.mod_revision)
     const startMs = ctx.clock.now()
     await editValue(ctx, { key, value: kv.value, isDecoded }, async (value) => {
       if (value.equals(kv.value)) {
@@ -53,7 +55,7 @@ export const editCommand = defineCommand({
         return
       }
       const lease = BigInt(kv.lease)
-      const before = { value: kv.value, lease, modRevision: Number(kv.mod_revision) }
+      const before = { value: kv.value, lease, modRevision }
       // The user named this key, so it is written even if it has a lease, and stays on that lease.
       const rules = { prune: false, onlyNew: false, leases: 'keep' } as const
       const change = planChange({ key, before, after: { value, lease } }, rules)

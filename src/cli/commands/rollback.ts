@@ -23,6 +23,7 @@ import {
 } from '../../data/keyspace/plans/revert.js'
 import { requireIntendedSource, type Source } from '../../data/keyspace/sources/source.js'
 import { hexId } from '../../protocol/etcd/ids.js'
+import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
 import { onceForEach } from '../framework/command-run/once.js'
@@ -244,7 +245,7 @@ async function loadCompactedChanges(
   const cluster = {
     clusterId: hexId(header?.cluster_id ?? '0'),
     endpoints: await ctx.endpoints(),
-    revision: Number(header?.revision),
+    revision: toRevisionNumber(header?.revision),
   }
   const { findUndoLog } = await import('../../data/keyspace/plans/undo-log.js')
   return findUndoLog(folder, cluster, revisions)

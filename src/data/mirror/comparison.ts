@@ -6,6 +6,7 @@ import { readRangePages } from '../../connection/range/whole-range.js'
 import { hexId } from '../../protocol/etcd/ids.js'
 import { prefixRange, rangesOverlap } from '../../protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
+import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { startsWith } from '../keyspace/key-directory.js'
 import { decodeKeyValues } from '../keyspace/key-values.js'
@@ -139,7 +140,7 @@ export async function fetchHeader(
   return {
     clusterId: hexId(header?.cluster_id ?? '0'),
     memberId: header?.member_id,
-    revision: Number(header?.revision),
+    revision: toRevisionNumber(header?.revision),
   }
 }
 
@@ -210,7 +211,7 @@ export async function hasPuts(
   for (const range of side.ranges) {
     const request = { ...range, ...filter, revision: String(to), keys_only: true }
     const { kvs, more } = await side.connection.kv.range(request, scanOptions(mirror.call))
-    const modified = kvs.filter((kv) => Number(kv.mod_revision) > from)
+    const modified = kvs.filter((kv) => toRevisionNumber(kv.mod_revision) > from)
     const hasPut = modified.some((kv) => side.includes(kv.key) || Number(kv.create_revision) > from)
     if (more || hasPut) return true
   }

@@ -3,6 +3,7 @@
 
 import type { CallOptions } from '../../connection/calls.js'
 import { prefixRange } from '../../protocol/etcd/key-range.js'
+import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { destinationPrefix, startsWith } from '../keyspace/key-directory.js'
 import {
@@ -110,7 +111,7 @@ export async function listPositions(
   const { kvs, header } = await connection.kv.range(range, call)
   for (const kv of kvs) {
     try {
-      positions.push({ key: kv.key, ...toStoredPosition(kv, Number(header?.revision)) })
+      positions.push({ key: kv.key, ...toStoredPosition(kv, toRevisionNumber(header?.revision)) })
     } catch (error) {
       if (!(error instanceof PositionFormatError)) throw error
       unreadable.push({ key: kv.key, reason: error.message })

@@ -5,6 +5,7 @@
 
 import { ifAbsent, ifValue } from '../../protocol/etcd/comparisons.js'
 import type { DeepPartial, RequestOp, ResponseOp } from '../../protocol/etcd/gen/rpc.js'
+import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
 import type { PositionDeps } from './mirror.js'
@@ -30,7 +31,7 @@ export async function readPosition(deps: PositionDeps): Promise<StoredPosition |
   const { kvs, header } = await destination.connection.kv.range({ key }, call)
   await destination.connection.abilities.require('transactions', call)
   const [kv] = kvs
-  return kv && toStoredPosition(kv, Number(header?.revision))
+  return kv && toStoredPosition(kv, toRevisionNumber(header?.revision))
 }
 
 /** @throws PositionFormatError */
@@ -40,7 +41,7 @@ export const toStoredPosition = (
 ): StoredPosition => ({
   position: parsePosition(kv),
   value: kv.value,
-  modRevision: Number(kv.mod_revision),
+  modRevision: toRevisionNumber(kv.mod_revision),
   readRevision,
 })
 
@@ -64,7 +65,7 @@ export async function commitPosition(
     },
     { ...call, isRepeatable: true },
   )
-  const readRevision = Number(header?.revision)
+  const readRevision = toRevisionNumber(header?.revision)
   const commit = { position, value, readRevision, hasDeleted: responses.some(hasDeleted) }
   if (succeeded) return { ...commit, modRevision: readRevision }
   // The comparison also fails if an earlier attempt was applied and its response was lost.

@@ -2,6 +2,7 @@
 // `KeyValue`. A listing can have millions of keys, and decoding each one into a message object
 // would take longer than fetching it.
 import type { Event } from './gen/kv.js'
+import { toRevisionNumber } from './revision-number.js'
 import { readVarint, readVarint64 } from './varint.js'
 import { type FieldSpan, keyValueTag, locateField, locateKeyValue } from './wire.js'
 
@@ -70,14 +71,23 @@ export class KeyValueView {
 
   /** The revision at which the key was created, or 0 if the data source does not record it. */
   get createRevision(): number {
-    return this.#readNumber(keyValueTag.createRevision)
+    return toRevisionNumber(this.exactCreateRevision)
   }
 
   /**
    * The revision at which the key was last modified, or 0 if the data source does not record it.
    */
   get modRevision(): number {
-    return this.#readNumber(keyValueTag.modRevision)
+    return toRevisionNumber(this.exactModRevision)
+  }
+
+  /** For printing. The getters above throw `revisionTooLarge` where these return a bigint. */
+  get exactCreateRevision(): number | bigint {
+    return this.#readRevision(keyValueTag.createRevision)
+  }
+
+  get exactModRevision(): number | bigint {
+    return this.#readRevision(keyValueTag.modRevision)
   }
 
   /** The version of the key, or 0 if the data source does not record it. */
@@ -109,10 +119,12 @@ export class KeyValueView {
     return numbers
   }
 
-  /**
-   * Reads a revision or a version. Both are safe integers, because no store lives long enough to
-   * exceed 2^53.
-   */
+  #readRevision(tag: number): number | bigint {
+    const revision = this.#readNumber(tag)
+    if (revision <= Number.MAX_SAFE_INTEGER) return revision
+    return readVarint64(this.bytes, scratchField.from, scratchField.to)
+  }
+
   #readNumber(tag: number): number {
     this.#locateField(tag)
     return readVarint(this.bytes, scratchField.from, scratchField.to)

@@ -9,8 +9,12 @@ import { EtcdError } from './rpc-errors.js'
  */
 export function toRevisionNumber(revision: string | bigint | number | undefined): number {
   const number = Number(revision ?? 0)
-  if (!(number > Number.MAX_SAFE_INTEGER)) return number
+  if (number > Number.MAX_SAFE_INTEGER) throw revisionTooLargeError(revision ?? number)
+  return number
+}
+
+export function revisionTooLargeError(revision: string | bigint | number): EtcdError {
   const problem = `revision ${revision} is above 2^53 - 1, the largest exact number in JavaScript`
   const cause = 'a restore with a very large --bump-revision causes this'
-  throw new EtcdError('revisionTooLarge', { message: `${problem}; ${cause}` })
+  return new EtcdError('revisionTooLarge', { message: `${problem}; ${cause}` })
 }

@@ -5,13 +5,18 @@
 //
 // The check does not depend on the cluster version, which does not show a member's patch release.
 import type { InternalRaftRequest } from '../../protocol/etcd/gen/raft_internal.js'
+import { revisionTooLargeError } from '../../protocol/etcd/revision-number.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { ServerCall } from '../../protocol/grpc/server/server.js'
 import { checkRequest } from '../../storage/apply/request.js'
 import type { Identity } from '../../storage/auth/token.js'
+import { revisionMax } from '../../storage/mvcc/store.js'
 import type { ServiceDeps } from './service-deps.js'
 
-export type PrecheckDeps = Pick<ServiceDeps, 'access' | 'alarms' | 'auth' | 'lessor' | 'node'>
+export type PrecheckDeps = Pick<
+  ServiceDeps,
+  'access' | 'alarms' | 'auth' | 'lessor' | 'node' | 'proposer' | 'store'
+>
 
 /**
  * Identifies the caller and checks the request against the current state. It returns no promise
@@ -23,6 +28,7 @@ export function precheck(
   request: Partial<InternalRaftRequest>,
   call: ServerCall,
 ): Identity | undefined | Promise<Identity | undefined> {
+  checkRevisionLimit(deps, request)
   const check = (identity: Identity | undefined) => {
     try {
       checkRequest(deps, request, identity)
@@ -34,6 +40,17 @@ export function precheck(
   }
   const identity = deps.access.identify(call)
   return identity instanceof Promise ? identity.then(check) : check(identity)
+}
+
+/** Applying an entry does not check this, because a log may have acknowledged such writes. */
+function checkRevisionLimit(
+  { store, proposer }: PrecheckDeps,
+  request: Partial<InternalRaftRequest>,
+): void {
+  if (store.revision + proposer.pendingCount < revisionMax) return
+  if (request.put || request.delete_range || request.txn || request.lease_revoke) {
+    throw revisionTooLargeError(revisionMax + 1)
+  }
 }
 
 /**

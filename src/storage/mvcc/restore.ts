@@ -10,6 +10,7 @@
 // repeated compaction passes while the file is still being read.
 
 import { CorruptionError } from '../errors.js'
+import { refuseLargeRevision } from '../large-revision.js'
 import { decodeRevision, type RevisionKey } from '../schema.js'
 import { compactSync } from './compaction.js'
 import { compareRevisions, type Revision, StoredRecord } from './key-index.js'
@@ -72,7 +73,14 @@ export class Restorer {
   /** Adds a record and copies its bytes. Records must be added in revision order. */
   add(record: BucketRecord): void {
     const revision = decodeRevision(record.bytes, record.keyStart, record.valueStart)
-    if (revision === undefined) throw this.#corruptionError(record, '17 or 18 bytes of a revision')
+    if (revision === undefined) {
+      const { bytes, keyStart, valueStart, valueEnd } = record
+      refuseLargeRevision(
+        bytes.subarray(keyStart, valueStart),
+        bytes.subarray(valueStart, valueEnd),
+      )
+      throw this.#corruptionError(record, '17 or 18 bytes of a revision')
+    }
     if (compareRevisions(this.#lastRevision, revision) >= 0)
       throw this.#corruptionError(record, 'increasing revisions')
     const { scheduledCompactRevision = -1, finishedCompactRevision } = this.#options

@@ -58,6 +58,12 @@ interface RestoreSession {
  */
 type ChangeListener = (changes: readonly StoredRecord[], revision: number) => void
 
+/**
+ * The server accepts no writes at this revision. The changes that still reach the store, from an
+ * expired lease or from a log that has them already, join it as further sub-revisions.
+ */
+export const revisionMax = Number.MAX_SAFE_INTEGER
+
 export class Store {
   private state: StoreState = createStoreState()
   private compactor = new Compactor(this.state, -1)
@@ -311,7 +317,7 @@ export class Store {
   private readonly commit = (changes: readonly StoredRecord[]): void => {
     this.isWriting = false
     if (changes.length === 0) return
-    this.state.revision++
+    if (this.state.revision < revisionMax) this.state.revision++
     for (const listener of this.listeners) listener(changes, this.state.revision)
   }
 }
@@ -326,12 +332,15 @@ export class WriteTxn {
   private readonly commit: (changes: readonly StoredRecord[]) => void
   private readonly changes: StoredRecord[] = []
   private readonly main: number
+  private readonly firstSub: number
   private isOpen = true
 
   constructor(state: StoreState, commit: (changes: readonly StoredRecord[]) => void) {
     this.state = state
     this.commit = commit
-    this.main = state.revision + 1
+    const isAtLimit = state.revision === revisionMax
+    this.main = isAtLimit ? revisionMax : state.revision + 1
+    this.firstSub = isAtLimit ? (state.records.at(-1)?.sub ?? 0) + 1 : 0
   }
 
   get hasChanges(): boolean {
@@ -342,7 +351,7 @@ export class WriteTxn {
    * The revision that responses within the transaction report. It increases with the first change.
    */
   get revision(): number {
-    return this.hasChanges ? this.main : this.main - 1
+    return this.hasChanges ? this.main : this.state.revision
   }
 
   range(key: Buffer, end: Buffer | undefined, options: RangeReadOptions = {}): RangeResult {
@@ -408,7 +417,7 @@ export class WriteTxn {
     const block = this.state.slab.blockFor(size)
     const offset = allocateInBlock(block, size)
     writeKeyValue(block.bytes, offset, { key, value, fields })
-    const sub = this.changes.length
+    const sub = this.firstSub + this.changes.length
     return new StoredRecord({ index, main, sub, tombstone: false }, { block, offset, size })
   }
 
@@ -418,7 +427,7 @@ export class WriteTxn {
     const block = this.state.slab.blockFor(size)
     const offset = allocateInBlock(block, size)
     writeTombstone(block.bytes, offset, key)
-    const revision = { main: this.main, sub: this.changes.length }
+    const revision = { main: this.main, sub: this.firstSub + this.changes.length }
     const record = new StoredRecord(
       { index, ...revision, tombstone: true },
       { block, offset, size },

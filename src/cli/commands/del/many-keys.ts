@@ -5,6 +5,7 @@ import type { KeySample } from '../../../data/keyspace/key-sample.js'
 import type { DeleteRangeResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { openEnd } from '../../../protocol/etcd/key-order.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
+import { revisionTooLargeError } from '../../../protocol/etcd/revision-number.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { createUndoRecorder } from '../../framework/plans/undo.js'
 import { openCommandSource, withSource } from '../../framework/sources/sources.js'
@@ -70,6 +71,8 @@ export async function printUndoCommand(
   { header }: DeleteRangeResponse,
 ): Promise<void> {
   const revision = Number(header?.revision)
+  if (header && !Number.isSafeInteger(revision))
+    return ctx.warning(`there is no undo: ${revisionTooLargeError(header.revision).message}`)
   const commit = { clusterId: header?.cluster_id ?? '0', revision }
   const undo = createUndoRecorder(ctx)
   try {

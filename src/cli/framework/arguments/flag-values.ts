@@ -123,7 +123,8 @@ export function parseWholeNumber(text: string): number {
   try {
     return parseSafeInt(text)
   } catch (cause) {
-    throw new ValueError('must be a whole number', { cause })
+    const limit = /^[1-9]\d+$/.test(text) ? ' below 2^53' : ''
+    throw new ValueError(`must be a whole number${limit}`, { cause })
   }
 }
 

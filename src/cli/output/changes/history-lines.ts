@@ -4,7 +4,7 @@
 //       REVISION EVENT     SIZE  KEY  VALUE
 //              7 PUT       80 B  /app/db  poolSize 17 → 42
 
-import { type EventRow, toValueChange } from '../columns/key-value-columns.js'
+import { type EventRow, modRevisionOf, toValueChange } from '../columns/key-value-columns.js'
 import type { SimpleRowWriter } from '../row-list.js'
 import type { Terminal } from '../terminal.js'
 import type { ValueDecoder } from '../text/decode.js'
@@ -55,11 +55,11 @@ export function createHistoryWriter(layout: HistoryLayout): SimpleRowWriter<Hist
   return (out, row) => {
     const { event, kv, author } = row
     if (kv === undefined) return
-    const { key, value, modRevision } = kv
+    const { key, value } = kv
     const isPut = event === 'PUT'
     const size = isPut ? humanSize(value.length) : ''
     const time = timeOf ? ` ${timeOf(row).padStart(timeWidth)}` : ''
-    const revision = String(modRevision).padStart(10)
+    const revision = String(modRevisionOf(kv)).padStart(10)
     const start = `${revision}${time} ${event.padEnd(6)} ${size.padStart(7)}`
     const showsValue = isPut && !withDiff
     let end = author === undefined ? '' : `  by ${author}`

@@ -50,6 +50,9 @@ export const toKeyValueRow = (kv: KeyValue): KeyValueRow => ({
   lease: BigInt(kv.lease),
 })
 
+export const modRevisionOf = (row: KeyValueRow): number | bigint =>
+  row instanceof KeyValueView ? row.exactModRevision : row.modRevision
+
 export const keyValueColumns = (
   settings: KeyValueSettings = {},
 ): readonly Column<KeyValueRow>[] => [
@@ -59,13 +62,13 @@ export const keyValueColumns = (
     name: 'createRevision',
     kind: countKind,
     fit: { minorRank: 1 },
-    value: ({ createRevision }) => createRevision,
+    value: (row) => (row instanceof KeyValueView ? row.exactCreateRevision : row.createRevision),
   },
   {
     name: 'modRevision',
     kind: countKind,
     fit: { minorRank: 4 },
-    value: ({ modRevision }) => modRevision,
+    value: modRevisionOf,
   },
   { name: 'version', kind: countKind, fit: { minorRank: 3 }, value: ({ version }) => version },
   leaseColumn,

@@ -8,6 +8,7 @@ import {
 } from '../../../connection/auth/login.js'
 import { UnsupportedError } from '../../../connection/errors.js'
 import { GeneralError } from '../../../platform/operating-error.js'
+import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { BucketError } from '../../s3/errors.js'
 import type { BackupConnection } from '../cluster/cluster-queries.js'
 import { NewerFormatError } from '../format/segment-header.js'
@@ -38,6 +39,7 @@ export async function throwIfFatal(
   { connection, signal }: { connection: Pick<BackupConnection, 'auth'>; signal: AbortSignal },
 ): Promise<void> {
   if (isFatalStoreError(error) || error instanceof UnsupportedError) throw error
+  if (isEtcdError(error, 'revisionTooLarge')) throw error
   if (!isAccessRefused(error) || isAwaitingPassword(error)) return
   try {
     await connection.auth.roleList({ signal, deadlineMs: accessTestTimeoutMs })

@@ -7,6 +7,7 @@ import { cancellationError } from '../../../connection/errors.js'
 import { GeneralError } from '../../../platform/operating-error.js'
 import { openEnd } from '../../../protocol/etcd/key-order.js'
 import { summarizeRange } from '../../../protocol/etcd/range-summary.js'
+import { toRevisionNumber } from '../../../protocol/etcd/revision-number.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import type { AuthState } from '../format/segment-header.js'
 
@@ -37,7 +38,7 @@ export async function fetchRevision(
 ): Promise<number> {
   const callOptions = { signal, deadlineMs: requestTimeoutMs }
   const response = await connection.rangeRaw({ key: openEnd, count_only: true }, callOptions)
-  return Number(summarizeRange(response).metadata.header?.revision)
+  return toRevisionNumber(summarizeRange(response).metadata.header?.revision)
 }
 
 /**
@@ -94,7 +95,7 @@ export async function fetchHash(
   )
   return {
     hash,
-    revision: revision === 0 ? Number(header?.revision) : revision,
+    revision: revision === 0 ? toRevisionNumber(header?.revision) : revision,
     compactRevision: Number(compact_revision),
   }
 }

@@ -14,6 +14,7 @@
 
 import { InvalidDataError } from '../../../platform/operating-error.js'
 import { listWithoutUserInfo } from '../../../platform/user-info.js'
+import { revisionTooLargeError } from '../../../protocol/etcd/revision-number.js'
 import { isAwsWebUrl, parseS3Location } from '../../s3/location.js'
 import type { BackupOwner } from '../backups/backup-identity.js'
 import { isTimeSpec } from './time-syntax.js'
@@ -91,5 +92,7 @@ const isAddress = (text: string): boolean => /^[^/\\]+:\d+$/.test(text)
 function parseRevision(digits: string): number {
   const revision = Number(digits)
   if (revision >= 1 && Number.isSafeInteger(revision)) return revision
+  if (revision > Number.MAX_SAFE_INTEGER)
+    throw new InvalidDataError(revisionTooLargeError(digits).message)
   throw new InvalidDataError(`a revision must be a positive integer, and ${digits} is not`)
 }

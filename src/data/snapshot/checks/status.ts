@@ -7,8 +7,9 @@ import { checkDatabase, type DatabaseCheckResult } from '../../../storage/bbolt/
 import type { Leaf } from '../../../storage/bbolt/reader.js'
 import { crc32c } from '../../../storage/crc32c.js'
 import { decodeRevision, metaKey } from '../../../storage/schema.js'
-import { invalidRecordMessage, SnapshotError } from '../errors.js'
+import { SnapshotError } from '../errors.js'
 import { diagnoseFile } from '../file/diagnose-file.js'
+import { undecodableRecordError } from '../keys/key-bucket.js'
 import { KeyTable } from '../keys/key-table.js'
 import { findUserKey } from '../keys/record.js'
 import { createLeafCounter, type Progress } from '../progress.js'
@@ -107,7 +108,7 @@ class StatusCollector {
       const revision = decodeRevision(bytes, keyStart, valueStart)
       const key = findUserKey(bytes, valueStart, valueStart + leaf.valueSize(index))
       if (revision === undefined || key === undefined) {
-        throw new SnapshotError(invalidRecordMessage('the snapshot', leaf.offset(index)))
+        throw undecodableRecordError({ file: 'the snapshot' }, leaf, index)
       }
       this.#revision = revision.main
       this.#isLive.set(bytes, key.start, key.end, revision.tombstone ? 0 : 1)

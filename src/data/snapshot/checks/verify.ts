@@ -8,6 +8,7 @@ import { checkDatabase } from '../../../storage/bbolt/check.js'
 import type { Leaf } from '../../../storage/bbolt/leaf.js'
 import { checkMetaPages } from '../../../storage/bbolt/reader.js'
 import { CorruptionError } from '../../../storage/errors.js'
+import { refuseLargeRevision } from '../../../storage/large-revision.js'
 import { bucketNames, decodeRevision, type RevisionKey } from '../../../storage/schema.js'
 import {
   blockSize,
@@ -178,7 +179,10 @@ class ContentChecker {
 
   #recordProblem(key: Buffer, value: Buffer): string | undefined {
     const revision = decodeRevision(key)
-    if (revision === undefined) return `key ${key.toString('hex')} is not a revision`
+    if (revision === undefined) {
+      refuseLargeRevision(key, value)
+      return `key ${key.toString('hex')} is not a revision`
+    }
     const last = this.#lastRevision
     this.#lastRevision = revision
     const { main, sub, tombstone } = revision

@@ -6,6 +6,7 @@ import type { Files } from '../../../platform/files/files.js'
 import { formatSystemError } from '../../../platform/system-error.js'
 import { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { type Database, type Leaf, openDatabase } from '../../../storage/bbolt/reader.js'
+import { refuseLargeRevision } from '../../../storage/large-revision.js'
 import { decodeRevision, metaKey, type RevisionKey } from '../../../storage/schema.js'
 import { invalidRecordMessage, SnapshotError } from '../errors.js'
 import { findUserKey, type KeySpan } from './record.js'
@@ -44,6 +45,7 @@ export async function readCompactRevision(database: Database): Promise<number> {
     const value = await database.get('meta', key)
     const decoded = value && decodeRevision(value)
     if (decoded !== undefined) revision = Math.max(revision, decoded.main)
+    else if (value !== undefined) refuseLargeRevision(value)
   }
   return revision
 }
@@ -70,11 +72,14 @@ export function keyValueAt(database: NamedFile, leaf: RecordBlock, index: number
 }
 
 /** Returns the error for a record that cannot be decoded. */
+/** Throws `revisionTooLarge` instead if the record is not damaged. */
 export function undecodableRecordError(
   database: NamedFile,
   leaf: RecordBlock,
   index: number,
 ): SnapshotError {
+  const key = leaf.bytes.subarray(leaf.keyStart(index), leaf.valueStart(index))
+  refuseLargeRevision(key, leaf.bytes.subarray(leaf.valueStart(index), leaf.valueEnd(index)))
   return new SnapshotError(invalidRecordMessage(database.file, leaf.offset(index)), {
     file: database.file,
   })

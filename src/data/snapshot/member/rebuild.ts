@@ -8,7 +8,7 @@ import { type Database, openDatabase } from '../../../storage/bbolt/reader.js'
 import { type BucketStream, createDatabase, type Item } from '../../../storage/bbolt/writer.js'
 import { sortByKey } from '../../../storage/bucket-items.js'
 import * as schema from '../../../storage/schema.js'
-import { invalidRecordMessage, SnapshotError } from '../errors.js'
+import { readCompactRevision, revisionAt } from '../keys/key-bucket.js'
 
 interface RebuildOptions {
   members: readonly schema.MemberRecord[]
@@ -92,13 +92,14 @@ class DatabaseCopier {
   }
 
   async *#records(): AsyncGenerator<Iterable<Item | Leaf>> {
+    const compactRevision = Math.max(0, await readCompactRevision(this.#database))
     for await (const leaves of this.#leaves('key')) {
       for (const leaf of leaves) if (leaf.count > 0) this.#lastRevision = this.#lastRevisionIn(leaf)
       yield leaves
     }
     const revision = this.#options.chooseRevision({
       lastRevision: this.#lastRevision,
-      compactRevision: await readCompactRevision(this.#database),
+      compactRevision,
     })
     if (revision === undefined) return
     this.#newRevisionKey = schema.encodeRevision(revision, 0)
@@ -107,10 +108,7 @@ class DatabaseCopier {
 
   /** Returns the revision of the last record in `leaf`. */
   #lastRevisionIn(leaf: Leaf): number {
-    const last = leaf.count - 1
-    const revision = schema.decodeRevision(leaf.bytes, leaf.keyStart(last), leaf.valueStart(last))
-    if (revision !== undefined) return revision.main
-    throw new SnapshotError(invalidRecordMessage(this.#database.file, leaf.offset(last)))
+    return revisionAt(this.#database, leaf, leaf.count - 1).main
   }
 
   /**
@@ -138,11 +136,6 @@ class DatabaseCopier {
     yield sortByKey([...items.values()])
     await this.#options.verified
   }
-}
-
-async function readCompactRevision(database: Database): Promise<number> {
-  const value = await database.get('meta', schema.metaKey.scheduledCompactRevision)
-  return (value && schema.decodeRevision(value)?.main) ?? 0
 }
 
 async function* once<T>(batch: T): AsyncGenerator<T> {

@@ -12,7 +12,7 @@ export const findOldestRevision: Refinement = async (failure) => {
       ? error.compactRevision
       : call && (await (await openSource(failure)).oldestRevision?.(readableKeyOf(failure)))
   // The member that was queried may not have applied the compaction yet.
-  if (oldest === undefined || oldest <= 1) return undefined
+  if (oldest === undefined || oldest <= 1 || !Number.isSafeInteger(oldest)) return undefined
   if (call?.method === 'Compact')
     return { text: `the history is already compacted up to revision ${oldest}` }
   const { rev } = command.values
