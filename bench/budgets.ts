@@ -34,6 +34,8 @@ export const budgets = {
   },
   /** The processor time of `watch -- true` to a bare loop of spawns, and a terminal to a pipe. */
   watchExec: { pipe: { atMost: 1.3 }, terminal: { atMost: 1.1 } },
+  /** An agent a week after its snapshot relative to a new one, and a reader after a year. */
+  agedBackup: { memory: { atMost: 1.3 }, idleCost: { atMost: 2 }, readerMib: 200 },
   salvagePeakMebibytes: 300,
   /** The keys per second relative to `make-mirror`, and absolute limits for lag and memory. */
   mirror: { rate: { atLeast: 5 }, lagMs: 1000, peakMib: 200 },

@@ -12,7 +12,8 @@
 // names such a build that replaces the last release, and leaves out etcd in most rows.
 //
 // Most benchmarks run tsctl on Node, and some on both runtimes. BENCH_RUNTIME=executable or node
-// selects one, except for `get`, `short-commands`, `latency` and `watch-exec`.
+// selects one. `get` and `short-commands` always run the executable, and `latency` and `watch-exec`
+// always run both.
 import '../test/support/s3/aws-isolation.mjs'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { cpus, tmpdir } from 'node:os'
@@ -39,6 +40,7 @@ import {
   benchWatch,
   largeKeys,
 } from './core-benchmarks.js'
+import { benchAgedBackup } from './data/aged-backup.js'
 import { benchBackup } from './data/backup.js'
 import { benchMirror } from './data/mirror.js'
 import { benchSalvage } from './data/salvage.js'
@@ -91,6 +93,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   growth: { run: benchGrowth, needsEtcd: false },
   rollback: { run: benchRollback, needsEtcd: false },
   backup: { run: benchBackup, needsEtcd: false },
+  'aged-backup': { run: benchAgedBackup, needsEtcd: false },
   mirror: { run: benchMirror, needsEtcd: true },
 }
 

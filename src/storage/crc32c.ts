@@ -52,6 +52,12 @@ export function crc32c(data: Uint8Array, previousCrc = 0, length = data.length):
   return ~updateCrc(crc, data, end, length) >>> 0
 }
 
+/** Returns the checksum of [`from`, `to`). For a few bytes, a subarray would cost more. */
+export const crc32cOfRange = (data: Uint8Array, from: number, to: number): number =>
+  to - from < wasmInputBytesMin
+    ? ~updateCrc(~0, data, from, to) >>> 0
+    : crc32c(data.subarray(from, to))
+
 /** Continues `crc` over the first `size` bytes at `chunkOffset`, and may overwrite them. */
 function sumChunk({ memory, sum, fold }: WasmCrc, crc: number, size: number): number {
   const end = chunkOffset + size

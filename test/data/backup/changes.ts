@@ -16,15 +16,20 @@ import {
 import { database, record, snapshotOf } from '../snapshot/snapshot-files.js'
 
 /** Returns a put of `value`, or a deletion if `value` is undefined. */
-export function change(revision: number, key: string, value?: string): Change {
+export function change(
+  revision: number,
+  key: string,
+  value?: string,
+  { created = revision, version = 1 } = {},
+): Change {
   const fields =
     value === undefined
       ? { key: Buffer.from(key), mod_revision: `${revision}` }
       : {
           key: Buffer.from(key),
           value: Buffer.from(value),
-          version: '1',
-          create_revision: `${revision}`,
+          version: `${version}`,
+          create_revision: `${created}`,
           mod_revision: `${revision}`,
         }
   const bytes = Buffer.from(KeyValue.encode(KeyValue.fromPartial(fields)).finish())
@@ -53,10 +58,12 @@ const noAuth = { isEnabled: false, revision: 0 }
  */
 export async function addSnapshot(
   writer: ChainWriter,
-  texts: Record<number, string>,
+  texts: Record<number, string | Change>,
   { compacted = -1, auth = noAuth }: { compacted?: number; auth?: AuthState } = {},
 ): Promise<SnapshotInfo> {
   const records = Object.entries(texts).map(([revision, text]) => {
+    if (typeof text !== 'string')
+      return { key: encodeRevision(text.revision, 0), value: text.pair.bytes }
     const [key = '', value] = text.split('=')
     return record(Number(revision), key, value)
   })

@@ -7,7 +7,11 @@ import { type JSX, render } from 'preact'
 import { useCallback, useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { equivalentCommand } from '../model/equivalent-command.js'
 import { escapeInvisible } from '../model/format.js'
-import { addObservation } from '../model/history/revision-times.js'
+import {
+  maxTimelineObservations,
+  mergeObservations,
+  ObservationLog,
+} from '../model/history/revision-times.js'
 import { loadedRows } from '../model/keys/listing.js'
 import type {
   ChangeIntent,
@@ -114,17 +118,17 @@ function useTimeline({
   const restoreCount = liveUpdate?.restoreCount
   const version = [Math.floor(revision / 1000), restoreCount, backup.result?.warning].join()
   const { result } = useQuery('timeline', isReady ? {} : undefined, version)
-  const observed = useMemo<{ revision: number; time: number }[]>(() => [], [restoreCount])
+  const log = useMemo(() => new ObservationLog(maxTimelineObservations), [restoreCount])
   useMemo(() => {
     const time = Date.now()
     // The previous revision was current until now.
-    observed.push({ revision: observed.at(-1)?.revision ?? revision, time }, { revision, time })
+    log.add(log.observations.at(-1)?.revision ?? revision, time)
+    log.add(revision, time)
   }, [revision])
+  useMemo(() => log.dropBefore(result?.observations.at(-1)?.revision ?? 0), [result])
   return useMemo(() => {
     if (result === undefined) return undefined
-    const observations = result.observations.map((observation) => ({ ...observation }))
-    for (const observation of observed)
-      addObservation(observations, observation.revision, observation.time)
+    const observations = mergeObservations(result.observations, log.observations)
     return { ...result, observations, newest: Math.max(result.newest, revision) }
   }, [result, revision])
 }

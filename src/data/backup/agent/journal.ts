@@ -489,7 +489,9 @@ function positionOf(chain: Chain): BackupPosition | undefined {
     highestRevision: highestRevisionOf(chain),
     runAfterRevision: run.after,
     sample: segment.lastSample,
-    verifiedRevision: segment.scan?.samples.length ? undefined : segment.header.verifiedRevision,
+    verifiedRevision: segment.scan?.lastSamples.length
+      ? undefined
+      : segment.header.verifiedRevision,
     snapshot: moment?.snapshot,
     changedBytes: moment?.segments.reduce((sum, { validSize }) => sum + validSize, 0) ?? 0,
     segment: 'closed',

@@ -108,7 +108,7 @@ export class LeaseRecorder {
   async #addUnrecorded(store: Store, moment: Moment): Promise<void> {
     await using records = await openMomentRecords(store, moment, { isVerified: true })
     const recorded = await records.leaseTtls()
-    const range = { after: moment.snapshot.revision, baseOffset: 0 }
+    const range = { after: moment.snapshot.revision, baseOffset: 0, reusesBuffer: true }
     const tracker = new LeaseTracker()
     const seen = new Set<bigint>()
     for (const segment of moment.segments) {

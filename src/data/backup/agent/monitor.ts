@@ -63,6 +63,8 @@ export class BackupMonitor {
   readonly #store: Store
   readonly #intervals: CheckIntervals
   #status: BackupStatus | undefined
+  /** What the last verification has read, so that the next one needs only checksums. */
+  #verified: Inventory | undefined
   /** The names and sizes of the files at the last listing. */
   #fingerprint = ''
   /** The times, on the monotonic clock, at which the next checks are due. */
@@ -140,10 +142,13 @@ export class BackupMonitor {
     if (!isVerifying && startedAt < this.#readAt) return
     const { listMs, readMs, verifyMs } = this.#intervals
     this.#readAt = startedAt + Math.min(readMs, Math.max(listMs, keepForMs))
-    let chain = withKnownDamage(await readChain(this.#store), this.#status?.chain.inventory)
+    const earlier = this.#status?.chain.inventory
+    let chain = withKnownDamage(await readChain(this.#store, { earlier }), earlier)
     if (isVerifying) {
       const moment = newestMoment(chain)
-      chain = await verifyFiles(this.#store, chain, { names: moment ? filesOf(moment) : [] })
+      const names = moment ? filesOf(moment) : []
+      chain = await verifyFiles(this.#store, chain, { names, earlier: this.#verified })
+      this.#verified = chain.inventory
       if (newSnapshot !== undefined) chain = await this.#compare(chain, newSnapshot)
       this.#verifyAt = startedAt + verifyMs
     }

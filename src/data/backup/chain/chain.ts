@@ -13,7 +13,13 @@ import type { SnapshotInfo } from '../format/segment-header.js'
 import { fileKindOf, type StoredFile } from '../store/file-names.js'
 import type { Store } from '../store/store.js'
 import { type ClockJump, findClockJumps } from './clock-jumps.js'
-import { type InspectOptions, type Inventory, inspectFiles, readInventory } from './inventory.js'
+import {
+  type InspectOptions,
+  type Inventory,
+  type InventoryOptions,
+  inspectFiles,
+  readInventory,
+} from './inventory.js'
 import { findHistories, type History, segmentsOf } from './ranges.js'
 import { linkFiles, type Run, type Segment } from './runs.js'
 
@@ -31,8 +37,8 @@ export interface Chain {
 }
 
 /** Reads what the backup can restore. Throws NewerFormatError. */
-export const readChain = (store: Store): Promise<Chain> =>
-  readConsistently(store, async (chain) => chain)
+export const readChain = (store: Store, options?: InventoryOptions): Promise<Chain> =>
+  readConsistently(store, async (chain) => chain, options)
 
 /** Reads the files completely, and returns the chain with any damage in them accounted for. */
 export const verifyFiles = async (
@@ -75,10 +81,11 @@ const maxReadAttempts = 100
 export async function readConsistently<Result extends Pick<Chain, 'problems'>>(
   store: Store,
   examine: (chain: Chain) => Promise<Result>,
+  options?: InventoryOptions,
 ): Promise<Result> {
   let listing = await store.list()
   for (let attempt = 1; ; attempt++) {
-    const reading = readInventory(store, listing).then(toChain).then(examine)
+    const reading = readInventory(store, listing, options).then(toChain).then(examine)
     const isIntact = await reading.then(
       ({ problems }) => problems.length === 0,
       () => false,

@@ -51,10 +51,12 @@ export function findClockJumps(segments: readonly Segment[]): ClockJump[] {
  * compared with the header, because it may have been requested before the header was written.
  */
 export function findBackwardSamples({ header: { history }, scan }: Segment): ClockJump[] {
-  const samples = scan?.samples ?? []
-  return samples.flatMap(({ time: toTime }, index) => {
-    const last = samples[index - 1]
-    if (last === undefined || last.time - toTime <= maxClockStepMs) return []
-    return { history, revision: last.revision, fromTime: last.time, toTime }
-  })
+  return (scan?.backwardSteps ?? [])
+    .filter(({ from, to }) => from.time - to.time > maxClockStepMs)
+    .map(({ from, to }) => ({
+      history,
+      revision: from.revision,
+      fromTime: from.time,
+      toTime: to.time,
+    }))
 }

@@ -139,7 +139,7 @@ export function hasInexactPause(
 }
 
 export interface ShiftedSegment extends Segment {
-  /** What was added to the segment's times. The times of the frames in its file still lack it. */
+  /** What was added to the segment's times. The times in its file and in `scan` still lack it. */
   readonly shiftMs?: number
 }
 
@@ -147,13 +147,10 @@ export interface ShiftedSegment extends Segment {
 export function shiftSegments(segments: readonly Segment[], shifts: ClockShifts): ShiftedSegment[] {
   const shifted: ShiftedSegment[] = []
   for (const [index, segment] of segments.entries()) {
-    const { name, time, scan, lastSample } = segment
+    const { name, time, lastSample } = segment
     const { clockJumpMs = 0, sample, ...header } = segment.header
     const shiftMs = shifts.get(name) ?? 0
-    const shift = <Sample extends RevisionSample>(one: Sample): Sample => ({
-      ...one,
-      time: one.time + shiftMs,
-    })
+    const shift = (one: RevisionSample): RevisionSample => ({ ...one, time: one.time + shiftMs })
     // A header repeats the last sample of its history, which predates the jump that it records.
     const shiftRepeated = (repeated: RevisionSample): RevisionSample | undefined =>
       repeated.time === segments[index - 1]?.lastSample?.time
@@ -166,7 +163,6 @@ export function shiftSegments(segments: readonly Segment[], shifts: ClockShifts)
       shiftMs,
       time: time + shiftMs,
       header: { ...header, ...(start && { sample: start }) },
-      scan: scan && { ...scan, samples: scan.samples.map(shift) },
       lastSample: lastSample && hasOwnSample(segment) ? shift(lastSample) : start,
     })
   }

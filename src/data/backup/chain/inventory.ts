@@ -11,7 +11,7 @@ import {
   type SegmentHeader,
   type SnapshotInfo,
 } from '../format/segment-header.js'
-import { type SegmentScan, scanSegment, withoutOrderedSamples } from '../format/segment-scan.js'
+import { isSufficient, type SegmentScan, scanSegment } from '../format/segment-scan.js'
 import { findSnapshotDamage } from '../format/snapshot-checks.js'
 import { fileKindOf, type StoredFile } from '../store/file-names.js'
 import { isUnreadableError, type Store } from '../store/store.js'
@@ -38,14 +38,40 @@ export interface Inventory {
   readonly snapshotDamage: ReadonlyMap<string, readonly string[]>
 }
 
+export interface InventoryOptions {
+  /** Keeps all samples of the scanned segments, so that looking up a time need not read them. */
+  readonly keepsSamples?: boolean
+  /** What an earlier read has found. The bytes that it has parsed need only a checksum. */
+  readonly earlier?: Inventory | undefined
+  /** Does not read the segments that were finished in `earlier`, so new damage there is missed. */
+  readonly trustsFinished?: boolean
+}
+
+/** Returns the names of the segments to which `trustsFinished` applies. */
+function findTrusted(
+  files: Inventory['files'],
+  { earlier, trustsFinished }: InventoryOptions,
+): Set<string> {
+  if (earlier === undefined || !trustsFinished) return new Set()
+  const isUnchanged = (name: string): boolean =>
+    files.get(name)?.size === earlier.files.get(name)?.size && !earlier.scans.get(name)?.damage
+  return new Set([...recordedExtents(earlier.starts).keys()].filter(isUnchanged))
+}
+
 /** Throws NewerFormatError, or an error with the code ENOENT if a file is removed meanwhile. */
 export async function readInventory(
   store: Store,
   listing: readonly StoredFile[],
+  options: InventoryOptions = {},
 ): Promise<Inventory> {
   const backupFiles = listing.filter(({ name }) => fileKindOf(name) !== undefined)
   const segmentFiles = backupFiles.filter(({ name }) => fileKindOf(name) === 'changes')
-  const starts = await readSegmentStarts(store, segmentFiles)
+  const files = new Map(backupFiles.map((file) => [file.name, file]))
+  const trusted = findTrusted(files, options)
+  const starts = await readSegmentStarts(segmentFiles, async (name) => {
+    const known = trusted.has(name) ? options.earlier?.starts.get(name) : undefined
+    return known ?? readSegmentStart(store, name)
+  })
   const misplaced = findMisplacedSegments(starts)
   for (const name of misplaced.keys()) starts.delete(name)
   const extents = recordedExtents(starts)
@@ -59,14 +85,14 @@ export async function readInventory(
   }
   const inventory: Inventory = {
     location: store.name,
-    files: new Map(backupFiles.map((file) => [file.name, file])),
+    files,
     starts,
     misplaced,
     scans: new Map(),
     snapshotDamage: new Map(),
   }
   const names = segmentFiles.filter(needsScan).map(({ name }) => name)
-  return inspectFiles(store, inventory, { names })
+  return inspectFiles(store, inventory, { ...options, names })
 }
 
 /** Returns the extent that a later header records for each finished segment. */
@@ -78,16 +104,11 @@ export function recordedExtents(starts: Inventory['starts']): Map<string, Segmen
   return extents
 }
 
-export interface InspectOptions {
+export interface InspectOptions extends InventoryOptions {
   /** The segments and recorded snapshots to read. Those that were read before are skipped. */
   readonly names: readonly string[]
   /** Describes the damage of a snapshot. By default, only its digest is checked. */
   readonly findDamage?: (store: Store, snapshot: SnapshotInfo) => Promise<readonly string[]>
-  /**
-   * Keeps only the samples that the ranges depend on, because a year of backup has millions of
-   * samples. Times cannot be looked up in the result.
-   */
-  readonly dropsSamples?: boolean
   /** Reports each file before it is read. */
   readonly onFile?: (name: string) => void
 }
@@ -96,14 +117,16 @@ export interface InspectOptions {
 export async function inspectFiles(
   store: Store,
   inventory: Inventory,
-  { names, findDamage = findSnapshotDamage, dropsSamples, onFile }: InspectOptions,
+  options: InspectOptions,
 ): Promise<Inventory> {
+  const { names, findDamage = findSnapshotDamage, keepsSamples, onFile } = options
+  const trusted = findTrusted(inventory.files, options)
   const extents = recordedExtents(inventory.starts)
   const scans = new Map(inventory.scans)
   const snapshotDamage = new Map(inventory.snapshotDamage)
   const snapshots = [...inventory.starts.values()].flatMap(({ header }) => header.snapshot ?? [])
   for (const name of names) {
-    if (scans.has(name) || snapshotDamage.has(name)) continue
+    if (isSufficient(scans.get(name), options) || snapshotDamage.has(name)) continue
     onFile?.(name)
     const snapshot = snapshots.find(({ file }) => file === name)
     if (snapshot !== undefined) {
@@ -112,8 +135,10 @@ export async function inspectFiles(
     }
     // The agent may have written the header since it was looked for, so later bytes are ignored.
     const listedSize = inventory.starts.has(name) ? undefined : inventory.files.get(name)?.size
-    const scan = await scanSegment(store, name, extents.get(name)?.size ?? listedSize)
-    scans.set(name, dropsSamples ? withoutOrderedSamples(scan) : scan)
+    const maxBytes = extents.get(name)?.size ?? listedSize
+    const earlier = options.earlier?.scans.get(name)
+    if (trusted.has(name) && isSufficient(earlier, options)) scans.set(name, earlier)
+    else scans.set(name, await scanSegment(store, name, { maxBytes, keepsSamples, earlier }))
   }
   return { ...inventory, scans, snapshotDamage }
 }
@@ -146,14 +171,14 @@ const headerReadConcurrency = 32
 const headerReadBytes = 4096
 
 async function readSegmentStarts(
-  store: Store,
   files: readonly StoredFile[],
+  readStart: (name: string) => Promise<SegmentStart | undefined>,
 ): Promise<Map<string, SegmentStart>> {
   const starts = new Map<string, SegmentStart>()
   for (let index = 0; index < files.length; index += headerReadConcurrency) {
     const reads = files
       .slice(index, index + headerReadConcurrency)
-      .map(async ({ name }) => ({ name, start: await readSegmentStart(store, name) }))
+      .map(async ({ name }) => ({ name, start: await readStart(name) }))
     for (const { name, start } of await Promise.all(reads)) if (start) starts.set(name, start)
   }
   return starts

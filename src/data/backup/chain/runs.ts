@@ -130,7 +130,7 @@ function linkSegments(inventory: Inventory, extents: Extents): Segment[] {
       name,
       validSize: scan?.validSize ?? extent?.size ?? 0,
       lastRevision: Math.max(header.after, scan?.lastRevision ?? extent?.lastRevision ?? 0),
-      lastSample: scan?.samples.at(-1) ?? (isRepeated ? next : start).header.sample,
+      lastSample: scan?.lastSamples.at(-1) ?? (isRepeated ? next : start).header.sample,
       scan,
       lossAfter,
     }
@@ -294,7 +294,7 @@ function findLostSnapshots(
 
 /** Returns whether `lastSample` was written to the segment, rather than repeated in its header. */
 export const hasOwnSample = ({ scan, lastSample, header }: Segment): boolean =>
-  scan ? scan.samples.length > 0 : lastSample?.time !== header.sample?.time
+  scan ? scan.lastSamples.length > 0 : lastSample?.time !== header.sample?.time
 
 /** Returns the last time at which the agent is known to have been writing the segment. */
 export const endTimeOf = (segment: Segment): number =>

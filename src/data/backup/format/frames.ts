@@ -9,7 +9,7 @@
 // clock.
 import assert from 'node:assert'
 import type { FileHandle } from '../../../platform/files/files.js'
-import { crc32c } from '../../../storage/crc32c.js'
+import { crc32c, crc32cOfRange } from '../../../storage/crc32c.js'
 import { CorruptionError } from '../../../storage/errors.js'
 import { missingFileText } from '../store/bucket-layout.js'
 import type { Store } from '../store/store.js'
@@ -74,10 +74,14 @@ export interface FrameChunk {
   readonly bytes: Buffer
   /** The file offset of the first byte. */
   readonly position: number
-  readonly frames: readonly Frame[]
+  /** The number of bytes that the frames occupy. */
+  readonly size: number
+  /** Frames are created on demand, because one chunk can have 30,000 samples. */
+  readonly frames: Iterable<Frame>
 }
 
-const defaultChunkSize = 1024 * 1024
+/** The tables of a key index end with a chunk, so stored indexes match only with this size. */
+export const defaultChunkSize = 1024 * 1024
 
 interface FrameRange {
   /** The offset of the first frame to read. Defaults to 0. */
@@ -86,6 +90,8 @@ interface FrameRange {
   end: number
   /** The number of bytes to read at a time. */
   chunkSize?: number
+  /** Makes each chunk valid only until the next is requested, which leaves less garbage. */
+  reusesBuffer?: boolean | undefined
 }
 
 /**
@@ -95,7 +101,7 @@ interface FrameRange {
 export async function* readFrameChunks(
   store: Store,
   { name, validSize: end }: { readonly name: string; readonly validSize: number },
-  start = 0,
+  { start = 0, reusesBuffer }: Pick<FrameRange, 'start' | 'reusesBuffer'> = {},
 ): AsyncGenerator<FrameChunk, void, undefined> {
   const file = `${store.name}/${name}`
   await using handle = await store.open(name)
@@ -109,8 +115,8 @@ export async function* readFrameChunks(
     })
   }
   let offset = start
-  for await (const chunk of readFrameChunksUntilInvalid(handle, { start, end })) {
-    offset = chunk.position + (chunk.frames.at(-1)?.to ?? 0)
+  for await (const chunk of readFrameChunksUntilInvalid(handle, { start, end, reusesBuffer })) {
+    offset = chunk.position + chunk.size
     yield chunk
   }
   if (offset >= end) return
@@ -121,18 +127,20 @@ export async function* readFrameChunks(
 /** Reads the frames of a file in chunks, and stops at the first invalid one. */
 export async function* readFrameChunksUntilInvalid(
   handle: FileHandle,
-  { start = 0, end, chunkSize = defaultChunkSize }: FrameRange,
+  { start = 0, end, chunkSize = defaultChunkSize, reusesBuffer }: FrameRange,
 ): AsyncGenerator<FrameChunk, void, undefined> {
   let readSize = chunkSize
+  let buffer = Buffer.alloc(0)
   for (let position = start; position < end; ) {
-    const bytes = Buffer.allocUnsafeSlow(Math.min(readSize, end - position))
-    const filled = bytes.subarray(0, await handle.read(bytes, position))
-    const { frames, to, needed = 0 } = parseFrames(filled)
-    if (frames.length > 0) {
-      yield { bytes: filled, position, frames }
-      position += to
+    const length = Math.min(readSize, end - position)
+    if (!reusesBuffer || buffer.length < length) buffer = Buffer.allocUnsafeSlow(length)
+    const bytes = buffer.subarray(0, await handle.read(buffer.subarray(0, length), position))
+    const { size, needed = 0 } = measureFrames(bytes)
+    if (size > 0) {
+      yield toChunk(bytes, { position, size })
+      position += size
       readSize = chunkSize
-    } else if (needed > bytes.length && position + needed <= end) readSize = needed
+    } else if (needed > length && position + needed <= end) readSize = needed
     else return
   }
 }
@@ -145,31 +153,28 @@ const segmentFrameKinds: ReadonlySet<number | undefined> = new Set([
 ])
 
 /**
- * Examines `rest`, the bytes of a segment from its first invalid frame on, and returns the valid
- * frames after the invalid one. The bytes do not count as damage if an interrupted write explains
- * them: they are the beginning of one frame, or the zeros that some file systems leave after a
- * power failure.
+ * Returns whether an interrupted write explains `rest`, the bytes of a segment from its first
+ * invalid frame on: they are the beginning of one frame, or the zeros that some file systems leave
+ * after a power failure.
  */
-export function inspectInvalidBytes(rest: Buffer): {
-  isDamaged: boolean
-  laterChunks: FrameChunk[]
-} {
-  if (rest.length < frameHeaderSize || rest.every((byte) => byte === 0)) {
-    return { isDamaged: false, laterChunks: [] }
-  }
-  const laterChunks: FrameChunk[] = []
-  for (let position = 1; position + frameHeaderSize <= rest.length; position++) {
-    if (!segmentFrameKinds.has(rest[position + framePrefixSize])) continue
-    const bytes = rest.subarray(position)
-    const { frames, to } = parseFrames(bytes)
-    if (frames.length === 0) continue
-    laterChunks.push({ bytes, position, frames })
-    position += to - 1
-  }
+export function isInterruptedWrite(rest: Buffer): boolean {
+  if (rest.length < frameHeaderSize || rest.every((byte) => byte === 0)) return true
   const isCutOff = framePrefixSize + rest.readUInt32LE(0) > rest.length
   // If the checksum matches all remaining bytes, the frame is complete and its size is damaged.
   const isComplete = !isCutOff || crc32c(rest.subarray(framePrefixSize)) === rest.readUInt32LE(4)
-  return { isDamaged: isComplete || laterChunks.length > 0, laterChunks }
+  return !isComplete && findLaterChunks(rest).next().done === true
+}
+
+/** Yields the valid frames that follow the invalid one at the start of `rest`. */
+export function* findLaterChunks(rest: Buffer): Generator<FrameChunk, void, undefined> {
+  for (let position = 1; position + frameHeaderSize <= rest.length; position++) {
+    if (!segmentFrameKinds.has(rest[position + framePrefixSize])) continue
+    const bytes = rest.subarray(position)
+    const { size } = measureFrames(bytes)
+    if (size === 0) continue
+    yield toChunk(bytes, { position, size })
+    position += size - 1
+  }
 }
 
 /**
@@ -182,31 +187,46 @@ export async function readFrame(
 ): Promise<Buffer> {
   const bytes = Buffer.allocUnsafeSlow(Math.max(0, to - from))
   const filled = bytes.subarray(0, await handle.read(bytes, from))
-  const { frames, to: end } = parseFrames(filled)
-  const [frame] = frames
-  if (frame?.kind === kind && frame.to === bytes.length && end === frame.to) {
-    return bytes.subarray(frame.from, frame.to)
-  }
+  const [frame] = framesIn(filled, measureFrames(filled).size)
+  if (frame?.kind === kind && frame.to === bytes.length) return bytes.subarray(frame.from, frame.to)
   const expected = `a frame ${String.fromCharCode(kind)} with a valid checksum`
   throw new CorruptionError('backup', { file, offset: from, expected, found: 'invalid data' })
 }
 
 /**
- * Parses the valid frames at the start of `bytes`. Also returns the offset at which they end and,
- * if the next frame is cut off, the number of bytes that it needs.
+ * Returns the size of the valid frames at the start of `bytes` and, if the next frame is cut off,
+ * the number of bytes that it needs.
  */
-function parseFrames(bytes: Buffer): { frames: Frame[]; to: number; needed: number | undefined } {
-  const frames: Frame[] = []
+function measureFrames(bytes: Buffer): { size: number; needed: number | undefined } {
   let offset = 0
   while (offset + frameHeaderSize <= bytes.length) {
     const bodyStart = offset + framePrefixSize
     const to = bodyStart + bytes.readUInt32LE(offset)
     if (to < offset + frameHeaderSize) break
-    if (to > bytes.length) return { frames, to: offset, needed: to - offset }
-    if (crc32c(bytes.subarray(bodyStart, to)) !== bytes.readUInt32LE(offset + 4)) break
-    const time = bytes.readUIntLE(bodyStart + 1, 6)
-    frames.push({ kind: bytes[bodyStart] ?? 0, time, from: offset + frameHeaderSize, to })
+    if (to > bytes.length) return { size: offset, needed: to - offset }
+    if (crc32cOfRange(bytes, bodyStart, to) !== bytes.readUInt32LE(offset + 4)) break
     offset = to
   }
-  return { frames, to: offset, needed: undefined }
+  return { size: offset, needed: undefined }
+}
+
+const toChunk = (
+  bytes: Buffer,
+  { position, size }: Pick<FrameChunk, 'position' | 'size'>,
+): FrameChunk => ({
+  bytes,
+  position,
+  size,
+  frames: { [Symbol.iterator]: () => framesIn(bytes, size) },
+})
+
+/** Yields the frames in the first `size` bytes, which must be valid. */
+function* framesIn(bytes: Buffer, size: number): Generator<Frame, void, undefined> {
+  for (let offset = 0; offset < size; ) {
+    const bodyStart = offset + framePrefixSize
+    const to = bodyStart + bytes.readUInt32LE(offset)
+    const time = bytes.readUIntLE(bodyStart + 1, 6)
+    yield { kind: bytes[bodyStart] ?? 0, time, from: offset + frameHeaderSize, to }
+    offset = to
+  }
 }

@@ -326,7 +326,8 @@ async function* readRecordBlocks(
   { name, size, snapshot }: FinishedFile,
 ): AsyncGenerator<RecordBlock, void, undefined> {
   if (snapshot === undefined) {
-    yield* readChangeBlocks(store, { name, validSize: size }, { after: 0, baseOffset: 0 })
+    const range = { after: 0, baseOffset: 0, reusesBuffer: true }
+    yield* readChangeBlocks(store, { name, validSize: size }, range)
     return
   }
   // Readers trust the CRCs in the index, so they must not be computed from damaged records.

@@ -59,7 +59,7 @@ export class ChangeBlock implements RecordBlock {
    * file.
    */
   constructor(
-    chunk: FrameChunk,
+    chunk: Omit<FrameChunk, 'size'>,
     { after, baseOffset, file }: { after: number; baseOffset: number; file: string },
   ) {
     this.bytes = chunk.bytes
@@ -145,16 +145,23 @@ interface SegmentRef {
 
 /**
  * Yields the records of a segment after revision `after`. `baseOffset` is added to the offset of
- * every record.
+ * every record. With `reusesBuffer`, each block is valid only until the next is requested.
  */
 export async function* readChangeBlocks(
   store: Store,
   segment: SegmentRef,
-  { after, baseOffset }: { after: number; baseOffset: number },
+  {
+    after,
+    baseOffset,
+    reusesBuffer,
+  }: { after: number; baseOffset: number; reusesBuffer?: boolean },
 ): AsyncGenerator<ChangeBlock, void, undefined> {
   const file = `${store.name}/${segment.name}`
   const start = segment.scan?.seekPoints.findLast(({ lastRevision }) => lastRevision <= after)
-  for await (const chunk of readFrameChunks(store, segment, start?.position)) {
+  for await (const chunk of readFrameChunks(store, segment, {
+    start: start?.position,
+    reusesBuffer,
+  })) {
     const block = new ChangeBlock(chunk, { after, baseOffset, file })
     if (block.count > 0) yield block
   }

@@ -12,7 +12,12 @@ export function encodeSample({ revision, compactRevision }: Omit<RevisionSample,
   return content
 }
 
-export function decodeSample(bytes: Buffer, { time, from }: Frame): RevisionSample {
-  const [revision, compacted] = [bytes.readBigInt64LE(from), bytes.readBigInt64LE(from + 8)]
-  return { time, revision: Number(revision), compactRevision: Number(compacted) }
-}
+export const decodeSample = (bytes: Buffer, { time, from }: Frame): RevisionSample => ({
+  time,
+  revision: readInt64(bytes, from),
+  compactRevision: readInt64(bytes, from + 8),
+})
+
+/** Unlike `readBigInt64LE`, this allocates nothing. */
+const readInt64 = (bytes: Buffer, offset: number): number =>
+  bytes.readInt32LE(offset + 4) * 2 ** 32 + bytes.readUInt32LE(offset)

@@ -77,7 +77,7 @@ function findReachedSample({ histories }: Chain): RevisionSample | undefined {
   const isReached = ({ revision }: RevisionSample): boolean => revision <= lastRevision
   let shiftMs = 0
   for (const [index, { scan, header }] of [...segments.entries()].reverse()) {
-    const own = scan?.samples.findLast(isReached)
+    const own = scan?.lastSamples.findLast(isReached)
     if (own !== undefined) return { ...own, time: own.time + shiftMs }
     shiftMs += Math.min(0, header.clockJumpMs ?? 0)
     const { sample } = header

@@ -58,7 +58,6 @@ export function verifyBackup({
     const chain = await verifyFiles(store, unverified, {
       names: [...allSnapshots.map(({ file }) => file), ...segments.map(({ name }) => name)],
       findDamage: findSnapshotProblems,
-      dropsSamples: true,
       onFile: onStep,
     })
     const problems = findAllProblems(chain, wall())

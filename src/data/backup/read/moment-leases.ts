@@ -6,7 +6,13 @@ import type { Records } from '../../snapshot/keys/records.js'
 import type { Segment } from '../chain/runs.js'
 import { type FrameChunk, readFrameChunks, readFrameChunksUntilInvalid } from '../format/frames.js'
 import { decodeLeases } from '../format/leases.js'
-import { ChangeBlock, changeAt, isDeletionAt, revisionAt } from '../format/records.js'
+import {
+  ChangeBlock,
+  changeAt,
+  isChangesFrame,
+  isDeletionAt,
+  revisionAt,
+} from '../format/records.js'
 import { isUnreadableError, type Store } from '../store/store.js'
 import { LeaseGrants, type Ttls } from './lease-grants.js'
 
@@ -40,7 +46,7 @@ async function replayTtls(store: Store, moment: LeaseQuery, grants: LeaseGrants)
     const pair = new KeyValueView(bytes, 0, 0)
     for (const frame of frames) {
       for (const [lease, ttl] of decodeLeases(bytes, frame)) grants.addTtl(lease, ttl)
-      if (!grants.needsChanges) continue
+      if (!grants.needsChanges || !isChangesFrame(frame)) continue
       const block = new ChangeBlock({ bytes, position, frames: [frame] }, range)
       for (let index = 0; index < block.count; index++) {
         if (revisionAt(block, index) > moment.revision) grants.passRevision()
@@ -82,7 +88,7 @@ async function* readChunks(
   store: Store,
   { segments, laterSegments = [] }: LeaseQuery,
 ): AsyncGenerator<FrameChunk, void, undefined> {
-  for (const segment of segments) yield* readFrameChunks(store, segment)
+  for (const segment of segments) yield* readFrameChunks(store, segment, { reusesBuffer: true })
   // Without changes, all keys and the TTLs of their leases come from the snapshot.
   let bytesLeft = segments.length > 0 ? maxLaterBytes : 0
   try {
@@ -90,7 +96,7 @@ async function* readChunks(
       if (bytesLeft <= 0) break
       await using handle = await store.open(name)
       const end = Math.min(validSize, bytesLeft)
-      yield* readFrameChunksUntilInvalid(handle, { end })
+      yield* readFrameChunksUntilInvalid(handle, { end, reusesBuffer: true })
       bytesLeft -= end
     }
   } catch (error) {

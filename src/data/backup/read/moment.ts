@@ -220,7 +220,7 @@ export async function compactRevisionAt(store: Store, moment: Moment): Promise<n
       compacted = Math.max(compacted, lastSample.compactRevision)
       continue
     }
-    for await (const chunk of readFrameChunks(store, segment)) {
+    for await (const chunk of readFrameChunks(store, segment, { reusesBuffer: true })) {
       for (const frame of chunk.frames) {
         if (frame.kind !== frameKind.sample) continue
         const sample = decodeSample(chunk.bytes, frame)

@@ -22,6 +22,7 @@ import { type ClockShifts, type ShiftedSegment, shiftSegments } from '../chain/e
 import { type History, segmentsOf } from '../chain/ranges.js'
 import { endTimeOf, type Segment } from '../chain/runs.js'
 import { frameKind, readFrameChunks } from '../format/frames.js'
+import type { LocatedSample } from '../format/packed-samples.js'
 import { lastRevisionIn } from '../format/records.js'
 import type { Store } from '../store/store.js'
 
@@ -77,10 +78,10 @@ export async function revisionAtTime(
   const segmentsIn = ({ runs }: Chain): readonly ShiftedSegment[] =>
     shifts === undefined ? segmentsOf(runs) : shiftSegments(segmentsOf(runs), shifts)
   const names = segmentsIn(chain)
-    .filter((segment) => mayContain(segment, time))
+    .filter((segment) => segment.scan !== undefined || mayContain(segment, time))
     .map(({ name }) => name)
-  const segments = segmentsIn(await verifyFiles(store, chain, { names }))
-  const observations = observationsIn(segments)
+  const segments = segmentsIn(await verifyFiles(store, chain, { names, keepsSamples: true }))
+  const observations = observationsIn(segments, time)
   const positions = new Map<string, Position>()
   for (const [index, sample] of observations.entries()) {
     const next = observations[index + 1]
@@ -107,10 +108,28 @@ function mayContain(segment: Segment, time: number): boolean {
 }
 
 /**
- * Lists the samples in the order of writing. An unscanned segment contributes only its first and
- * last sample. Samples that a later header declares void are left out.
+ * Returns the samples of a scanned segment on which the lookup of `time` can depend: those around
+ * that time, around a step back of the clock, and around the start of void samples.
  */
-function observationsIn(segments: readonly Segment[]): Observation[] {
+function selectSamples(
+  { scan, shiftMs = 0 }: ShiftedSegment,
+  { time, verifiedRevisions }: { time: number; verifiedRevisions: readonly number[] },
+): LocatedSample[] {
+  const shownTime = time - shiftMs
+  const isWanted = (before: LocatedSample, after: LocatedSample): boolean =>
+    (before.time <= shownTime && shownTime - maxSampleAgeMs <= after.time) ||
+    after.time < before.time ||
+    verifiedRevisions.some((verified) => before.revision <= verified && verified < after.revision)
+  const samples = scan?.samples?.select(isWanted) ?? []
+  return samples.map((sample) => ({ ...sample, time: sample.time + shiftMs }))
+}
+
+/**
+ * Lists the samples for a lookup in the order of writing. An unscanned segment contributes only its
+ * first and last sample. Samples that a later header declares void are left out.
+ */
+function observationsIn(segments: readonly ShiftedSegment[], requestedTime: number): Observation[] {
+  const verifiedRevisions = segments.flatMap(({ header }) => header.verifiedRevision ?? [])
   const observations: Observation[] = []
   let interruption: Observation['interruption']
   for (const [segmentIndex, segment] of segments.entries()) {
@@ -133,9 +152,8 @@ function observationsIn(segments: readonly Segment[]): Observation[] {
       interruption = observations.pop()?.interruption ?? interruption
     }
     if (header.clockJumpMs !== undefined) interruption = 'clockJump'
-    // A sample is written when its response arrives, so later changes may precede it in the file.
-    for (const [index, sample] of (scan?.samples ?? []).entries()) {
-      add(sample, scan?.samples[index - 1]?.endOffset ?? 0)
+    for (const sample of selectSamples(segment, { time: requestedTime, verifiedRevisions })) {
+      add(sample, sample.offset)
     }
     if (scan === undefined && lastSample !== undefined) add(lastSample, 0)
     if (lossAfter !== undefined) interruption = 'lostFile'
@@ -173,7 +191,7 @@ async function* readArrivals(
   start: number,
 ): AsyncGenerator<Omit<TimedPosition, 'history'>, void, undefined> {
   const { shiftMs = 0 } = segment
-  for await (const chunk of readFrameChunks(store, segment, start)) {
+  for await (const chunk of readFrameChunks(store, segment, { start, reusesBuffer: true })) {
     for (const frame of chunk.frames) {
       const revision = frame.kind === frameKind.changes ? lastRevisionIn(chunk, frame) : 0
       yield { time: frame.time + shiftMs, revision }

@@ -105,7 +105,7 @@ export async function withMoment<Result>(
   const { path, owner } = spec
   const store = await openStore(path, deps)
   const { clock } = deps
-  const unverified = await readChain(store)
+  const unverified = await readChain(store, { keepsSamples: true })
   const ownerCheck = owner
     ? await checkBackupOwner({ store, ...selectBackup(unverified, spec) }, { path, owner })
     : { warnings: [] }

@@ -126,5 +126,5 @@ async function openBackup(path: string, environment: StoreDeps) {
   if (!(await isBackup(path, environment.files)))
     throw new SourceError(`there is no backup in ${path}`)
   const store = await openStore(path, environment)
-  return { store, ...selectBackup(await readChain(store), { path }) }
+  return { store, ...selectBackup(await readChain(store, { keepsSamples: true }), { path }) }
 }

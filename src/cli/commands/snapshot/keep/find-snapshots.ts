@@ -33,6 +33,8 @@ export async function refuseRotatedFolder(
   location: string,
   argv: readonly string[],
 ): Promise<void> {
+  // This is a moment of a backup, for which a listing would only cost requests.
+  if (isBucketPath(location) && /@[^/]+$/.test(location)) return
   const paths = await findRotatedSnapshots(ctx, location)
   const newest = paths.at(-1)
   if (newest === undefined) return

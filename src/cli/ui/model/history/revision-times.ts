@@ -30,6 +30,9 @@ export interface Interval {
   readonly to: number
 }
 
+/** More observations would not be visible, because no timeline is that many pixels wide. */
+export const maxTimelineObservations = 2000
+
 /** An interval up to this long is presented to the user as an exact time. */
 const exactTimeToleranceMs = 60_000
 
@@ -48,6 +51,43 @@ export function addObservation(
   if (last !== undefined && (revision < last.revision || time < last.to)) return
   if (last?.revision === revision) last.to = time
   else observations.push({ revision, from: time, to: time })
+}
+
+/** Returns `earlier` with the observations of `later` that follow it, and modifies neither. */
+export function mergeObservations(
+  earlier: readonly RevisionObservation[],
+  later: readonly RevisionObservation[],
+): RevisionObservation[] {
+  const merged = earlier.slice(0, -1)
+  for (const { revision, from, to } of [...earlier.slice(-1), ...later]) {
+    addObservation(merged, revision, from)
+    addObservation(merged, revision, to)
+  }
+  return merged
+}
+
+/** The observations of a running watch. Beyond `maxCount`, they are reduced to half as many. */
+export class ObservationLog {
+  readonly #maxCount: number
+  #observations: RevisionObservation[] = []
+
+  constructor(maxCount: number) {
+    this.#maxCount = maxCount
+  }
+
+  get observations(): readonly RevisionObservation[] {
+    return this.#observations
+  }
+
+  add(revision: number, time: number): void {
+    addObservation(this.#observations, revision, time)
+    if (this.#observations.length <= this.#maxCount) return
+    this.#observations = [...downsample(this.#observations, this.#maxCount / 2)]
+  }
+
+  dropBefore(revision: number): void {
+    this.#observations = this.#observations.filter((one) => one.revision >= revision)
+  }
 }
 
 /**

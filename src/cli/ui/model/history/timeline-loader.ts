@@ -8,7 +8,10 @@ import {
   formatRevisions,
   isRestorable,
 } from '../../../../data/backup/chain/ranges.js'
-import type { BackupTimes } from '../../../../data/keyspace/backups/backup-times.js'
+import type {
+  BackupTimes,
+  BackupTimesReader,
+} from '../../../../data/keyspace/backups/backup-times.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import { errorMessage } from '../../../../platform/error-message.js'
 import { GeneralError } from '../../../../platform/operating-error.js'
@@ -22,16 +25,13 @@ import {
   addObservation,
   downsample,
   type Interval,
+  maxTimelineObservations,
+  mergeObservations,
   type RevisionObservation,
   revisionTime,
 } from './revision-times.js'
 
-/**
- * The maximum number of observations (records of when a revision was current) in a timeline. More
- * would not be visible, because no timeline is that many pixels wide.
- */
-const maxObservations = 2000
-
+/** The time from the end of one read of the backup until the next may start. */
 const backupCacheMs = 10_000
 
 interface TimelineDeps {
@@ -54,7 +54,9 @@ const noBackupTimes: BackupTimes = { ranges: [], snapshotRevisions: [], samples:
 export class TimelineLoader {
   readonly #ctx: CommandContext
   readonly #deps: TimelineDeps
-  #cachedBackup: { loadedAtMs: number; info: Promise<BackupInfo> } | undefined
+  #reader: BackupTimesReader | undefined
+  #cachedBackup: Promise<BackupInfo> | undefined
+  #cacheExpiresAtMs = 0
 
   constructor(ctx: CommandContext, deps: TimelineDeps) {
     this.#ctx = ctx
@@ -77,7 +79,7 @@ export class TimelineLoader {
         .filter((range) => !isRestorable(range))
         .map((range) => toBackupLoss(range, newest)),
       snapshots: [...times.snapshotRevisions],
-      observations: [...downsample(await this.observations(), maxObservations)],
+      observations: [...downsample(await this.#observations(), maxTimelineObservations)],
       problem,
     }
   }
@@ -108,27 +110,27 @@ export class TimelineLoader {
     return source.revision()
   }
 
-  async timeOfRevision(revision: number): Promise<Interval | undefined> {
-    return revisionTime(await this.observations(), revision)
+  /** Returns a function that estimates when a revision was written. */
+  async loadTimes(): Promise<(revision: number) => Interval | undefined> {
+    const observations = await this.#observations()
+    return (revision) => revisionTime(observations, revision)
   }
 
   /** Returns the known times of revisions, from the backup and from this session's watch. */
-  async observations(): Promise<readonly RevisionObservation[]> {
+  async #observations(): Promise<readonly RevisionObservation[]> {
     const { observations } = await this.#backupInfo()
-    const merged = observations.map((observation) => ({ ...observation }))
-    for (const { revision, from, to } of this.#deps.live.observations) {
-      addObservation(merged, revision, from)
-      addObservation(merged, revision, to)
-    }
-    return merged
+    return mergeObservations(observations, this.#deps.live.observations)
   }
 
   #backupInfo(): Promise<BackupInfo> {
-    const nowMs = this.#ctx.clock.now()
-    if (this.#cachedBackup === undefined || nowMs - this.#cachedBackup.loadedAtMs > backupCacheMs) {
-      this.#cachedBackup = { loadedAtMs: nowMs, info: this.#readBackup() }
+    const { clock } = this.#ctx
+    if (this.#cachedBackup === undefined || clock.now() > this.#cacheExpiresAtMs) {
+      this.#cacheExpiresAtMs = Number.POSITIVE_INFINITY
+      this.#cachedBackup = this.#readBackup().finally(() => {
+        this.#cacheExpiresAtMs = clock.now() + backupCacheMs
+      })
     }
-    return this.#cachedBackup.info
+    return this.#cachedBackup
   }
 
   async #readBackup(): Promise<BackupInfo> {
@@ -138,7 +140,7 @@ export class TimelineLoader {
     if (folder === undefined) return noBackup
     // These modules are loaded lazily, because most clusters have no backup and loading them would
     // delay showing the first keys.
-    const [{ isBackup }, { readBackupTimes }] = await Promise.all([
+    const [{ isBackup }, { BackupTimesReader }] = await Promise.all([
       import('../../../../data/keyspace/backups/backup-source.js'),
       import('../../../../data/keyspace/backups/backup-times.js'),
     ])
@@ -149,7 +151,8 @@ export class TimelineLoader {
         if (!isCluster) return noBackup
         throw new GeneralError('no backup was found there')
       }
-      const times = await readBackupTimes(folder, this.#ctx)
+      this.#reader ??= new BackupTimesReader(folder, this.#ctx)
+      const times = await this.#reader.read()
       for (const { revision, time } of times.samples) addObservation(observations, revision, time)
       return { times, observations, problem: undefined }
     } catch (error) {

@@ -108,7 +108,7 @@ export async function loadKeyHistory(
   }: {
     oldest: number
     decoder: ValueDecoder
-    timeOf(revision: number): Promise<Interval | undefined>
+    timeOf(revision: number): Interval | undefined
   },
 ): Promise<KeyHistory> {
   const summarize = await createChangeSummarizer(decoder)
@@ -128,7 +128,7 @@ export async function loadKeyHistory(
   }
   const latestChanges = changes.slice(-maxChanges).reverse()
   for (const change of latestChanges) {
-    if (change.time === undefined) Object.assign(change, timeFields(await timeOf(change.revision)))
+    if (change.time === undefined) Object.assign(change, timeFields(timeOf(change.revision)))
   }
   const newest = await source.revision()
   const changesWithBounds = latestChanges.map((change, index): KeyChange => {

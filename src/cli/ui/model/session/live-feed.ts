@@ -11,14 +11,11 @@ import type { Change } from '../../../../protocol/etcd/key-value-view.js'
 import { isEtcdError } from '../../../../protocol/etcd/rpc-errors.js'
 import { LazyEvent } from '../../../../protocol/etcd/watch-response.js'
 import { bytesToArg } from '../../../framework/arguments/argument.js'
-import { addObservation, downsample, type RevisionObservation } from '../history/revision-times.js'
+import { ObservationLog, type RevisionObservation } from '../history/revision-times.js'
 import { toRow } from '../keys/rows.js'
 import type { LiveUpdate, Row } from '../protocol.js'
 
-/**
- * The maximum number of observations (records of when a revision was current) to keep. Beyond that
- * they are thinned out to half as many.
- */
+/** The maximum number of observations (records of when a revision was current) to keep. */
 const maxObservations = 100_000
 
 /**
@@ -48,7 +45,7 @@ export class LiveFeed {
   readonly #abortController = new AbortController()
   /** The latest change of each key since the last update, or undefined if there were too many. */
   #pendingChanges: Map<string, Change> | undefined = new Map()
-  #observations: RevisionObservation[] = []
+  #log = new ObservationLog(maxObservations)
   #revision = 0
   #restoreCount = 0
   #isWatching = false
@@ -59,8 +56,8 @@ export class LiveFeed {
   }
 
   /** The times at which revisions were observed since the watch started. */
-  get observations(): RevisionObservation[] {
-    return this.#observations
+  get observations(): readonly RevisionObservation[] {
+    return this.#log.observations
   }
 
   /** The newest revision that was observed. */
@@ -85,7 +82,7 @@ export class LiveFeed {
   ): Promise<void> {
     this.#revision = revision
     for (;;) {
-      addObservation(this.#observations, this.#revision, this.#clock.wall())
+      this.#log.add(this.#revision, this.#clock.wall())
       const end = await this.#receiveChanges(connection, range)
       if (end === 'closed') return
       if (end === 'loggedOut') {
@@ -97,7 +94,7 @@ export class LiveFeed {
       this.#revision = await reopen()
       if (end === 'restored') {
         this.#restoreCount++
-        this.#observations = []
+        this.#log = new ObservationLog(maxObservations)
       }
       this.#pendingChanges = undefined
       this.#flush()
@@ -170,11 +167,8 @@ export class LiveFeed {
     const { revision, pair: kv } = change
     const time = this.#clock.wall()
     // The previous revision was current until now.
-    addObservation(this.#observations, this.#revision, time)
-    addObservation(this.#observations, revision, time)
-    if (this.#observations.length > maxObservations) {
-      this.#observations = [...downsample(this.#observations, maxObservations / 2)]
-    }
+    this.#log.add(this.#revision, time)
+    this.#log.add(revision, time)
     this.#revision = revision
     this.#pendingChanges?.set(bytesToArg(kv.key), change)
     if ((this.#pendingChanges?.size ?? 0) > maxRowsPerUpdate) this.#pendingChanges = undefined

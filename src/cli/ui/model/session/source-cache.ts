@@ -80,6 +80,12 @@ export class SourceCache {
     }
   }
 
+  /** Returns the revision of `moment` as of now, because a time such as `20m` moves on. */
+  async resolve(moment: Moment): Promise<number> {
+    if (moment !== undefined && !/^\d+$/.test(moment)) await this.#evict([moment])
+    return (await this.at(moment)).revision()
+  }
+
   /** Reopens the latest state, even if the cached one seems current. */
   async reopenLatest(): Promise<Source> {
     await this.#evict([undefined])

@@ -28,7 +28,6 @@ import { splitKey } from '../format.js'
 import { countChangesBelow } from '../history/change-counts.js'
 import { listDeletedKeys } from '../history/deleted-rows.js'
 import { findRecentChanges } from '../history/recent-changes.js'
-import { revisionTime } from '../history/revision-times.js'
 import { TimelineLoader } from '../history/timeline-loader.js'
 import { listEntries, listSubdirectories } from '../keys/directory-entries.js'
 import { listRows, streamChangedRows, toRow } from '../keys/rows.js'
@@ -242,8 +241,9 @@ function keyHandlers(
   return {
     timeline: async () => timeline.load(await openLatest()),
     async moment({ at }) {
-      const revision = await (await cache.at(at)).revision()
-      return { revision, time: await timeline.timeOfRevision(revision) }
+      const revision = await cache.resolve(at)
+      const timeOf = await timeline.loadTimes()
+      return { revision, time: timeOf(revision) }
     },
     async levels({ prefix, at }) {
       // List both states, so that directories created or deleted since the moment appear with their
@@ -270,8 +270,7 @@ function keyHandlers(
       return findRecentChanges(source, prefix, (await timeline.load(source)).oldest)
     },
     async deleted(params) {
-      const observations = await timeline.observations()
-      const timeOf = (revision: number) => revisionTime(observations, revision)
+      const timeOf = await timeline.loadTimes()
       return withReloadHint(clock, () =>
         cache.withLatest((source) => listDeletedKeys(source, { ...params, timeOf })),
       )
@@ -292,7 +291,7 @@ function keyHandlers(
     async history({ key }) {
       const source = await openLatest()
       const { oldest } = await timeline.load(source)
-      const timeOf = (revision: number) => timeline.timeOfRevision(revision)
+      const timeOf = await timeline.loadTimes()
       return loadKeyHistory(argToBytes(key), source, {
         oldest,
         decoder: await loadDecoder(),

@@ -42,8 +42,6 @@ export async function listSources(ctx: SourceListDeps): Promise<Omit<SourceList,
 }
 
 async function backupTimeRange(folder: string, ctx: SourceListDeps): Promise<Interval | undefined> {
-  const { readBackupTimes } = await import('../../../../data/keyspace/backups/backup-times.js')
-  const { samples } = await readBackupTimes(folder, ctx).catch(() => ({ samples: [] }))
-  const [first, last] = [samples[0], samples.at(-1)]
-  return first && last && { from: first.time, to: last.time }
+  const { readBackupSpan } = await import('../../../../data/keyspace/backups/backup-times.js')
+  return readBackupSpan(folder, ctx).catch(() => undefined)
 }
