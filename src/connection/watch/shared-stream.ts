@@ -13,7 +13,7 @@ import type { WatchCreate } from '../connection.js'
 import { cancellationStatus } from '../errors.js'
 import { type CreationMark, ProgressTracker } from './progress-tracker.js'
 import type { ServerBugs } from './server-bugs.js'
-import { type BacklogTotal, Subscription, type SubscriptionObserver } from './subscription.js'
+import { type BacklogTotal, Subscription } from './subscription.js'
 import { type CreateRequest, WatchRequests } from './watch-requests.js'
 
 /**
@@ -90,13 +90,6 @@ export class SharedStream {
   #lastAddedAtMs = 0
   /** Set while the stream is paused. Calling it makes the stream check whether to read on. */
   #wake: (() => void) | undefined
-  readonly #observer: SubscriptionObserver = {
-    onEnd: (subscription) => {
-      this.#unsubscribe(subscription)
-      this.#wake?.()
-    },
-    onRead: () => this.#wake?.(),
-  }
 
   constructor(deps: SharedStreamDeps) {
     this.#deps = deps
@@ -126,9 +119,17 @@ export class SharedStream {
   }
 
   subscribe(request: WatchCreate, options: SubscribeOptions): Subscription {
-    const subscription = new Subscription(request, this.#deps.backlogTotal, this.#observer)
+    const subscription: Subscription = new Subscription(request, this.#deps.backlogTotal, {
+      onEnd: () => {
+        this.#requests.withdraw(creation)
+        this.#unsubscribe(subscription)
+        this.#wake?.()
+      },
+      onRead: () => this.#wake?.(),
+    })
+    const creation: Creation = { ...options, subscription }
     if (this.acceptsWatches) {
-      this.#requests.create({ ...options, subscription })
+      this.#requests.create(creation)
       this.#wake?.()
     } else subscription.end(this.#failure ?? retiredFailure())
     return subscription

@@ -48,7 +48,7 @@ export interface Delivery {
 
 export interface SubscriptionObserver {
   /** Called once, when the subscription accepts no more responses. */
-  onEnd(subscription: Subscription): void
+  onEnd(): void
   /** Called when the reader has taken a response. */
   onRead(): void
 }
@@ -120,7 +120,7 @@ export class Subscription {
     if (this.#end !== undefined) return
     this.#end = { error }
     this.#fragments = []
-    this.#observer.onEnd(this)
+    this.#observer.onEnd()
     this.#wake()
   }
 

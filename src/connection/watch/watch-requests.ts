@@ -19,7 +19,7 @@ export type CreateRequest = DeepPartial<Omit<WatchCreateRequest, 'watch_id'>>
 /** `Creation` is the caller's description of a watch that it wants to create. */
 export class WatchRequests<Creation> {
   readonly #toRequest: (creation: Creation) => CreateRequest | undefined
-  readonly #unsent = new Fifo<Creation>()
+  readonly #unsent = new Set<Creation>()
   readonly #sent = new Fifo<{ creation: Creation; chosenId: string }>()
   #stream: Pick<ClientStream, 'write'> | undefined
   /**
@@ -41,7 +41,7 @@ export class WatchRequests<Creation> {
 
   /** The number of creations that have no response yet. */
   get pendingCount(): number {
-    return this.#sent.length + this.#unsent.length
+    return this.#sent.length + this.#unsent.size
   }
 
   /** Whether the server has shown that it is etcd itself, by accepting an ID. */
@@ -56,8 +56,13 @@ export class WatchRequests<Creation> {
   }
 
   create(creation: Creation): void {
-    this.#unsent.push(creation)
+    this.#unsent.add(creation)
     this.#sendCreations()
+  }
+
+  /** Forgets a creation unless it has been sent. During an outage, its turn may never come. */
+  withdraw(creation: Creation): void {
+    this.#unsent.delete(creation)
   }
 
   /** `id` is the `watch_id` of the watch's `created` response. */
@@ -85,8 +90,8 @@ export class WatchRequests<Creation> {
 
   /** Removes and returns all creations that have no response yet. */
   abandonCreations(): Creation[] {
-    const creations: Creation[] = []
-    for (let next = this.#unsent.shift(); next; next = this.#unsent.shift()) creations.push(next)
+    const creations = [...this.#unsent]
+    this.#unsent.clear()
     for (let next = this.#sent.shift(); next; next = this.#sent.shift())
       creations.push(next.creation)
     return creations
@@ -99,9 +104,9 @@ export class WatchRequests<Creation> {
   }
 
   #sendCreations(): void {
-    while (this.#stream !== undefined && (this.#sent.length === 0 || this.acceptsChosenIds)) {
-      const creation = this.#unsent.shift()
-      if (creation === undefined) return
+    for (const creation of this.#unsent) {
+      if (this.#stream === undefined || (this.#sent.length > 0 && !this.acceptsChosenIds)) return
+      this.#unsent.delete(creation)
       const request = this.#toRequest(creation)
       if (request === undefined) continue
       const choosesId = this.#idSource === 'probing' || this.#idSource === 'client'

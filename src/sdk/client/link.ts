@@ -73,6 +73,8 @@ export class ClientLink {
    * client must not prefix it again.
    */
   readonly lockKeys = new Set<string>()
+  /** The release functions of the lost locks whose key may still exist, with that key. */
+  readonly lostLocks = new Map<() => Promise<void>, Buffer>()
   readonly seenRevision = new SeenRevision()
   readonly writeQueue = new KeyQueue()
   readonly #options: ClientOptions

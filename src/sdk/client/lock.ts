@@ -28,7 +28,7 @@ import { isTransient, TimeoutError } from './errors.js'
 import { warnAboutIgnoredCallOptions } from './ignored-options.js'
 import { type HeldSession, holdSession } from './lease.js'
 import type { CallSettings, ClientLink } from './link.js'
-import { createDisposer, releaseInBackground } from './releasing.js'
+import { createDisposer, releaseIfKeyIsGone, releaseInBackground } from './releasing.js'
 
 /** Options for `Etcd.lock()` and `Etcd.elect()`. */
 export interface LockSettings {
@@ -319,8 +319,14 @@ function createLock(link: ClientLink, acquired: AcquiredClaim): Lock {
   const release = (): Promise<void> => {
     holding.abort()
     link.lockKeys.delete(key)
+    link.lostLocks.delete(release)
     return end()
   }
+  // etcd has just responded, so the earlier locks that were lost in an outage can be checked.
+  for (const [releaseLost, lostKey] of [...link.lostLocks]) {
+    void releaseIfKeyIsGone(link, releaseLost, lostKey)
+  }
+  session.lost.addEventListener('abort', () => void releaseIfKeyIsGone(link, release, entry.key))
   return {
     key,
     revision,

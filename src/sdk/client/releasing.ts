@@ -66,3 +66,25 @@ export async function releaseInBackground(
     await pause({ clock: systemClock }, retryDelayMs, { signal: link.closeSignal }).catch(() => {})
   }
 }
+
+/**
+ * Releases a lost lock, because a program need not do that, and the client would keep it until
+ * `close()`. While its key may exist, the lock waits in `ClientLink.lostLocks` instead: releasing
+ * it would admit the next holder before the work has stopped.
+ */
+export async function releaseIfKeyIsGone(
+  link: ClientLink,
+  release: () => Promise<void>,
+  key: Buffer,
+): Promise<void> {
+  link.lostLocks.delete(release)
+  try {
+    const { count } = await link.call('check a lost lock', {}, ({ kv }, options) =>
+      kv.range({ key, count_only: true }, options),
+    )
+    if (count === '0') return await release()
+  } catch {
+    // The check is repeated when the next lock is acquired.
+  }
+  link.lostLocks.set(release, key)
+}
