@@ -11,6 +11,8 @@ export interface KnownEvent {
   readonly revision: bigint
   /** Returns whether the event has put this value. It is undefined for a deletion. */
   readonly hasValue: ((value: Buffer) => boolean) | undefined
+  /** Set for a deletion whose own transaction may have created the key. */
+  readonly mayBeNewKey?: boolean
 }
 
 /**
@@ -18,7 +20,7 @@ export interface KnownEvent {
  * `untilRevision`. A compacted revision contradicts nothing. Throws if the cluster is unavailable.
  */
 export async function isEventMissing(
-  { key, revision, hasValue }: KnownEvent,
+  { key, revision, hasValue, mayBeNewKey }: KnownEvent,
   read: ReadRange,
   untilRevision = revision,
 ): Promise<boolean> {
@@ -26,8 +28,9 @@ export async function isEventMissing(
     (await unlessRejected(read({ key, revision: String(at) })))?.kvs
   const kvs = await readAt(untilRevision)
   if (kvs === undefined) return false
-  if (hasValue === undefined) return kvs.length > 0 || (await readAt(revision - 1n))?.length === 0
-  return !kvs.some((kv) => BigInt(kv.mod_revision) === revision && hasValue(kv.value))
+  if (hasValue !== undefined)
+    return !kvs.some((kv) => BigInt(kv.mod_revision) === revision && hasValue(kv.value))
+  return kvs.length > 0 || (!mayBeNewKey && (await readAt(revision - 1n))?.length === 0)
 }
 
 /**

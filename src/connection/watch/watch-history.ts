@@ -84,6 +84,8 @@ export class WatchHistory {
   #startsAfter: bigint | undefined
   #lastEvent: Event | undefined
   #lastPut: Event | undefined
+  /** Whether a deletion follows `#lastPut` in its transaction, so that no read may show it. */
+  #mayPutBeUndone = false
 
   constructor(create: WatchedKeys, baseline: Baseline | undefined) {
     this.#create = create
@@ -96,7 +98,11 @@ export class WatchHistory {
   /** Records a response of a stream that is known to be of the same history. */
   record({ header, events }: WatchResponse): void {
     this.#lastEvent = events.at(-1) ?? this.#lastEvent
-    this.#lastPut = events.findLast(({ type }) => type === Event_EventType.PUT) ?? this.#lastPut
+    const putIndex = events.findLastIndex(({ type }) => type === Event_EventType.PUT)
+    if (putIndex >= 0) {
+      this.#lastPut = events[putIndex]
+      this.#mayPutBeUndone = haveSameRevision(events[putIndex + 1], this.#lastPut)
+    }
     if (header === undefined) return
     const { clusterId, revision, raftTerm } = positionOf(header)
     this.#startsAfter ??= revision
@@ -154,10 +160,12 @@ export class WatchHistory {
     const event = toKnownPut(last)
     if (this.#lastEvent?.type !== Event_EventType.DELETE)
       return isEventMissing(event, read, revision)
-    if (await isEventMissing({ ...event, hasValue: undefined }, read, revision)) return true
+    const mayBeNewKey = haveSameRevision(this.#lastPut, this.#lastEvent)
+    const deletion = { ...event, hasValue: undefined, mayBeNewKey }
+    if (await isEventMissing(deletion, read, revision)) return true
     // Two histories can have the same deletion by chance, so the put before it is compared too.
     const put = this.#lastPut?.kv ?? this.#baseline?.newestKey
-    return put !== undefined && isEventMissing(toKnownPut(put), read)
+    return put !== undefined && !this.#mayPutBeUndone && isEventMissing(toKnownPut(put), read)
   }
 
   /** Returns whether keys were written or deleted after the last change that the consumer saw. */
@@ -190,6 +198,9 @@ const positionOf = ({ cluster_id, revision, raft_term }: ResponseHeader) => ({
   revision: BigInt(revision),
   raftTerm: BigInt(raft_term),
 })
+
+const haveSameRevision = (a: Event | undefined, b: Event | undefined): boolean =>
+  a !== undefined && a.kv?.mod_revision === b?.kv?.mod_revision
 
 const toKnownPut = ({ key, value, mod_revision }: KeyState): KnownEvent => ({
   key,

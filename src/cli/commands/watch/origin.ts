@@ -4,7 +4,9 @@
 import { findDiscontinuity, type KnownPosition } from '../../../connection/cluster-position.js'
 import type { Connection, WatchCreate } from '../../../connection/connect.js'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
+import type { ReadRange } from '../../../connection/watch/event-check.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
+import { toRevisionNumber } from '../../../protocol/etcd/revision-number.js'
 import { type EventRecord, isEventRecord, isRecordMissing } from './last-event.js'
 
 export interface Origin {
@@ -88,7 +90,7 @@ export async function readOrigin(
     revision: BigInt(revision),
     raftTerm: BigInt(raftTerm),
     // The revision was read after the index, so writes in between only lower the offset.
-    appliedIndexOffset: log && Number(log.raftAppliedIndex) - Number(revision),
+    appliedIndexOffset: log && Number(log.raftAppliedIndex) - toRevisionNumber(revision),
   }
   const origin = { position, range: formatRange(createRequest) }
   if (saved === undefined) return { origin, evidence: undefined }
@@ -106,9 +108,10 @@ export async function readOrigin(
   if (discontinuity !== undefined) return { origin, evidence: evidence[discontinuity] }
   const { lastEvent } = saved
   if (lastEvent === undefined) return { origin, evidence: undefined }
+  const read: ReadRange = (request) => connection.kv.range(request, call)
   const isMissing =
     BigInt(lastEvent.revision) > position.revision ||
-    (await isRecordMissing(lastEvent, (request) => connection.kv.range(request, call)))
+    (await isRecordMissing(lastEvent, { read, connection, call }))
   if (!isMissing) return { origin: { ...origin, lastEvent }, evidence: undefined }
   return { origin, evidence: `it no longer has the event of revision ${lastEvent.revision}` }
 }

@@ -46,9 +46,10 @@ export async function* startResumableWatch(
   try {
     await using state = stateFile === undefined ? undefined : await openState(ctx, stateFile)
     await state?.resume(ctx, createRequest)
+    const call = { deadlineMs: ctx.globals.commandTimeoutMs, signal }
     const watchOptions: WatchOptions | undefined = state && {
       waitsForLeader: true,
-      confirmHistory: (read) => state.confirmLastEvent(read),
+      confirmHistory: (read) => state.confirmLastEvent({ read, connection, call }),
       onInterrupt(cause) {
         if (classifyFailure(cause) === 'noLeader') noLeaderError = cause
       },
@@ -116,6 +117,7 @@ const openState = async ({ files }: CommandContext, name: string): Promise<State
 
 /** Returns what the consumer receives for a step, if anything. */
 function responseOf(step: WatchStep): WatchResponse | undefined {
-  if (step.kind === 'listing') return { ...WatchResponse.fromPartial({}), events: step.events }
-  return step.kind === 'response' ? step.response : undefined
+  if (step.kind !== 'listing') return step.kind === 'response' ? step.response : undefined
+  const header = { revision: String(step.revision) }
+  return { ...WatchResponse.fromPartial({ header }), events: step.events }
 }

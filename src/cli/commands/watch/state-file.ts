@@ -8,7 +8,6 @@
 
 import path from 'node:path'
 import type { WatchCreate } from '../../../connection/connect.js'
-import type { ReadRange } from '../../../connection/watch/event-check.js'
 import {
   type Checkpoint,
   formatCheckpoint,
@@ -21,7 +20,7 @@ import { hasErrorCode, OperatingError } from '../../../platform/operating-error.
 import { systemErrorText } from '../../../platform/system-error.js'
 import type { Event } from '../../../protocol/etcd/gen/kv.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
-import { isRecordMissing, recordNewest } from './last-event.js'
+import { isRecordMissing, type RecordCheckDeps, recordNewest } from './last-event.js'
 import { formatOrigin, formatRange, type Origin, parseOrigin } from './origin.js'
 
 /** A disk writes one sector completely or not at all. */
@@ -78,9 +77,9 @@ export class StateFile implements AsyncDisposable {
   }
 
   /** Returns false if the cluster no longer has the last event that was handled. */
-  async confirmLastEvent(read: ReadRange): Promise<boolean> {
+  async confirmLastEvent(deps: RecordCheckDeps): Promise<boolean> {
     const record = this.#saved.origin?.lastEvent
-    return record === undefined || !(await isRecordMissing(record, read))
+    return record === undefined || !(await isRecordMissing(record, deps))
   }
 
   async #read(): Promise<SavedState> {
