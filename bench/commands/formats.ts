@@ -1,5 +1,5 @@
 // This benchmark measures what it costs the client to print 200,000 JSON values of 500 bytes, as
-// events and as a table. The server is etcd, and etcdctl is the baseline.
+// events and as a table. The baseline is etcdctl.
 import { budgets } from '../budgets.js'
 import type { BenchContext } from '../core-benchmarks.js'
 import type { Goal, Print } from '../harness/comparison.js'
@@ -13,7 +13,7 @@ import {
   type RunMetrics,
   runtimes,
 } from '../harness/processes.js'
-import { etcd, startServer } from '../harness/servers.js'
+import { bundledServer, etcd, type ServerKind, startServer } from '../harness/servers.js'
 import { findSides, takeTurns } from '../harness/turns.js'
 
 const prefix = 'bench/json/'
@@ -48,17 +48,22 @@ const sampleJobs: readonly Job[] = [
 ]
 
 export async function benchFormats({ print }: BenchContext): Promise<void> {
-  await compareJobs(allJobs, { keysPerTransaction: 100, print })
-  // etcd sends the events of 1,000 revisions in one response.
+  await compareJobs(allJobs, { kind: etcd, keysPerTransaction: 100, print })
+  // Both servers send the events of 1,000 revisions in one response. etcd reads all remaining
+  // revisions for each response, and would need a minute and a half for every run.
   print('with a revision for each value, so that the responses are small:')
-  await compareJobs([jsonWatch], { keysPerTransaction: 1, print })
+  await compareJobs([jsonWatch], { kind: bundledServer, keysPerTransaction: 1, print })
 }
 
 async function compareJobs(
   jobs: readonly Job[],
-  { keysPerTransaction, print }: { keysPerTransaction: number; print: Print },
+  {
+    kind,
+    keysPerTransaction,
+    print,
+  }: { kind: ServerKind; keysPerTransaction: number; print: Print },
 ): Promise<void> {
-  await using server = await startServer(etcd)
+  await using server = await startServer(kind)
   await loadServices(server.port, keysPerTransaction)
   const env = clientEnv(server.port)
   for (const job of jobs) {

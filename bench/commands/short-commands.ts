@@ -27,6 +27,7 @@ import {
   clientEnv,
   isInstalled,
   type Program,
+  runtimes,
   tsctl,
 } from '../harness/processes.js'
 import { bundledServer, startServer, tlsFlags, withTls } from '../harness/servers.js'
@@ -123,7 +124,8 @@ export async function benchShortCommands(
   const builds = [{ name: '', folder: checkout }, ...(release ? [release] : [])]
   const [executable, releasedExecutable] = builds.map(findExecutable)
   if (executable === undefined) print('executable: SKIPPED, `npm run build:binary` makes it')
-  const [onNode, releasedOnNode] = builds.map(({ name, folder }) => ({
+  const nodeBuilds = runtimes.includes('node') ? builds : []
+  const [onNode, releasedOnNode] = nodeBuilds.map(({ name, folder }) => ({
     name: `Node ${name}`.trim(),
     argv: argvOfBuild(folder, 'node'),
   }))

@@ -3,7 +3,7 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import path from 'node:path'
-import type { Program } from './processes.js'
+import { argvOfBuild, type Program } from './processes.js'
 
 const lastRelease = '3efe6837'
 const root = path.join(import.meta.dirname, '../..')
@@ -30,8 +30,8 @@ export function findRelease(commit: string): OtherBuild | undefined {
 
 /** Returns the single executable of a build, or undefined if it was not built. */
 export function findExecutable({ name, folder }: OtherBuild): Program | undefined {
-  const file = path.join(folder, 'dist/bin/tsctl')
-  return existsSync(file) ? { name: `executable ${name}`.trim(), argv: [file] } : undefined
+  const argv = argvOfBuild(folder, 'executable')
+  return argv.every(existsSync) ? { name: `executable ${name}`.trim(), argv } : undefined
 }
 
 /** Builds under another name first, so that an interrupted build is not taken for a whole one. */
