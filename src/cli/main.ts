@@ -137,7 +137,13 @@ async function runCommandLine(
   // The server follows etcd, where an empty value switches a setting off.
   if (!isServer) checkEmptyValues(resolved.declaredFlags, values)
   checkEmptyArgs(resolved, positionals)
-  const { run, isLongRunning, startsChildren } = command.prepare(flags, positionals, line)
+  const declaredLine = { ...resolved, ...command, ...parsed }
+  const prepare = async () => command.prepare(flags, positionals, line)
+  const { run, isLongRunning, startsChildren } = await prepare().catch(async (error: unknown) => {
+    const { hintAtExtraArgs } = await import('./framework/hints/extra-arguments.js')
+    if (program === 'tsctl' && io.stderr.isTTY) hintAtExtraArgs(error, declaredLine, output)
+    throw error
+  })
   if (isLongRunning || startsChildren || endsWithChildCommand(resolved, parsed))
     await io.recordInheritance?.()
   if (isLongRunning) await io.useNonBlockingOutput?.()
@@ -167,7 +173,7 @@ async function runCommandLine(
   try {
     await checkRowFlags(argv)
     const environment = { env, settings: () => ctx.settings, isFile: isRegularFile }
-    const checked = { ...resolved, ...command, ...parsed, ...environment }
+    const checked = { ...declaredLine, ...environment }
     for (const mistake of isServer ? [] : findLineMistakes(checked))
       ctx.mistake(mistake.text, mistake)
     await (values.exitCode ? runAsGate(ctx, run) : run(ctx))

@@ -318,6 +318,11 @@ export interface KeepAliveOptions {
    * @internal
    */
   confirmationTimeoutMs?: number | undefined
+  /**
+   * Called if the renewals end because none has succeeded for a TTL. The lease may still exist.
+   * @internal
+   */
+  onUnconfirmedEnd?: (() => void) | undefined
   /** Called with the error of each renewal that will be retried, unless a new login cures it. */
   onError?: ((error: unknown) => void) | undefined
 }

@@ -28,6 +28,7 @@ import {
   reportOutages,
   scheduleWaitingNotice,
   warnOfClockJump,
+  warnOfUnconfirmedEnd,
 } from '../framework/hints/waiting-notice.js'
 import { catchInterrupts, waitForAbort } from '../framework/process/interrupts.js'
 
@@ -55,6 +56,7 @@ export const electCommand = defineCommand({
     const session = await openSession(connection, defaultSessionTtlSeconds, {
       onError,
       onLostAfterJump: () => warnOfClockJump(ctx),
+      onNotRenewed: (cause) => warnOfUnconfirmedEnd(ctx, connection.lastConnectError ?? cause),
     })
     try {
       const candidacy = createCandidacy(connection, session, argToBytes(name))

@@ -134,12 +134,6 @@ interface KeepAliveOptions extends LeaseOptions {
 }
 
 /**
- * The maximum number of lines waiting to be written. Go's client buffers the same number of
- * responses.
- */
-const pendingLinesMax = 16
-
-/**
  * Renews the lease until the command is interrupted or the lease expires or is revoked; none of
  * these is an error. With --once, it renews the lease one time and fails if the lease does not
  * exist.
@@ -156,27 +150,6 @@ async function runKeepAlive(ctx: CommandContext, { leaseId, once }: KeepAliveOpt
     if (response !== undefined) await ctx.print({ kind: 'leaseKeepAlive', response })
     return
   }
-  const connection = await ctx.connect()
-  const { createSessionErrorReporter, reportOutages } = await import(
-    '../framework/hints/waiting-notice.js'
-  )
-  using _outages = reportOutages(ctx, connection)
-  const reportError = createSessionErrorReporter(ctx)
-  const onError = (error: unknown) => reportError(error, 'renewal')
-  let pendingCount = 0
-  // No work depends on this command, so giving up after a jump of the clock could only do harm. As
-  // in etcdctl, it ends when the server has no lease, or has not responded for a TTL.
-  const options = { signal: ctx.signal, onError, confirmationTimeoutMs: Number.POSITIVE_INFINITY }
-  for await (const response of connection.keepAlive(leaseId, options)) {
-    // Renewal must not wait for a slow reader of standard output, so lines are dropped while the
-    // queue is full. Write errors are ignored here: if the output is closed, `ctx.signal` ends the
-    // loop and the CLI's entry point reports the reason.
-    if (pendingCount >= pendingLinesMax) continue
-    pendingCount++
-    const onWritten = () => {
-      pendingCount--
-    }
-    ctx.print({ kind: 'leaseKeepAlive', response }).then(onWritten, () => undefined)
-  }
-  if (!ctx.signal.aborted) await ctx.print({ kind: 'leaseKeepAliveEnd', leaseId })
+  const { renewUntilEnd } = await import('./lease/keep-alive.js')
+  await renewUntilEnd(ctx, leaseId)
 }

@@ -36,6 +36,7 @@ import {
   reportOutages,
   scheduleWaitingNotice,
   warnOfClockJump,
+  warnOfUnconfirmedEnd,
 } from '../framework/hints/waiting-notice.js'
 import { describeChildFailure } from '../framework/process/child-process.js'
 import {
@@ -101,6 +102,7 @@ export const lockCommand = defineCommand({
       {
         onError: createSessionErrorReporter(ctx, 'the lock'),
         onLostAfterJump: () => warnOfClockJump(ctx),
+        onNotRenewed: (cause) => warnOfUnconfirmedEnd(ctx, connection.lastConnectError ?? cause),
         deadlineMs: getLimit()?.joinTimeoutMs,
       },
     )

@@ -47,7 +47,7 @@ export const memberCommand = defineGroup({
     async run(ctx, options) {
       await requireSingleCluster(ctx)
       const { name, peerUrls, peerUrlList, isLearner } = options
-      await confirmChange(ctx, { add: name, isLearner }, options)
+      await confirmChange(ctx, { add: name, isLearner, peerUrls: peerUrlList }, options)
       const budget = ctx.startCommandTimeout()
       const { cluster } = await ctx.connect()
       const response = await cluster.memberAdd({ peerURLs: [...peerUrlList], isLearner }, budget())

@@ -112,7 +112,7 @@ function hasUnsupportedVariables(env: Environment): boolean {
     const isSetting = upperCase.startsWith('ETCDCTL_') || upperCase.startsWith('TSCTL_')
     if (isSetting && env[name] !== '' && !supportedVariables.includes(name)) return true
   }
-  return false
+  return env.ETCDCTL_API === '2'
 }
 
 interface Endpoint {

@@ -161,7 +161,7 @@ export interface CommandContext extends HostDeps {
    * it then throws, so call it before writing or starting a child wherever that is possible.
    */
   mistake(text: string, options?: MistakeOptions): void
-  /** Returns whether `mistake()` would throw. Use it only to skip a costly lookup. */
+  /** Returns whether `mistake()` would throw. Prefer that to an error of your own. */
   wouldRefuse(options?: MistakeOptions): boolean
   /** Reads standard input to the end. If it is a terminal, `notice` is printed first. */
   readStdin(notice?: string): Promise<Buffer>
@@ -236,7 +236,7 @@ export interface MistakeOptions extends Partial<Pick<Notice, 'kind' | 'command'>
   /** The flag with which the user says that this is intended, also under --strict. */
   readonly acceptedBy?: 'force' | 'leases' | 'range' | 'yes' | undefined
   /** The lowest level of --strict that refuses it. The default is `plain`. */
-  readonly level?: 'plain' | 'all' | undefined
+  readonly level?: 'plain' | 'all' | 'none' | undefined
   /** When it is printed. The default is `always`. */
   readonly shown?: 'always' | 'onTerminal' | 'ifRefused'
 }

@@ -65,7 +65,7 @@ class KeyExistsError extends OperatingError {
 
 type RegistrationConnection = Pick<
   Connection,
-  'abilities' | 'kv' | 'watch' | 'lease' | 'keepAlive' | 'clock'
+  'abilities' | 'lastConnectError' | 'kv' | 'watch' | 'lease' | 'keepAlive' | 'clock'
 >
 
 /** Writes the key and starts maintaining it. Throws if the initial write fails. */

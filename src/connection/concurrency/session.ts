@@ -62,6 +62,8 @@ export interface SessionListeners {
   onError?: SessionErrorListener | undefined
   /** Called before `lost` is aborted, if the lease was unconfirmed after a jump of the clock. */
   onLostAfterJump?: (() => void) | undefined
+  /** Called instead if no renewal has succeeded for a TTL, with the cause if one is known. */
+  onNotRenewed?: ((cause: unknown) => void) | undefined
 }
 
 /** The default session TTL of etcd's Go client. */
@@ -69,15 +71,11 @@ export const defaultSessionTtlSeconds = 60
 
 /** Grants a lease and starts keeping it alive. */
 export async function openSession(
-  {
-    lease,
-    keepAlive,
-    clock,
-    abilities,
-  }: Pick<Connection, 'lease' | 'keepAlive' | 'clock' | 'abilities'>,
+  connection: Pick<Connection, 'lease' | 'keepAlive' | 'clock' | 'abilities' | 'lastConnectError'>,
   ttlSeconds: number,
-  { onError, onLostAfterJump, ...grantOptions }: CallOptions & SessionListeners = {},
+  { onError, onLostAfterJump, onNotRenewed, ...grantOptions }: CallOptions & SessionListeners = {},
 ): Promise<TimedSession> {
+  const { lease, keepAlive, clock, abilities } = connection
   const sentAt = readClocks(clock)
   const { ID: leaseId, TTL } = await lease.leaseGrant({ TTL: String(ttlSeconds) }, grantOptions)
   // The check comes second because etcd's response has then settled it. kine stores no leases.
@@ -90,8 +88,11 @@ export async function openSession(
   /** The last failure since the last successful renewal. */
   let renewalError: unknown
   let lostReason: unknown
+  // A renewal that is still waiting for a connection has not failed.
+  const findCause = (): unknown => renewalError ?? connection.lastConnectError
   const lose = (reason: unknown): void => {
     if (lostReason === undefined && expiry.hasTtlElapsedByJump) onLostAfterJump?.()
+    else if (lostReason === undefined && expiry.hasTtlElapsed) onNotRenewed?.(findCause())
     // A listener may read either signal, which calls this function again.
     lostReason ??= reason
     lostController.abort(lostReason)
@@ -99,7 +100,7 @@ export async function openSession(
   }
   const checkExpiry = (): void => {
     if (!expiry.isOver || closeController.signal.aborted) return
-    lose(leaseLostError(leaseId, expiry, renewalError))
+    lose(leaseLostError(leaseId, expiry, findCause()))
   }
   const endUnlessHeld = (): void => {
     if (expiry.hasTtlElapsed) expiry.end()

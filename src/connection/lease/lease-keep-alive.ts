@@ -183,6 +183,7 @@ export class LeaseKeeper {
       const cause = this.#deps.getConnectError()
       if (isCertificateRefused(cause)) refusal = new ContextError('deadlineExceeded', { cause })
       if (refusal !== undefined && expiry.hasTtlElapsed) throw refusal
+      if (expiry.hasTtlElapsed) options.onUnconfirmedEnd?.()
     } finally {
       unsubscribe()
       expiry.end()

@@ -16,6 +16,7 @@ import { parseDocument, parseFileText } from '../documents/parse-document.js'
 import { findTextMistakes } from '../documents/text-mistakes.js'
 import { formatOfFileName } from '../keyspace/import/input-format.js'
 import { accessTypes, type Grant, root } from './access-state.js'
+import { describeKeyList, describeWildcard } from './pattern-syntax.js'
 
 export interface AccessFile {
   /** The name of the file in messages. */
@@ -89,6 +90,16 @@ export async function parseAccessFile(
     for (const { line, message, fallback } of mistakes)
       onMistake?.(`${name}, line ${line}: ${message}`, fallback)
     return file
+  })
+}
+
+/** Returns a warning for each key or prefix that is written as a pattern or a list. */
+export function describePatterns({ name, roles }: AccessFile): string[] {
+  return [...(roles?.values() ?? [])].flat().flatMap(({ key, range_end: end, line }) => {
+    if (end.length > 0 && !end.equals(prefixRange(key).range_end)) return []
+    const wildcard = describeWildcard(String(key))
+    const text = wildcard ? `${wildcard}; write a prefix without it` : describeKeyList(String(key))
+    return text === undefined ? [] : `${name}, line ${line}: ${text}`
   })
 }
 

@@ -5,6 +5,7 @@
 
 import { isUtf8 } from 'node:buffer'
 import { OperatingError } from '../../platform/operating-error.js'
+import { archiveFormatOf } from '../snapshot/file/compressed.js'
 
 /** A file cannot be used. The message names the file, the cause and, if it is known, the line. */
 export class InputError extends OperatingError {
@@ -44,11 +45,22 @@ export function findPasswordWarning(password: string): string | undefined {
 }
 
 /**
+ * Distinguishes a database, which may be compressed, from text. Its first page is mostly zeros,
+ * even if its header is damaged. No text has four zero bytes in a row, not even in UTF-16.
+ */
+export const looksLikeDatabase = (start: Buffer): boolean =>
+  archiveFormatOf(start) !== undefined || start.subarray(0, 4096).includes(Buffer.alloc(4))
+
+/**
  * Decodes the content of a text file.
  * @throws InputError that names the file and its likely encoding
  */
 export function decodeTextFile(content: Buffer, file: string): string {
   const isUtf16 = utf16EncodingOf(content) !== undefined
+  if (!isUtf16 && looksLikeDatabase(content)) {
+    const advice = 'to restore keys from a snapshot, use `rollback --from`'
+    throw new InputError(`${file} is not text, but a snapshot or other binary data; ${advice}`)
+  }
   if (!isUtf16 && content.includes(0)) {
     const reason = 'it seems to be UTF-16 without a byte-order mark'
     throw new InputError(`${file} is not UTF-8 text: ${reason}; save it as UTF-8`)

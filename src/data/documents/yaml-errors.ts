@@ -52,6 +52,32 @@ const messagesByCode: Partial<Record<yaml.ErrorCode, string>> = {
   TAG_RESOLVE_FAILED: tagMessage,
 }
 
+const specialIndentMessage =
+  'the line is indented with a no-break or other special space; type ordinary ones'
+
+/** Matches a line up to a special space in its indentation, or after a dash or a colon. */
+const specialSpacePattern = /^[ -]*(?:[^\s:#-][^\n:#]*(:))?[^\S \t\r\n\ufeff]/gm
+
+/**
+ * Finds a special space where YAML needs an ordinary one. YAML reads it as text, so the error that
+ * it causes is about something else, and often in another line. Call this only after an error.
+ */
+export function findSpecialSpace(text: string): WrittenProblem | undefined {
+  if (text.search(specialSpacePattern) < 0) return undefined
+  // Quoted text and blocks may have any space, so they are blanked out.
+  let syntax = ''
+  yaml.visit(yaml.parseDocument(text, { logLevel: 'silent' }), {
+    Scalar(_key, { type, range }) {
+      if (type === 'PLAIN' || !range) return
+      const [start, end] = range
+      syntax += text.slice(syntax.length, start) + text.slice(start, end).replace(/./g, 'x')
+    },
+  })
+  const [match] = (syntax + text.slice(syntax.length)).matchAll(specialSpacePattern)
+  const message = match?.[1] === undefined ? specialIndentMessage : specialSpaceMessage
+  return match && new WrittenProblem(lineAt(text, match.index), message)
+}
+
 /** Returns the first syntax error of `document`, which was parsed from `text`, if it has one. */
 export function findSyntaxError(document: yaml.Document, text: string): WrittenProblem | undefined {
   const [error] = document.errors
@@ -72,6 +98,8 @@ export function describeYamlError(
   if (isConflictMarker(line)) return problemAt(offset, conflictMessage)
   if (isCodeFence(line)) return problemAt(offset, codeFenceMessage)
   if (/\r./.test(line)) return problemAt(offset, loneCrMessage)
+  const specialSpace = findSpecialSpace(text)
+  if (specialSpace !== undefined) return specialSpace
   const { scalar, flow } = nodesAt(document, offset)
   const scalarStart = scalar?.range?.[0] ?? offset
   const scalarText = text.slice(scalarStart, scalar?.range?.[1] ?? offset)
@@ -92,7 +120,6 @@ export function describeYamlError(
     if (offset < end) return problemAt(offset, 'a comma is missing or misplaced between brackets')
   }
   if (/^ *\t/.test(line)) return problemAt(offset, tabMessage)
-  if (/^[^:]*:[^\S \t]/.test(line)) return problemAt(offset, specialSpaceMessage)
   if (lacksSpaceAfterColon(line)) return problemAt(offset, missingSpaceMessage)
   const isAtLineStart = text.slice(lineStart, offset).trim() === ''
   if (error.code === 'BLOCK_AS_IMPLICIT_KEY' && !isAtLineStart) {

@@ -100,7 +100,7 @@ describe('import of a broken input', () => {
     ['a sort that mixed the lines', () => lines(fullExport).toSorted().join('\n'), /reordered/],
     ['two exports in one', () => fullExport + fullExport, /unexpected data after "end"/],
     ['a compressed export', () => gzipSync(fullExport), /is compressed: unpack it first/],
-    ['a backup instead of an export', () => readFile(tempPath('other.db')), /not UTF-8/],
+    ['a backup instead of an export', () => readFile(tempPath('other.db')), /but a snapshot/],
     [
       'the JSON output of get',
       () => '{"header":{"revision":3},"kvs":[]}\n',

@@ -289,7 +289,7 @@ function lockTests(
     expect(await lock.code).toBe(1)
     // The notice of the outage is due at about the time when the lease expires.
     expect(lock.stderr()).toMatch(
-      /^(the cluster is unavailable.*\n)?the lock .* was terminated\nError: session expired\n$/,
+      /^(the (cluster is unavailable|lease could not).*\n)*the lock .* was terminated\nError: session expired\n$/,
     )
     expect(isAlive(pid)).toBe(false)
   })

@@ -4,7 +4,7 @@
 import path from 'node:path'
 import type { Connection } from '../../../connection/connect.js'
 import { isPasswordRejected } from '../../../connection/unnamed-errors.js'
-import { parseAccessFile } from '../../../data/access/access-file.js'
+import { describePatterns, parseAccessFile } from '../../../data/access/access-file.js'
 import { type AccessChange, planAccess } from '../../../data/access/access-plan.js'
 import {
   applyAccessChange,
@@ -44,6 +44,7 @@ export async function importAccess(ctx: CommandContext, options: AuthImportOptio
     options.file === '-'
       ? await parseAccessFile(await ctx.readStdin(), 'standard input', onMistake)
       : await parseAccessFile(await ctx.files.readFile(options.file), options.file, onMistake)
+  for (const text of describePatterns(file)) ctx.warning(text)
   const passwordDeps = { env: ctx.env, files: ctx.files, folder: path.dirname(options.file) }
   const { connection } = await openDestination(ctx)
   const call = ctx.commandTimeout()

@@ -21,7 +21,12 @@ export async function printRawField(
   })
   const field = fields.findColumn([valueColumn({})], name)?.value(toKeyValueRow(kv))
   if (field !== undefined) return ctx.write(fieldText(field))
-  if (defaultValue !== undefined && problem === undefined) return ctx.write(defaultValue)
+  const isDocument = problem === undefined
+  if (fields.hasOtherSpelling) fields.reportUnseenFields()
+  if (defaultValue !== undefined && isDocument) {
+    if (problem !== undefined) ctx.warning(problem)
+    return ctx.write(defaultValue)
+  }
   problem ??= `${goQuote(String(kv.key))} has no field ${name}`
   // With --exit-code, the caller expects that the field may be missing.
   throw new CommandError(exitCode ? '' : problem, { code: 'conditionNotMet' })

@@ -7,16 +7,20 @@ import type { AssessedMember, ClusterHealth } from '../../../health/cluster-heal
 import { describeTolerance } from '../../../health/health-summary.js'
 import { isVoter, memberLabel } from '../../../health/member-status.js'
 import { formatCount } from '../../../platform/plural.js'
+import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { quorumSize } from '../../../protocol/etcd/quorum-size.js'
 import { surveyHealth } from '../../framework/cluster/member-survey.js'
 import type { CommandContext } from '../../framework/command.js'
+import { commandArgs } from '../../framework/hints/command-args.js'
+import { describeListedMember } from '../../framework/hints/remedies/member-remedies.js'
+import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
 
 /**
  * The addition of a member, where `add` is its name, or the removal of the member with the decimal
  * ID `removeId`.
  */
 export type MembershipChange =
-  | { add: string; isLearner: boolean }
+  | { add: string; isLearner: boolean; peerUrls: readonly string[] }
   | { removeId: string; isReplacement?: boolean }
 
 /** The time that each member has to respond to the status request. */
@@ -33,6 +37,15 @@ export async function confirmMembershipChange(
   // If the cluster is unreachable, continue: the membership request itself will report the error.
   const health = await surveyHealth(ctx, { timeoutMs: statusTimeoutMs }).catch(() => undefined)
   if (health === undefined) return true
+  const listed = findListedMember(change, health)
+  // The cluster refuses a peer URL that is in use, and its error comes with the remedy.
+  if (listed?.shared === 'peer URL' && health.hasQuorum) return true
+  if (listed !== undefined) {
+    const { text, command } = describeListedMember(listed.member, listed.shared, {
+      format: (...args) => formatSuggestedCommand(commandArgs(...args), ctx),
+    })
+    ctx.hint(text, command)
+  }
   const risk = assessQuorumRisk(change, health.members)
   const report = (text: string): void => ctx.mistake(text, { level: 'all', acceptedBy: 'yes' })
   if (risk?.losesQuorum) report(risk.text)
@@ -46,6 +59,19 @@ export async function confirmMembershipChange(
   if (!risk?.losesQuorum && doubt === undefined) return true
   const endpointList = (await ctx.endpoints()).join(', ')
   return ctx.confirm(`Change the cluster at ${endpointList} anyway?`)
+}
+
+/** Returns the member that already has a peer URL or the name of the one to add. */
+function findListedMember(
+  change: MembershipChange,
+  health: ClusterHealth,
+): { member: Member; shared: 'name' | 'peer URL' } | undefined {
+  if (!('add' in change)) return undefined
+  const members = health.members.map(({ member }) => member)
+  const owner = members.find(({ peerURLs }) => peerURLs.some((it) => change.peerUrls.includes(it)))
+  if (owner !== undefined) return { member: owner, shared: 'peer URL' }
+  const namesake = members.find(({ name }) => name === change.add)
+  return namesake && { member: namesake, shared: 'name' }
 }
 
 /** Returns undefined if the member is known to have failed, or is no longer listed. */

@@ -18,7 +18,7 @@
 import { parseDocument } from 'yaml'
 import { normalizeLineEnds } from '../../../data/documents/file-text.js'
 import { findHiddenText } from '../../../data/documents/text-mistakes.js'
-import { findSyntaxError } from '../../../data/documents/yaml-errors.js'
+import { findSpecialSpace, findSyntaxError } from '../../../data/documents/yaml-errors.js'
 import { UsageError } from '../../framework/command.js'
 import { allSettings, type FlagLookup, type SettingDescription } from './setting.js'
 
@@ -69,7 +69,13 @@ export function parseConfigFile(content: string): {
       else unknownKeys.push(keyPath.join('.'))
     }
   }
-  readSection(parseYaml(normalizeLineEnds(content)), [])
+  const text = normalizeLineEnds(content)
+  try {
+    readSection(parseYaml(text), [])
+  } catch (error) {
+    const cause = findSpecialSpace(text)
+    throw cause === undefined ? error : invalid(`line ${cause.line}: ${cause.message}`)
+  }
   return { flagLookup: (name) => valuesByFlag.get(name), unknownKeys }
 }
 
@@ -84,10 +90,11 @@ function unknownSecurityKeyError(path: readonly string[]): UsageError {
   )
 }
 
+const invalid = (problem: string): UsageError =>
+  new UsageError(`error converting YAML to JSON: ${problem}`, 'failure')
+
 /** The library's own messages are not used, because they may quote a password. */
 function parseYaml(content: string): unknown {
-  const invalid = (problem: string): UsageError =>
-    new UsageError(`error converting YAML to JSON: ${problem}`, 'failure')
   // etcd parses YAML 1.1, in which `yes` and `off` are booleans.
   const document = parseDocument(content, { version: '1.1', uniqueKeys: true, intAsBigInt: true })
   const problem = findSyntaxError(document, content) ?? findHiddenText(content)

@@ -26,6 +26,9 @@ import {
   UsageError,
 } from '../../framework/command.js'
 import { originOf } from '../../framework/flags/settings.js'
+import { commandArgs } from '../../framework/hints/command-args.js'
+import { showsRemedies } from '../../framework/hints/shows-hints.js'
+import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
 import { reportOutages } from '../../framework/hints/waiting-notice.js'
 import { resolveStoredLocation } from '../../framework/sources/location.js'
 import { parseSourceFlag, printNotices } from '../../framework/sources/sources.js'
@@ -84,7 +87,7 @@ export const saveCommand = defineCommand({
   async run(ctx, options) {
     if (options.mode === 'rotate') return saveIntoFolder(ctx, options.file, options.keep)
     await checkTarget(ctx, options)
-    if (options.mode === 'plain') return saveFromServer(ctx, options.file)
+    if (options.mode === 'plain') return saveFromServer(ctx, options)
     if (options.mode === 'source') return saveFromSource(ctx, options.file, options)
     const { runSalvage } = await import('./salvage.js')
     return runSalvage(ctx, options.file, options.damaged)
@@ -98,10 +101,20 @@ async function saveIntoFolder(ctx: CommandContext, location: string, keep: numbe
   await saveAndRotate(ctx, { location, keep, openSender: () => openSender(ctx) })
 }
 
-async function saveFromServer(ctx: CommandContext, file: string): Promise<void> {
+function suggestOneEndpoint(ctx: CommandContext, { file, ifAbsent }: SaveOptions): void {
+  const args = commandArgs(['snapshot', 'save', ...(ifAbsent ? ['--if-absent'] : [])], [file])
+  ctx.hint(
+    'with a folder and --keep N, tsctl chooses among several members; for a file, name one',
+    formatSuggestedCommand(args, ctx, { endpoints: ctx.globals.endpoints.slice(0, 1) }),
+  )
+}
+
+async function saveFromServer(ctx: CommandContext, options: SaveOptions): Promise<void> {
+  const { file } = options
   const { endpoints } = ctx.globals
   const isFromContext = originOf('endpoints', ctx.settings) === 'context'
   if (endpoints.length !== 1 && !isFromContext) {
+    if (showsRemedies(ctx) && endpoints.length > 1) suggestOneEndpoint(ctx, options)
     const detail = `not multiple [${endpoints.join(' ')}]`
     throw saveError(`snapshot must be requested to one selected node, ${detail}`)
   }

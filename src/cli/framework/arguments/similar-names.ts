@@ -8,6 +8,7 @@ import { ownValue } from '../../../platform/own-value.js'
 const foreignFlags: Readonly<Record<string, readonly string[]>> = {
   a: ['prefix'],
   all: ['prefix'],
+  C: ['endpoints'],
   ca: ['cacert'],
   'ca-file': ['cacert'],
   cacert: ['trusted-ca-file'],
@@ -55,7 +56,9 @@ export function similarCommands(input: string, names: readonly string[]): string
 
 /** Returns the flag among `names` that is declared to do the job of `input`. */
 export const equivalentFlag = (input: string, names: readonly string[]): string | undefined =>
-  ownValue(foreignFlags, input.toLowerCase())?.find((name) => names.includes(name))
+  (ownValue(foreignFlags, input) ?? ownValue(foreignFlags, input.toLowerCase()))?.find((name) =>
+    names.includes(name),
+  )
 
 /**
  * Returns the flags among `names` that `input` may stand for. It is stricter than `similarCommands`

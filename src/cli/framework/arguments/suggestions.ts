@@ -29,6 +29,7 @@ const foreignCommands: Readonly<Record<string, readonly string[]>> = {
   'current-context': ['context show'],
   delete: ['del'],
   dump: ['export'],
+  'exec-watch': ['watch KEY -- COMMAND'],
   'get-contexts': ['context list'],
   health: ['status', 'endpoint health'],
   keys: ['ls', 'find --name'],
@@ -37,7 +38,7 @@ const foreignCommands: Readonly<Record<string, readonly string[]>> = {
   load: ['import'],
   log: ['history', 'watch'],
   logs: ['history', 'watch'],
-  mk: ['put'],
+  mk: ['put --if-absent'],
   move: ['copy --move'],
   mv: ['copy --move'],
   cp: ['copy'],
@@ -80,6 +81,11 @@ const backupSuggestions = (input: string): readonly string[] =>
 
 const followFlags = (command: string) => ({ f: command, follow: command, watch: command })
 
+const printFlags = (command: string) =>
+  Object.fromEntries(
+    ['get', 'print', 'print-value', 'print-value-only', 'raw', 'show'].map((it) => [it, command]),
+  )
+
 const revisionFlags = (counterpart: string) => ({ rev: counterpart, revision: counterpart })
 const pastState = revisionFlags('--from')
 
@@ -115,6 +121,8 @@ export const counterparts: Readonly<Record<string, Readonly<Record<string, strin
   top: { timeout: '--for' },
   ui: { ...pastState, ...noTimeout },
   'user add': { p: '--new-user-password', pass: '--new-user-password' },
+  wait: printFlags('watch --initial --count 1'),
+  watch: { once: '--count 1', 'after-index': '--rev' },
 }
 
 /** Returns the complete text for standard error. */

@@ -34,6 +34,8 @@ export function createClusterOptions(
   const warnOfVariables = once(async (): Promise<void> => {
     const empty = findEmptySelector({ ...parsed, env }, settings())
     if (empty !== undefined) mistake(empty.text, empty)
+    if (env.ETCDCTL_API === '2')
+      warning('ETCDCTL_API=2 is ignored: tsctl has only the v3 API, and cannot see v2 keys')
     const unknown = findUnknownVariables(env).filter((name) => env[name])
     if (unknown.length === 0) return
     const { describeMisspelledVariables } = await import('../hints/misspelled-variables.js')

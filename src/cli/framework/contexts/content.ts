@@ -9,6 +9,8 @@ export interface ContextsContent {
    * Returns the one-based line of the key at the path `keys`, or of its deepest existing ancestor.
    */
   lineOf(keys: readonly string[]): number
+  /** The error for a special space in the file, which is the likely cause of any other error. */
+  readonly specialSpaceError?: UsageError | undefined
 }
 
 /** Creates an error that points to a line of the contexts file. */

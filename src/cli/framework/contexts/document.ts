@@ -13,7 +13,11 @@ import {
   type YAMLMap,
 } from 'yaml'
 import { findHiddenText } from '../../../data/documents/text-mistakes.js'
-import { describeYamlError, unknownAliasMessage } from '../../../data/documents/yaml-errors.js'
+import {
+  describeYamlError,
+  findSpecialSpace,
+  unknownAliasMessage,
+} from '../../../data/documents/yaml-errors.js'
 import { UsageError } from '../command.js'
 import { type ContextsContent, createConfigError } from './content.js'
 
@@ -50,7 +54,9 @@ export function parseContextsDocument(text: string, file: string): ContextsDocum
     }
     return lineAt(offset)
   }
-  return { file, yaml, content: resolveContent(yaml, lineAt, file), lineOf }
+  const space = findSpecialSpace(text)
+  const specialSpaceError = space && createConfigError(file, space.line, space.message)
+  return { file, yaml, content: resolveContent(yaml, lineAt, file), lineOf, specialSpaceError }
 }
 
 function resolveContent(

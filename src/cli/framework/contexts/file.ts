@@ -119,6 +119,21 @@ async function parseContexts(
   }
   const document =
     parsePlainYaml(text) ?? (await import('./document.js')).parseContextsDocument(text, file)
+  const withCause = <T>(read: () => T): T => {
+    try {
+      return read()
+    } catch (error) {
+      throw document.specialSpaceError ?? error
+    }
+  }
+  const contexts = withCause(() => toContexts(document, { file, home }))
+  return { ...contexts, getContext: (...args) => withCause(() => contexts.getContext(...args)) }
+}
+
+function toContexts(
+  document: ContextsContent,
+  { file, home }: { file: string; home: string | undefined },
+): Contexts {
   const mappingAt = (value: unknown, keys: readonly string[]): Record<string, unknown> => {
     if (isBlank(value)) return {}
     if (typeof value === 'object' && !Array.isArray(value)) return { ...value }

@@ -164,3 +164,12 @@ export function createSessionErrorReporter(
 export function warnOfClockJump({ warning }: Pick<CommandContext, 'warning'>): void {
   warning('the machine slept or its clock was set forward, and etcd did not confirm the lease')
 }
+
+/** Explains the end of a lease that no renewal has reached in time, so that it may still exist. */
+export function warnOfUnconfirmedEnd(
+  { warning }: Pick<CommandContext, 'warning'>,
+  cause: unknown,
+): void {
+  const reason = cause instanceof Error ? cause.message : 'no response arrived in time'
+  warning(`the lease could not be renewed, and no server has confirmed its end: ${reason}`)
+}

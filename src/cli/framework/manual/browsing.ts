@@ -40,7 +40,7 @@ $ tsctl find -l --sort-by version --limit 2
 - find keys modified after revision 2
 $ tsctl find --newer-than 2
 - delete the matching keys
-$ tsctl find /app --name 'h*' -0 | xargs -0 -n1 tsctl del
+$ tsctl find /app --name 'h*' -0 | xargs -0 -r -n1 tsctl del
 - list deleted keys: the time and revision of the deletion, and the last size
 $ tsctl find /app --deleted -l
 * Keys may contain newlines, so use -0 or -w jsonl.

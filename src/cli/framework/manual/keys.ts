@@ -27,8 +27,8 @@ $ tsctl get /app/port --rev 4 --print-value-only
 $ tsctl get /limits --raw > limits.json
 - read a setting that may be missing
 $ tsctl get /app/mode --default live
-- test whether any key begins with /jobs/
-$ tsctl get /jobs/ --prefix --keys-only --limit 1 --exit-code || echo none
+- test whether any key begins with /jobs/; only the exit code 7 means that none does
+$ tsctl get /jobs/ --prefix --keys-only --limit 1 --exit-code
 * A missing key prints nothing, and the exit code is 0.
 * --raw prints one value without a final newline, whatever ETCDCTL_WRITE_OUT and ETCDCTL_HEX are.
 The exit code is 7 if the key is missing, and 0 if its value is empty. With --columns value.PATH, it
@@ -139,7 +139,8 @@ events. As in etcdctl, it exits with 5 if its member has no leader for some seco
 it reports that outage and waits, and exits with 5 only if --timeout ends the wait.
 
 If a command follows \`--\`, it is run for each event, with ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY,
-ETCD_WATCH_VALUE and ETCD_WATCH_REVISION set. As in etcdctl, the first three include quotes. With
+ETCD_WATCH_VALUE and ETCD_WATCH_REVISION set. As in etcdctl, the first three include quotes. For
+the keys of --initial, the revision is that at which they were read. With
 \`-w jsonl\`, the command also receives the event on standard input as a line of JSON, and a
 variable that is too large for the system (128 KiB on Linux) is left unset.
 

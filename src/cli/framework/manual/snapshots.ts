@@ -75,9 +75,9 @@ $ tsctl snapshot save "backup-$(date +%F).db"
 $ tsctl snapshot save /backup --keep 14
 ! needs a folder for backups
 - compress the snapshot
-$ tsctl snapshot save - | gzip > backup.db.gz
+$ tsctl snapshot save nightly.db && gzip -f nightly.db
 - encrypt the snapshot, which contains every secret of the cluster
-$ tsctl snapshot save - | age -R recipients.txt > backup.db.age
+$ (set -o pipefail; tsctl snapshot save - | age -R recipients.txt > new.age) && mv new.age db.age
 ! needs age
 - create a snapshot from a point in time of a continuous backup
 $ tsctl snapshot save before.db --from /backup/prod@14:05

@@ -67,7 +67,7 @@ times faster if it sets ETCDCTL_AUTH_JWT_TOKEN once. The token then replaces the
 By default, a token lasts 5 minutes. It is not renewed, so give commands that run longer a user
 instead. docs/reference/contexts.md lists what ends a token.
 - log in once for a whole script
-$ export ETCDCTL_AUTH_JWT_TOKEN=$(tsctl --user root:secret auth token)
+$ token=$(tsctl --user root:secret auth token) && export ETCDCTL_AUTH_JWT_TOKEN=$token
 $ tsctl get /app/name
 ! needs users
 * The command always logs in with the user and password, even if a token is set. It prompts for a

@@ -2,6 +2,7 @@
 // Each check is a pure function of the command's declarations, its arguments and its environment.
 // None reads a key, so the verdict on a line does not depend on today's data.
 
+import { describeKeyList, describeWildcard } from '../../../data/access/pattern-syntax.js'
 import { argToBytes, goQuote } from '../arguments/argument.js'
 import { describeEmpty, kindOf } from '../arguments/declaration.js'
 import type { ParsedArgs } from '../arguments/parse.js'
@@ -11,11 +12,13 @@ import { envSelectsCluster } from '../contexts/location.js'
 import { UsageError } from '../errors.js'
 import type { Settings } from '../flags/global-flags.js'
 
-export interface CheckedLine
+/** A parsed line with the declarations of its command. */
+export interface DeclaredLine
   extends ParsedArgs,
     Pick<ResolvedCommand, 'declaredArgs' | 'flags' | 'isTsctlOnly'>,
-    Pick<DefinedCommand, 'effect' | 'hasHiddenArgs'>,
-    Pick<CommandContext, 'env' | 'program'> {
+    Pick<DefinedCommand, 'effect' | 'hasHiddenArgs'> {}
+
+export interface CheckedLine extends DeclaredLine, Pick<CommandContext, 'env' | 'program'> {
   /** Whether the line is a request in the input of another command. */
   readonly isRequest?: boolean
   settings(): Settings
@@ -36,6 +39,7 @@ export const findLineMistakes = (line: CheckedLine): LineMistake[] =>
     findEmptySubject,
     findDoubtfulRange,
     findMisreadPrefix,
+    findGrantedList,
     findFileValue,
   ].flatMap((check) => check(line) ?? [])
 
@@ -46,14 +50,14 @@ export const looksLikePrefix = (key: string): boolean => /[/*]$/.test(key)
 export const isReversedRange = ({ key, end }: { key: string; end: string }): boolean =>
   end !== '' && end !== '\0' && argToBytes(end).compare(argToBytes(key)) < 0
 
-const rangeEndIndex = ({ declaredArgs }: CheckedLine): number =>
+const rangeEndIndex = ({ declaredArgs }: DeclaredLine): number =>
   declaredArgs.findIndex((it) => /^(range_end|endkey)$/.test(it.name()))
 
-const childIndex = ({ declaredArgs }: CheckedLine): number =>
+const childIndex = ({ declaredArgs }: DeclaredLine): number =>
   declaredArgs.findIndex((it) => kindOf(it) === 'childCommand')
 
 /** Returns the positional arguments without a child's command that follows `--`. */
-const ownArgs = (line: CheckedLine): readonly string[] =>
+const ownArgs = (line: DeclaredLine): readonly string[] =>
   line.positionals.slice(0, childIndex(line) < 0 ? undefined : line.positionalsBeforeSeparator)
 
 /** Returns the keys that a command with a range selects. Other commands have no `key`. */
@@ -95,19 +99,28 @@ function findEmptyContext({ values, env }: CheckedLine): LineMistake | undefined
   return { text, shown: 'ifRefused' }
 }
 
+/** The child's command of `watch` must follow `--`, because the range's end is optional. */
+const hasRangeBeforeChild = (line: DeclaredLine): boolean =>
+  childIndex(line) >= 0 && rangeEndIndex(line) >= 0
+
+/** Returns the number of arguments beyond those that the command declares. */
+export function countExtraArgs(line: DeclaredLine): number {
+  const { declaredArgs } = line
+  const isBeforeChild = hasRangeBeforeChild(line)
+  if (line.hasHiddenArgs || declaredArgs.some((it) => it.variadic)) return 0
+  if (!isBeforeChild && (childIndex(line) >= 0 || endsWithChildCommand(line, line))) return 0
+  return Math.max(0, ownArgs(line).length - declaredArgs.length + Number(isBeforeChild))
+}
+
 /** The arguments are not printed, because they may be a part of a secret. */
 function findExtraArgs(line: CheckedLine): LineMistake | undefined {
   const { declaredArgs, positionals } = line
-  // The child's command of `watch` must follow `--`, because the range's end is optional.
-  const isBeforeChild = childIndex(line) >= 0 && rangeEndIndex(line) >= 0
-  const count = ownArgs(line).length - declaredArgs.length + Number(isBeforeChild)
-  if (count <= 0 || line.hasHiddenArgs || declaredArgs.some((it) => it.variadic)) return undefined
-  if (!isBeforeChild && (childIndex(line) >= 0 || endsWithChildCommand(line, line)))
-    return undefined
+  const count = countExtraArgs(line)
+  if (count === 0) return undefined
   const problem = `extra arguments ignored: the last ${count}`
   if (declaredArgs.length > 0 || line.program !== 'tsctl' || positionals.join('') === '') {
     const advice = 'a value with spaces needs quotes, and flags must come before any `--`'
-    const level = line.isRequest || isBeforeChild ? 'all' : 'plain'
+    const level = line.isRequest || hasRangeBeforeChild(line) ? 'all' : 'plain'
     return { text: `${problem}; ${advice}`, level, shown: 'onTerminal' }
   }
   const advice = 'select a cluster or a member with --context NAME or --endpoints URL'
@@ -182,13 +195,20 @@ function findMisreadPrefix(line: CheckedLine): LineMistake | undefined {
     line.isTsctlOnly && declaredArgs[index]?.name().includes('prefix')
   const prefixes = [granted, values.prefix, ...positionals.filter((_, index) => isPrefix(index))]
   const options = { level: 'all', shown: 'onTerminal' } as const
-  if (prefixes.some((it) => String(it).endsWith('*'))) {
+  const wildcard = prefixes.map((it) => describeWildcard(String(it))).find(Boolean)
+  if (wildcard !== undefined) {
     const advice = granted && !hasRangeFlag ? 'replace it with --prefix' : 'leave it out'
-    return { text: `a final * is a part of the key, not a wildcard; ${advice}`, ...options }
+    return { text: `${wildcard}; ${advice}`, ...options }
   }
   if (hasRangeFlag || !looksLikePrefix(granted)) return undefined
   const text = `this grants only the key ${goQuote(key)}; add --prefix for the keys below it`
   return { text, ...options }
+}
+
+function findGrantedList(line: CheckedLine): LineMistake | undefined {
+  const { key = '', end } = rangeOf(line)
+  const text = line.effect === 'grant' && !end ? describeKeyList(key) : undefined
+  return text === undefined ? undefined : { text, level: 'none', shown: 'onTerminal' }
 }
 
 /** Other tools read standard input for the value `-`, and a file for `@FILE`. */

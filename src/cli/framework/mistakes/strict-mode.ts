@@ -56,6 +56,7 @@ export function createMistakeHandler(
 ): Pick<CommandContext, 'mistake' | 'wouldRefuse'> {
   const wouldRefuse = ({ level, acceptedBy }: MistakeOptions = {}): boolean =>
     strictMode !== undefined &&
+    level !== 'none' &&
     (level !== 'all' || strictMode.isAll) &&
     !(acceptedBy && parsed.values[acceptedBy])
 

@@ -1,10 +1,10 @@
 // This module opens one side of `diff`, which may be any source or any input of `import`.
 
 import path from 'node:path'
+import { looksLikeDatabase } from '../../../data/documents/file-text.js'
 import type { ImportInput, InputOptions } from '../../../data/keyspace/import/open-input.js'
 import type { KeyDirectory, Source } from '../../../data/keyspace/sources/source.js'
 import { formatMoment, type SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
-import { archiveFormatOf } from '../../../data/snapshot/file/compressed.js'
 import type { Files } from '../../../platform/files/files.js'
 import { type CommandContext, UsageError } from '../command.js'
 import { resolveLocation } from './location.js'
@@ -67,14 +67,9 @@ async function isImportInput(files: Files, file: string, side: Side): Promise<bo
   return !(await isBackup(file, files)) && !(await files.exists(path.join(file, 'member/snap')))
 }
 
-/**
- * Distinguishes a database, which may be compressed, from a text file.
- * The first page of a database is mostly zeros, even if
- * its header is damaged. No text has four zero bytes in a row, not even in UTF-16.
- */
 async function isDatabase(files: Files, file: string): Promise<boolean> {
   await using handle = await files.open(file, 'read')
   const start = Buffer.alloc(4096)
   const size = await handle.read(start, 0)
-  return archiveFormatOf(start) !== undefined || start.subarray(0, size).includes(Buffer.alloc(4))
+  return looksLikeDatabase(start.subarray(0, size))
 }

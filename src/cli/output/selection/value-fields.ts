@@ -86,6 +86,11 @@ export class FieldReader {
     return this.#unseenPaths.has(name) ? this.#spellings.get(name) : undefined
   }
 
+  /** Whether `spellingOf` has a result for any field. */
+  get hasOtherSpelling(): boolean {
+    return [...this.#spellings.keys()].some((name) => this.#unseenPaths.has(name))
+  }
+
   /** Warns of the fields that no value has had. */
   reportUnseenFields(): void {
     const names = this.#documentCount > 0 ? [...this.#unseenPaths.keys()] : []

@@ -60,9 +60,17 @@ export const findOwnerOfUrl: Refinement = async (failure) => {
   const urls = requestedUrls(failure)
   const members = await listMembers(failure)
   const owner = members.find(({ peerURLs }) => peerURLs.some((url) => urls.includes(url)))
-  if (owner === undefined) return undefined
+  return owner && describeListedMember(owner, 'peer URL', failure)
+}
+
+/** Returns the remedy for adding a member whose name or peer URL `owner` already has. */
+export function describeListedMember(
+  owner: Member,
+  shared: 'name' | 'peer URL',
+  failure: Pick<Failure, 'format'>,
+): Remedy {
   if (!hasStarted(owner)) return startOrRemove(owner, failure)
-  const problem = `member ${nameOrId(owner)} has this peer URL`
+  const problem = `member ${nameOrId(owner)} has this ${shared}`
   return {
     text: `${problem}; choose another, or, if that member has lost its data, replace it`,
     command: failure.format(['member', 'replace'], [hexId(owner.ID)]),
@@ -89,7 +97,7 @@ export const findLearner: Refinement = async (failure) => {
 /** A member publishes its name when it starts for the first time. */
 const hasStarted = ({ name }: Member): boolean => name !== ''
 
-const startOrRemove = ({ ID, peerURLs }: Member, { format }: Failure): Remedy => ({
+const startOrRemove = ({ ID, peerURLs }: Member, { format }: Pick<Failure, 'format'>): Remedy => ({
   text: `the new member at ${peerURLs.join(', ')} has not started; start it, or remove it`,
   command: format(['member', 'remove'], [hexId(ID)]),
 })

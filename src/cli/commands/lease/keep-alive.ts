@@ -1,0 +1,60 @@
+// This module implements `lease keep-alive` without --once.
+
+import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import { type CommandContext, CommandError } from '../../framework/command.js'
+import {
+  createSessionErrorReporter,
+  reportOutages,
+  warnOfUnconfirmedEnd,
+} from '../../framework/hints/waiting-notice.js'
+
+/**
+ * The maximum number of lines waiting to be written. Go's client buffers the same number of
+ * responses.
+ */
+const pendingLinesMax = 16
+
+export async function renewUntilEnd(ctx: CommandContext, leaseId: string): Promise<void> {
+  const connection = await ctx.connect()
+  using _outages = reportOutages(ctx, connection)
+  const reportError = createSessionErrorReporter(ctx)
+  /** The last failure since the last successful renewal. */
+  let renewalError: unknown
+  let hasResponse = false
+  let isEndConfirmed = true
+  const renewals = connection.keepAlive(leaseId, {
+    signal: ctx.signal,
+    // No work depends on this command, so giving up after a jump of the clock could only do harm.
+    // As in etcdctl, it ends when the server has no lease, or has not responded for a TTL.
+    confirmationTimeoutMs: Number.POSITIVE_INFINITY,
+    onError(error) {
+      renewalError = error
+      hasResponse ||= error instanceof EtcdError
+      reportError(error, 'renewal')
+    },
+    onUnconfirmedEnd() {
+      isEndConfirmed = false
+    },
+  })
+  let pendingCount = 0
+  for await (const response of renewals) {
+    hasResponse = true
+    renewalError = undefined
+    // Renewal must not wait for a slow reader of standard output, so lines are dropped while the
+    // queue is full. Write errors are ignored here: if the output is closed, `ctx.signal` ends the
+    // loop and the CLI's entry point reports the reason.
+    if (pendingCount >= pendingLinesMax) continue
+    pendingCount++
+    const onWritten = () => {
+      pendingCount--
+    }
+    ctx.print({ kind: 'leaseKeepAlive', response }).then(onWritten, () => undefined)
+  }
+  if (ctx.signal.aborted) return
+  await ctx.print({ kind: 'leaseKeepAliveEnd', leaseId })
+  if (isEndConfirmed) return
+  const cause = connection.lastConnectError ?? renewalError
+  warnOfUnconfirmedEnd(ctx, cause)
+  if (!hasResponse && ctx.wouldRefuse())
+    throw new CommandError('no server was reached', { code: 'noConnection', cause })
+}
