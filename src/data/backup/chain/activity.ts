@@ -25,6 +25,9 @@ export interface ActivityDeps {
 
 const waitMsFor = ({ header }: Segment): number => (header.uploadIntervalMs ?? 0) + sampleWaitMs
 
+const readEndAgain = ({ store, chain }: ActivityDeps): Promise<Chain> =>
+  readChain(store, { earlier: chain.inventory, trustsFinished: true })
+
 /** Returns whether the newest history of `chain` receives further samples. */
 export async function isBeingWritten(deps: ActivityDeps): Promise<boolean> {
   const segment = lastSegment(deps.chain)
@@ -43,7 +46,7 @@ async function awaitNextSample(deps: ActivityDeps): Promise<Chain | undefined> {
   if (segment === undefined || waitMsFor(segment) > maxWaitMs) return undefined
   for (let waitedMs = 0; waitedMs < waitMsFor(segment); waitedMs += checkIntervalMs) {
     await pause(deps, checkIntervalMs)
-    const latest = await readChain(deps.store)
+    const latest = await readEndAgain(deps)
     if (lastSegment(latest)?.lastSample?.time !== segment.lastSample?.time) return latest
   }
   return undefined
@@ -75,14 +78,14 @@ export async function observePresent(deps: ActivityDeps): Promise<Present> {
   const { store, clock } = deps
   const isCurrent = (chain: Chain): boolean => endsAt(chain, clock.wall())
   const startedAt = clock.now()
-  let chain = isCurrent(deps.chain) ? deps.chain : await readChain(store)
+  let chain = isCurrent(deps.chain) ? deps.chain : await readEndAgain(deps)
   const presentAt = (now: number): Present => ({ chain, now, waitedMs: clock.now() - startedAt })
   if (isCurrent(chain) || (await store.hasLockFile?.()) === false) return presentAt(clock.wall())
   // The first sample may be the result of a slow poll, but the second was requested after it.
   for (let count = 0; count < 2; count++) {
     const latest = await awaitNextSample({ store, chain, clock })
     // An agent that cannot reach its cluster writes no sample, but may have recorded a jump.
-    chain = latest ?? (await readChain(store))
+    chain = latest ?? (await readEndAgain(deps))
     if (latest === undefined || isCurrent(chain)) return presentAt(clock.wall())
   }
   const segment = lastSegment(chain)

@@ -78,7 +78,7 @@ export async function scanSegment(
     isSufficient(earlier, options) &&
     earlier.validSize <= end &&
     (await readChecksum(handle, earlier.validSize)) === earlier.checksum
-  const scanner = new Scanner(isResumable ? earlier : createEmptyScan(options))
+  const scanner = new Scanner(isResumable ? earlier : emptyScan, options)
   try {
     const range = { start: scanner.offset, end, reusesBuffer: true }
     for await (const chunk of readFrameChunksUntilInvalid(handle, range)) scanner.add(chunk)
@@ -121,16 +121,16 @@ function findDamage(rest: Buffer, offset: number): SegmentDamage | undefined {
   return { offset, lastRevision }
 }
 
-const createEmptyScan = ({ keepsSamples }: ScanOptions): SegmentScan => ({
+const emptyScan: SegmentScan = {
   validSize: 0,
   checksum: 0,
   lastRevision: 0,
   lastSamples: [],
   samplesEnd: 0,
   backwardSteps: [],
-  samples: keepsSamples ? new PackedSamples() : undefined,
+  samples: undefined,
   seekPoints: [],
-})
+}
 
 /** Closer points would save no read. */
 const minSeekDistance = defaultChunkSize / 2
@@ -149,7 +149,7 @@ class Scanner {
   readonly #seekPoints: SeekPoint[]
 
   /** Continues after the valid bytes of `start`, which is not modified. */
-  constructor(start: SegmentScan) {
+  constructor(start: SegmentScan, { keepsSamples }: ScanOptions) {
     const { validSize, checksum, lastRevision } = start
     this.offset = validSize
     this.#runningChecksum = checksum
@@ -158,7 +158,7 @@ class Scanner {
     this.#samplesEnd = start.samplesEnd
     this.#lastSamples = [...start.lastSamples]
     this.#backwardSteps = [...start.backwardSteps]
-    this.#samples = start.samples?.clone()
+    this.#samples = keepsSamples ? (start.samples?.clone() ?? new PackedSamples()) : undefined
     this.#seekPoints = [...start.seekPoints]
   }
 

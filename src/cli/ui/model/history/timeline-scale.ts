@@ -108,13 +108,14 @@ export function chooseTimelineLabels(
   const [firstObservation] = observations
   const labels: Label[] = []
   let nextFreePosition = Number.NEGATIVE_INFINITY
-  const addLabel = (revision: number, text: string): void => {
+  // The text is formatted only if the label fits, because thousands of times may be tried.
+  const addLabel = (revision: number, format: () => string): void => {
     const position = positionOfRevision(scale, revision)
     const isInside =
       revision >= scale.oldest && position + width <= scale.offset + scale.length + labelOverhang
     if (position < nextFreePosition || !isInside) return
     nextFreePosition = position + width
-    labels.push({ revision, text })
+    labels.push({ revision, text: format() })
   }
   const firstTimedRevision = firstObservation?.revision ?? scale.newest + 1
   // Omit revision labels if the part of the line before the first known time is narrower than one
@@ -126,15 +127,14 @@ export function chooseTimelineLabels(
       candidate < firstTimedRevision &&
       positionOfRevision(scale, firstTimedRevision) - positionOfRevision(scale, candidate) > width
     )
-      addLabel(candidate, formatNumber(candidate))
+      addLabel(candidate, () => formatNumber(candidate))
   }
   let day = localDay(now)
   for (const [index, { revision, from }] of observations.entries()) {
     const isNewHour = hourOf(from) !== hourOf(observations[index - 1]?.from ?? 0)
     if (!isNewHour && labels.length > 0) continue
     const count = labels.length
-    const isOtherDay = localDay(from) !== day
-    addLabel(revision, formatTime(from, isOtherDay ? now : from))
+    addLabel(revision, () => formatTime(from, localDay(from) === day ? from : now))
     if (labels.length > count) day = localDay(from)
   }
   return labels
