@@ -1,11 +1,12 @@
 // Tests mapping a time to a revision of a backup, or to the reason why that revision is unknown.
 import { expect, test } from 'vitest'
 import { ChainWriter } from '../../../../src/data/backup/agent/chain-writer.js'
-import { readChain } from '../../../../src/data/backup/chain/chain.js'
+import { readChain, toChain, verifyFiles } from '../../../../src/data/backup/chain/chain.js'
 import type { RevisionSample } from '../../../../src/data/backup/format/segment-header.js'
 import { revisionAtTime } from '../../../../src/data/backup/read/timeline.js'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
 import { FakeFiles, seededRandom } from '../../../support/disks/fake-files.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
 import { changesFrom } from '../changes.js'
 
 const [history, cluster] = ['h1', 'c1']
@@ -121,3 +122,48 @@ test('a pause that ends in the future says nothing about the times in it', async
   ]
   expect(await revisionsAt(steps, [101, 200])).toEqual([5, 'unknown'])
 })
+
+const lookupFields = 'kind reason positions before after last firstTime time revision'.split(' ')
+
+/** Writes segments with pauses, steps back and void samples. Returns the times of the samples. */
+async function writeRandomSamples(store, random): Promise<number[]> {
+  let sample = { time: 1e6, revision: 5, compactRevision: compacted }
+  const times = []
+  const writer = new ChainWriter(store, await readChain(store), () => sample.time)
+  for (let count = 0; count < 60; count++) {
+    if (count % 20 === 0) {
+      const voids = random(2) === 0 && { verifiedRevision: sample.revision - 2 }
+      await writer.startSegment({ history, clusterId: cluster, after: 5, sample, ...voids })
+    }
+    const stepMs = [-7000, -300, 0, 9000, 9000][random(30)] ?? 1000
+    const revision = sample.revision + Number(random(4) === 0)
+    sample = { ...sample, time: sample.time + stepMs, revision }
+    times.push(sample.time)
+    await writer.appendSample(sample)
+  }
+  await writer.close()
+  return times
+}
+
+test.each(repetitions({ always: [1], all: [1, 2, 3, 4, 5, 6] }))(
+  'the samples that a lookup skips change no result (seed %i)',
+  async (seed) => {
+    const random = seededRandom(seed)
+    const files = new FakeFiles({ random })
+    await files.makeDir('/backup')
+    const store = createFolderStore('/backup', files)
+    const times = await writeRandomSamples(store, random)
+    const names = (await store.list()).map(({ name }) => name)
+    const chain = await verifyFiles(store, await readChain(store), { names, keepsSamples: true })
+    const scans = [...chain.inventory.scans].map(([name, scan]) => {
+      const all = scan.samples.select(() => true)
+      return [name, { ...scan, samples: { select: () => all } }]
+    })
+    const unabridged = toChain({ ...chain.inventory, scans: new Map(scans) })
+    for (const time of times.flatMap((it) => [it, it + 2500])) {
+      const lookUp = async (source) =>
+        JSON.stringify(await revisionAtTime(store, source, { time, now: 2e6 }), lookupFields)
+      expect(await lookUp(chain)).toBe(await lookUp(unabridged))
+    }
+  },
+)
