@@ -52,7 +52,7 @@ export const leaseMutations: readonly SourceMutation[] = [
   },
   {
     name: 'keep-alive gives up after a second',
-    file: '../cli/commands/lease.ts',
+    file: '../cli/commands/lease/keep-alive.ts',
     original: 'Number.POSITIVE_INFINITY',
     replacement: '1000',
   },

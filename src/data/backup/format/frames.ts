@@ -9,6 +9,7 @@
 // clock.
 import assert from 'node:assert'
 import type { FileHandle } from '../../../platform/files/files.js'
+import { createGarbageLimiter } from '../../../platform/memory/garbage.js'
 import { crc32c, crc32cOfRange } from '../../../storage/crc32c.js'
 import { CorruptionError } from '../../../storage/errors.js'
 import { missingFileText } from '../store/bucket-layout.js'
@@ -83,6 +84,10 @@ export interface FrameChunk {
 /** The tables of a key index end with a chunk, so stored indexes match only with this size. */
 export const defaultChunkSize = 1024 * 1024
 
+/** The approximate size of the short-lived objects that a reader creates for one frame. */
+const garbageBytesPerFrame = 256
+const noteGarbage = createGarbageLimiter()
+
 interface FrameRange {
   /** The offset of the first frame to read. Defaults to 0. */
   start?: number | undefined
@@ -90,7 +95,7 @@ interface FrameRange {
   end: number
   /** The number of bytes to read at a time. */
   chunkSize?: number
-  /** Makes each chunk valid only until the next is requested, which leaves less garbage. */
+  /** Keeps the garbage small. Each chunk is then valid only until the next is requested. */
   reusesBuffer?: boolean | undefined
 }
 
@@ -135,9 +140,10 @@ export async function* readFrameChunksUntilInvalid(
     const length = Math.min(readSize, end - position)
     if (!reusesBuffer || buffer.length < length) buffer = Buffer.allocUnsafeSlow(length)
     const bytes = buffer.subarray(0, await handle.read(buffer.subarray(0, length), position))
-    const { size, needed = 0 } = measureFrames(bytes)
+    const { size, count, needed = 0 } = measureFrames(bytes)
     if (size > 0) {
       yield toChunk(bytes, { position, size })
+      if (reusesBuffer) noteGarbage(count * garbageBytesPerFrame)
       position += size
       readSize = chunkSize
     } else if (needed > length && position + needed <= end) readSize = needed
@@ -194,20 +200,21 @@ export async function readFrame(
 }
 
 /**
- * Returns the size of the valid frames at the start of `bytes` and, if the next frame is cut off,
- * the number of bytes that it needs.
+ * Returns the size and number of the valid frames at the start of `bytes` and, if the next frame is
+ * cut off, the number of bytes that it needs.
  */
-function measureFrames(bytes: Buffer): { size: number; needed: number | undefined } {
+function measureFrames(bytes: Buffer): { size: number; count: number; needed?: number } {
   let offset = 0
-  while (offset + frameHeaderSize <= bytes.length) {
+  let count = 0
+  for (; offset + frameHeaderSize <= bytes.length; count++) {
     const bodyStart = offset + framePrefixSize
     const to = bodyStart + bytes.readUInt32LE(offset)
     if (to < offset + frameHeaderSize) break
-    if (to > bytes.length) return { size: offset, needed: to - offset }
+    if (to > bytes.length) return { size: offset, count, needed: to - offset }
     if (crc32cOfRange(bytes, bodyStart, to) !== bytes.readUInt32LE(offset + 4)) break
     offset = to
   }
-  return { size: offset, needed: undefined }
+  return { size: offset, count }
 }
 
 const toChunk = (
