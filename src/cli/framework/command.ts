@@ -161,7 +161,7 @@ export interface CommandContext extends HostDeps {
    * it then throws, so call it before writing or starting a child wherever that is possible.
    */
   mistake(text: string, options?: MistakeOptions): void
-  /** Returns whether `mistake()` would throw. Prefer that to an error of your own. */
+  /** Returns whether `mistake()` would throw. To refuse a line, call `mistake()` itself. */
   wouldRefuse(options?: MistakeOptions): boolean
   /** Reads standard input to the end. If it is a terminal, `notice` is printed first. */
   readStdin(notice?: string): Promise<Buffer>

@@ -60,7 +60,7 @@ const specialSpacePattern = /^[ -]*(?:[^\s:#-][^\n:#]*(:))?[^\S \t\r\n\ufeff]/gm
 
 /**
  * Finds a special space where YAML needs an ordinary one. YAML reads it as text, so the error that
- * it causes is about something else, and often in another line. Call this only after an error.
+ * it causes is about something else, and often in another line. Report it only after an error.
  */
 export function findSpecialSpace(text: string): WrittenProblem | undefined {
   if (text.search(specialSpacePattern) < 0) return undefined

@@ -72,7 +72,7 @@ export class BackupTimesReader {
   }
 }
 
-/** Returns the first and the last time of the newest history, which the headers show. */
+/** Returns the first and the last time of the newest history. */
 export async function readBackupSpan(
   location: string,
   deps: StoreDeps,

@@ -71,8 +71,10 @@ export function keyValueAt(database: NamedFile, leaf: RecordBlock, index: number
   }
 }
 
-/** Returns the error for a record that cannot be decoded. */
-/** Throws `revisionTooLarge` instead if the record is not damaged. */
+/**
+ * Returns the error for a record that cannot be decoded. Throws `revisionTooLarge` instead if the
+ * record is not damaged.
+ */
 export function undecodableRecordError(
   database: NamedFile,
   leaf: RecordBlock,
