@@ -36,3 +36,6 @@ export const alarmsIn = ({ errors }: StatusResponse): Alarm[] =>
     const [, memberId = '0', type] = alarmPattern.exec(error) ?? []
     return type === undefined ? [] : { memberId, type }
   })
+
+/** A member publishes its name when it starts for the first time. */
+export const hasStarted = ({ name }: Member): boolean => name !== ''

@@ -30,6 +30,7 @@ formats](output-formats.md) apply to all commands.
 /** A command, a group of commands or a subcommand. Each has a section on the page. */
 interface DocumentedCommand {
   readonly path: readonly string[]
+  readonly isGroup: boolean
   readonly operands: string
   readonly options: readonly Option[]
   readonly page: ManualPage
@@ -64,7 +65,7 @@ export async function commandsPage(
         continue
       }
       for (const command of commands.filter(({ path }) => path[0] === entry.name)) {
-        const examples = selectExamples(command.path.join(' '), command.page)
+        const examples = selectExamples(command)
         const blocks = await recordBlocks(examples, previousBlocks)
         sections.push(section(command, sharedRows, formatExamples(examples, blocks)))
       }
@@ -101,6 +102,7 @@ function documentCommand(
   const declared = node.declareArgs(new Command(path.at(-1)))
   return {
     path,
+    isGroup: node.kind === 'group',
     operands: node.kind === 'command' ? declared.usage().replace('[options]', '').trim() : '',
     options: declared.options.filter(({ hidden }) => !hidden),
     page: pages[path.join(' ')] ?? { description: summary },
@@ -133,9 +135,11 @@ function section(
 const commandsWithAllExamples = ['watch', 'completion']
 
 /** Returns the examples that are run, because the page adds their output to what the help shows. */
-function selectExamples(name: string, { examples = [] }: ManualPage): readonly Example[] {
-  // The output of `help` would repeat the section of another command.
-  if (name === 'help') return []
+function selectExamples({ path, isGroup, page }: DocumentedCommand): readonly Example[] {
+  const name = path.join(' ')
+  const { examples = [] } = page
+  // These would repeat the sections of other commands.
+  if (isGroup || name === 'help') return []
   if (commandsWithAllExamples.includes(name)) return examples
   return examples.filter(({ skipReason }) => skipReason === undefined)
 }

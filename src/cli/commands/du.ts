@@ -91,6 +91,7 @@ const bytesColumn: Column<EntryUsage> = {
 
 const oldRevisionsColumn: Column<EntryUsage> = {
   name: 'pastBytes',
+  onlyFrom: 'SNAPSHOT',
   title: 'OLD REVISIONS',
   value: ({ pastBytes }) => pastBytes,
   cell: ({ pastBytes }) => formatOptionalSize(pastBytes),

@@ -119,7 +119,7 @@ export const findCommand = defineCommand({
     const read: Search['decodeValue'] =
       decoding && ((value, key) => decoding.searchableText(value, key, onUnreadable))
     const search = { ...options.search, decodeValue: read }
-    const columns = foundColumns({ isLong, decoder: decoding })
+    const columns = foundColumns({ isLong, decoder: decoding, separator: search.separator })
     const detail =
       decoding === undefined ? requiredDetail(search, isLong || order === 'size') : 'values'
     const matches = createMatcher(search)

@@ -31,6 +31,7 @@ export const memberCommand = defineGroup({
         .argument('<memberName>', anyText)
         .option(...urlsFlag)
         .option('--learner', 'add as a learner, which does not vote until it is promoted', false)
+        .option('--if-absent', 'if the member was already added, only print its settings', false)
         .option(...yesFlag),
     options(flags, args) {
       const [name, ...rest] = args
@@ -40,18 +41,25 @@ export const memberCommand = defineGroup({
         const hints = urls.map((url) => `, did you mean --peer-urls=${url}`)
         throw new UsageError(`too many arguments${hints.join('')}`)
       }
-      const { peerUrls, learner: isLearner, yes: skipConfirmation } = flags
-      return { name, peerUrls, peerUrlList: parsePeerUrls(peerUrls), isLearner, skipConfirmation }
+      const { peerUrls, learner: isLearner, ifAbsent, yes: skipConfirmation } = flags
+      const peerUrlList = parsePeerUrls(peerUrls)
+      return { name, peerUrls, peerUrlList, isLearner, ifAbsent, skipConfirmation }
     },
     outcome: { kind: 'memberAdd' },
     async run(ctx, options) {
       await requireSingleCluster(ctx)
       const { name, peerUrls, peerUrlList, isLearner } = options
-      await confirmChange(ctx, { add: name, isLearner, peerUrls: peerUrlList }, options)
-      const budget = ctx.startCommandTimeout()
-      const { cluster } = await ctx.connect()
-      const response = await cluster.memberAdd({ peerURLs: [...peerUrlList], isLearner }, budget())
-      await ctx.print({ kind: 'memberAdd', response, name, peerUrls })
+      const add = async () => {
+        await confirmChange(ctx, { add: name, isLearner, peerUrls: peerUrlList }, options)
+        const budget = ctx.startCommandTimeout()
+        const { cluster } = await ctx.connect()
+        const request = { peerURLs: [...peerUrlList], isLearner }
+        return { response: await cluster.memberAdd(request, budget()) }
+      }
+      const result = { kind: 'memberAdd', name, peerUrls } as const
+      if (!options.ifAbsent) return ctx.print({ ...result, ...(await add()) })
+      const { addIfAbsent } = await import('./member/add-if-absent.js')
+      await ctx.print({ ...result, ...(await addIfAbsent(ctx, options, add)) })
     },
   }),
   list: subcommand('Prints the members of the cluster', {

@@ -12,7 +12,7 @@ import {
 import { nameOrId } from '../../health/member-status.js'
 import { pause } from '../../platform/time/pause.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
-import { parseShortDurationMs } from '../framework/arguments/flag-values.js'
+import { parseShortDurationMs, parseWholeNumber } from '../framework/arguments/flag-values.js'
 import { readQuotas } from '../framework/cluster/member-quotas.js'
 import { surveyHealth } from '../framework/cluster/member-survey.js'
 import {
@@ -38,6 +38,7 @@ import { createTableCellRenderer } from '../output/tables/table-cells.js'
 import { loadTerminal, type Terminal } from '../output/terminal.js'
 import type { TextStyle } from '../output/text/colors.js'
 import { escapeControlCharacters } from '../output/text/display-text.js'
+import { describeTooFew, requireCountable } from './status/member-count.js'
 import { buildStatusRows, type StatusRow, statusColumns } from './status/rows.js'
 import type { HealthWait } from './status/wait.js'
 
@@ -45,7 +46,12 @@ export const statusCommand = defineCommand({
   declareArgs: (command) =>
     command
       .option('--watch', 'refresh every 2 seconds until interrupted', false)
-      .conflicts('watch', ['wait', 'exit-code', 'count-only'])
+      .conflicts('watch', ['wait', 'exit-code', 'count-only', 'count'])
+      .option(
+        '--count <int>',
+        'require at least this many members that match --where; exit with code 7 otherwise',
+        parseWholeNumber,
+      )
       .option(
         '--wait <duration>',
         'wait until the cluster is healthy; exit with code 7 after this time',
@@ -60,23 +66,28 @@ export const statusCommand = defineCommand({
           .default(defaultTimeoutMs, '800ms')
           .argParser(parseShortDurationMs),
       ),
-  options({ watch: isWatch, wait: waitMs, timeout: timeoutMs }, _args, line) {
+  options({ watch: isWatch, wait: waitMs, count, timeout: timeoutMs }, _args, line) {
     if (waitMs !== undefined && waitMs < 0) throw new UsageError('--wait must not be negative')
-    const waitsForRow = line.values.exitCode === true
-    return { isWatch, waitMs, waitsForRow, timeout: timeoutFromFlag(timeoutMs, line) }
+    if (count !== undefined && count < 1) throw new UsageError('--count must be at least 1')
+    const waitsForRow = waitMs !== undefined && line.values.exitCode === true
+    const rowCountMin = count ?? (waitsForRow ? 1 : 0)
+    const goal = { count, rowCountMin, hasConditions: line.explicitFlags.has('where') }
+    return { isWatch, waitMs, goal, timeout: timeoutFromFlag(timeoutMs, line) }
   },
   formats: 'rows',
   rows: { columns: statusColumns },
-  async run(ctx, { isWatch, waitMs, waitsForRow, timeout }) {
+  async run(ctx, { isWatch, waitMs, goal, timeout }) {
     if (isWatch) return watchStatus(ctx, timeout)
-    const survey = await readHealth(ctx, { timeout, waitMs, waitsForRow })
+    const survey = await readHealth(ctx, { timeout, waitMs, goal })
+    requireCountable(survey, goal)
     const health = await withQuotas(ctx, survey, timeout)
     const rowCount = await printStatus(ctx, health)
     await printBackupHealth(ctx, await readBackup(ctx, health, timeout))
     if (health.verdict === 'healthy') {
-      if (!waitsForRow || waitMs === undefined || rowCount > 0) return
-      const problem = `no member matches --where after ${waitMs / 1000}s`
-      throw new CommandError(problem, { code: 'conditionNotMet' })
+      if (goal.count !== undefined) ctx.refuseMistypedConditions({ isFinal: true })
+      if (rowCount >= goal.rowCountMin) return
+      const suffix = waitMs === undefined ? '' : ` after ${waitMs / 1000}s`
+      throw new CommandError(describeTooFew(rowCount, goal) + suffix, { code: 'conditionNotMet' })
     }
     const hint = describeRouteRemedy(health)
     if (hint !== undefined) ctx.hint(hint)

@@ -68,7 +68,14 @@ export type Result =
    * `name` and `peerUrls` (the flag's value) are as the user typed them. The simple format prints
    * them as settings for the new member.
    */
-  | { kind: 'memberAdd'; response: rpc.MemberAddResponse; name: string; peerUrls: string }
+  | {
+      kind: 'memberAdd'
+      response: rpc.MemberAddResponse
+      name: string
+      peerUrls: string
+      /** Whether --if-absent has found the member, so that nothing was added. */
+      wasPresent?: boolean
+    }
   | { kind: 'memberRemove'; response: rpc.MemberRemoveResponse; memberId: string }
   | { kind: 'memberUpdate'; response: rpc.MemberUpdateResponse; memberId: string }
   | { kind: 'memberPromote'; response: rpc.MemberPromoteResponse; memberId: string }

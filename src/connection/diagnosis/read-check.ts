@@ -16,15 +16,23 @@ const fullTimeoutMsMin = 5000
 /** A key that is not expected to exist. No check writes it. */
 export const probeKey = Buffer.from('\0tsctl doctor')
 
-/** Returns whether the read was served in time, or undefined if it was rejected. */
-export async function checkRead(
-  { kv, roundTripMs = 0 }: Connection,
+/** Like `servesRead`, with the time limit that suits `check`. */
+export function checkRead(
+  connection: Connection,
   { check, timeoutMs, signal }: { check: ReadCheck; timeoutMs: number; signal: AbortSignal },
 ): Promise<boolean | undefined> {
   const deadlineMs =
     check === 'brief'
-      ? Math.min(timeoutMs, briefTimeoutMsMax + roundTripMs)
+      ? Math.min(timeoutMs, briefTimeoutMsMax + (connection.roundTripMs ?? 0))
       : Math.max(timeoutMs, fullTimeoutMsMin)
+  return servesRead(connection, { deadlineMs, signal })
+}
+
+/** Returns whether the read was served in time, or undefined if it was rejected. */
+export async function servesRead(
+  { kv }: Connection,
+  { deadlineMs, signal }: { deadlineMs: number; signal: AbortSignal },
+): Promise<boolean | undefined> {
   try {
     await kv.range({ key: probeKey }, { deadlineMs, signal })
     return true

@@ -353,3 +353,42 @@ describe('--wait and --where', () => {
     expect([code, `${stdout}`]).toEqual([1, 'm1\n'])
   })
 })
+
+describe('--count', () => {
+  const healthy = async (ID: string) => statusResponse(ID)
+  const list = members.map((member) => ({ ...member, isLearner: member.ID === '3' }))
+
+  test.each([
+    ['--count=2', 0, ''],
+    ['--count=3', 0, ''],
+    ['--count=4', 7, '--count requires 4, but the cluster has 3 members'],
+    ['--count=4 --wait=10s', 7, '--count requires 4, but the cluster has 3 members after 10s'],
+    ['--count=3 --where=role!=learner', 7, '--count requires 3, but 2 members match --where'],
+    ['--count=3 --where=name!="m3"', 4, 'm3'],
+    ['--count=0', 128, '--count must be at least 1'],
+    ['--count=1 --watch', 128, '--watch cannot be used with --count'],
+  ])('%s exits with %i', async (flags, expected, message) => {
+    const { code, stderr } = await runStatus(flags.split(' '), healthy, { list })
+    expect([code, stderr]).toEqual([expected, expect.stringContaining(message)])
+  })
+
+  test('needs a healthy cluster too', async () => {
+    const leaderless = async (ID: string) => statusResponse(ID, { leader: '0' })
+    expect((await runStatus(['--count=1'], leaderless)).code).toBe(1)
+  })
+
+  test('with --wait, does not return while the first member is healthy alone', async () => {
+    const list = members.slice(0, 1)
+    let listCount = 0
+    const onMemberList = () => void (++listCount === 20 && list.push(...members.slice(1)))
+    const args = ['--wait=1h', '--count=3', '--columns=name']
+    const { code, shown } = await runStatus(args, healthy, { list, onMemberList })
+    expect([code, shown]).toEqual([0, 'm1\nm2\nm3\n'])
+  })
+
+  test('does not count a proxy as a member', async () => {
+    const list = [{ ID: '0', name: 'proxy', clientURLs: ['http://10.0.0.1:2379'] }]
+    const { code, stderr } = await runStatus(['--count=3', '--wait=1h'], healthy, { list })
+    expect([code, stderr]).toEqual([1, expect.stringContaining('needs the address of a member')])
+  })
+})

@@ -3,7 +3,12 @@ import type { FoundKey, SortOrder } from '../../../data/keyspace/search/sort-res
 import type { KeyDirectory } from '../../../data/keyspace/sources/source.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { type Column, columnOfFlag } from '../../output/columns/column.js'
-import { leaseColumn, sizeColumn, valueColumn } from '../../output/columns/key-value-columns.js'
+import {
+  keyNameColumn,
+  leaseColumn,
+  sizeColumn,
+  valueColumn,
+} from '../../output/columns/key-value-columns.js'
 import type { SimpleRowWriter } from '../../output/row-list.js'
 import type { ValueDecoder } from '../../output/text/decode.js'
 
@@ -22,9 +27,11 @@ export interface Listing {
 export const foundColumns = ({
   isLong,
   decoder,
+  separator,
 }: {
   isLong: boolean
   decoder: ValueDecoder | undefined
+  separator?: Buffer
 }): readonly Column<FoundKey>[] => [
   { name: 'key', isLeftAligned: true, value: ({ key }) => key },
   // Keys from an export have no revisions or version.
@@ -34,4 +41,5 @@ export const foundColumns = ({
   columnOfFlag(sizeColumn, isLong),
   columnOfFlag(valueColumn({ decode: decoder?.decode }), decoder !== undefined),
   { ...leaseColumn, isNamedOnly: true },
+  keyNameColumn(separator),
 ]

@@ -13,6 +13,7 @@ import type { Column } from '../../output/columns/column.js'
 import {
   type KeyValueRow,
   type KeyValueSettings,
+  keyNameColumn,
   keyValueColumns,
 } from '../../output/columns/key-value-columns.js'
 import { keyValuesOf } from '../../output/formats/raw-range-simple.js'
@@ -30,7 +31,7 @@ import {
 const keyColumns = (
   settings: KeyValueSettings,
   ttls = new RemainingTtls(),
-): readonly Column<KeyValueRow>[] => [...keyValueColumns(settings), ttls.column]
+): readonly Column<KeyValueRow>[] => [...keyValueColumns(settings), ttls.column, keyNameColumn()]
 
 const countColumns = (count?: number): readonly Column<unknown>[] => [
   { name: 'count', value: () => count },

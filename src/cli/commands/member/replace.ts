@@ -7,7 +7,7 @@ import type { Connection } from '../../../connection/connect.js'
 import { checkRead } from '../../../connection/diagnosis/read-check.js'
 import { assessCluster } from '../../../health/cluster-health.js'
 import { targetOf } from '../../../health/cluster-view.js'
-import { isVoter, nameOrId } from '../../../health/member-status.js'
+import { hasStarted, isVoter, nameOrId } from '../../../health/member-status.js'
 import { absolutePath } from '../../../platform/files/absolute-path.js'
 import { pause } from '../../../platform/time/pause.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
@@ -163,7 +163,7 @@ export async function repeatNextSteps(
   const list = await cluster.memberList({ linearizable: false }, ctx.commandTimeout())
   refuseProxyList(list)
   const { members } = list
-  const learner = members.find((member) => member.isLearner && member.name === '')
+  const learner = members.find((member) => member.isLearner && !hasStarted(member))
   // The learner may have taken over the peer URL that named the old member.
   const isMember = members.some(
     (member) => member.ID === memberId || (member !== learner && isNamedBy(member, name)),
@@ -234,7 +234,7 @@ async function printNextSteps(
 
 /** Returns the bundled server's command only if the metrics show no member that runs etcd. */
 async function findServerProgram(ctx: CommandContext, members: readonly Member[]) {
-  const started = members.filter(({ name }) => name !== '')
+  const started = members.filter(hasStarted)
   const timeoutMs = memberTimeoutMs(ctx, { timeoutMs: statusTimeoutMs })
   const options = { endpoints: await ctx.endpoints(), timeoutMs }
   const readings = await readMemberMetrics(ctx, started, options)

@@ -10,6 +10,7 @@ import { nameOrId } from '../../../health/member-status.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import { type Column, idKind } from '../../output/columns/column.js'
+import { clusterIdColumn } from '../../output/columns/member-columns.js'
 import { parseInteger } from '../../output/columns/value.js'
 import { humanSize } from '../../output/text/numbers.js'
 
@@ -161,4 +162,5 @@ export const statusColumns: readonly Column<StatusRow>[] = [
     value: ({ alarms }) => (alarms.length === 0 ? undefined : alarms),
   },
   { name: 'problem', isLeftAligned: true, isOptional: true, value: ({ problem }) => problem },
+  clusterIdColumn(({ result }) => result?.status.header),
 ]

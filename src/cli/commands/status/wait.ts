@@ -7,28 +7,32 @@ import { surveyHealth } from '../../framework/cluster/member-survey.js'
 import type { MemberTimeout } from '../../framework/cluster/member-timeout.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { scheduleWaitingNotice } from '../../framework/hints/waiting-notice.js'
+import { type MemberGoal, requireCountable } from './member-count.js'
 import { buildStatusRows, statusColumns } from './rows.js'
 
 export interface HealthWait {
   readonly waitMs: number
   readonly timeout: MemberTimeout
-  /** Whether a member must also match --where. */
-  readonly waitsForRow: boolean
+  readonly goal: MemberGoal
 }
 
 const pollIntervalMs = 500
 
 /**
- * Returns the first healthy survey, or the last one after `waitMs`. Throws if no member has
- * responded by then, and at once for a failure that waiting cannot cure.
+ * Returns the first healthy survey that meets `goal`, or the last one after `waitMs`. Throws if no
+ * member has responded by then, and at once for a failure that waiting cannot cure.
  */
 export async function waitForHealth(
   ctx: CommandContext,
-  { waitMs, timeout, waitsForRow }: HealthWait,
+  { waitMs, timeout, goal }: HealthWait,
 ): Promise<ClusterHealth> {
   const endMs = ctx.clock.now() + waitMs
   const remainingMs = (): number => Math.max(0, endMs - ctx.clock.now())
-  const cancelNotice = scheduleWaitingNotice(ctx, 'waiting for the cluster to become healthy')
+  const suffix = goal.count === undefined ? '' : ` and to reach --count ${goal.count}`
+  const cancelNotice = scheduleWaitingNotice(
+    ctx,
+    `waiting for the cluster to become healthy${suffix}`,
+  )
   try {
     for (;;) {
       // The last survey begins at the limit, so that the reported cause is the current one.
@@ -40,8 +44,8 @@ export async function waitForHealth(
           listTimeoutMs,
           acceptsPlaceholders: true,
         })
-        const hasRow = !waitsForRow || (await hasMatchingRow(ctx, health))
-        if ((health.verdict === 'healthy' && hasRow) || isLast) return health
+        const hasRows = await hasEnoughRows(ctx, health, goal)
+        if ((health.verdict === 'healthy' && hasRows) || isLast) return health
       } catch (error) {
         if (!isTransientFailure(error)) throw error
         if (isLast) {
@@ -56,8 +60,14 @@ export async function waitForHealth(
   }
 }
 
-async function hasMatchingRow(ctx: CommandContext, health: ClusterHealth): Promise<boolean> {
+async function hasEnoughRows(
+  ctx: CommandContext,
+  health: ClusterHealth,
+  goal: MemberGoal,
+): Promise<boolean> {
+  if (goal.rowCountMin === 0) return true
+  requireCountable(health, goal)
   const rows = await ctx.filterRows(statusColumns, buildStatusRows(health))
   ctx.refuseMistypedConditions({ isFinal: false })
-  return rows.length > 0
+  return rows.length >= goal.rowCountMin
 }

@@ -1,7 +1,7 @@
 // This module declares the rows of `watch`, and applies --where to its events.
 import type { Event } from '../../../protocol/etcd/gen/kv.js'
 import type { CommandContext, DeclaredRows } from '../../framework/command.js'
-import { eventColumns, toEventRow, watchColumns } from '../../output/columns/key-value-columns.js'
+import { toEventRow, watchColumns } from '../../output/columns/key-value-columns.js'
 
 interface RowFlags {
   readonly prevKv: boolean
@@ -14,7 +14,7 @@ export function declareRows({ prevKv, diff, interactive, time }: RowFlags): Decl
   const withPrevious = prevKv || diff || interactive
   return {
     columns: watchColumns({ withPrevious, withTime: time }),
-    comparable: eventColumns({ withPrevious }),
+    comparable: watchColumns({ withPrevious }),
   }
 }
 

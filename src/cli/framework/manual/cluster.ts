@@ -18,11 +18,16 @@ $ tsctl status --watch
 ! runs until interrupted
 - wait for a cluster that is starting
 $ tsctl status --wait 1m --columns name,health
+- wait until three members have joined, and all are healthy
+$ tsctl status --wait 5m --count 3
+! needs a cluster of three
 - print the name of the leader
 $ tsctl status --where role=leader --columns name
 * The exit code is 1 if a member is unhealthy or cannot be checked, or if an alarm is active. With
 --wait, it is 7 instead. --where does not change it. With --exit-code, --wait also waits until a
 member matches --where.
+* With --count, the exit code is 7 if the cluster is healthy but too few members match. Learners
+count too, unless you add \`--where role!=learner\`.
 * A login needs a leader. If the members that respond have none, each row is named after an
 endpoint, and the exit code is 1. Any other failed login gives 2.
 * With --columns in \`simple\`, and in \`json\`, \`jsonl\`, \`yaml\` and \`csv\`, standard output
@@ -32,6 +37,12 @@ contains only the members, and the summary line is reported as the error.
 A cluster of 3 members tolerates 1 failure, and a cluster of 5 tolerates 2. Change one member at a
 time, and wait until it is healthy before you change the next.
 You can give a member's name or peer URL instead of its ID.
+- list the members
+$ tsctl member list -w table
+- add a member that does not vote yet
+$ tsctl member add m3 --learner --peer-urls http://10.0.0.3:2380
+- give it a vote after it has started
+$ tsctl member promote m3
 
 # member list
 Lists the members of the cluster with their ID, status, name, peer and client URLs, and whether they
@@ -48,7 +59,13 @@ member receives all data but does not vote, so it cannot cause a loss of quorum.
 promote\` to make it a voting member later.
 - add a non-voting member
 $ tsctl member add host-2 --learner --peer-urls=http://10.0.0.2:2380
+- add it in a script that may run again
+$ tsctl member add host-2 --learner --peer-urls=http://10.0.0.2:2380 --if-absent
 * The lines that begin with ETCD_ can be sourced by the shell that starts the member.
+* --if-absent accepts a member that has exactly these peer URLs, and this name or none yet, whether
+or not it is a learner. The exit code is 1 if another member has the name or one of the URLs.
+* Without a quorum, --if-absent waits for --command-timeout, and then accepts only a member that has
+not started. A login with a password fails without a quorum.
 
 # member remove
 Permanently removes a member from the cluster. The member stops, and its data directory cannot be
@@ -85,6 +102,10 @@ $ tsctl member promote m3
 
 # endpoint
 Queries each endpoint in --endpoints individually or, with --cluster, every member of the cluster.
+- check every member
+$ tsctl endpoint health --cluster
+- show the leader and the database sizes
+$ tsctl endpoint status --cluster -w table
 
 # endpoint health
 Reads a key through each endpoint. An endpoint is healthy if it responds, its cluster has a leader
@@ -112,6 +133,10 @@ $ tsctl endpoint hashkv --cluster -w table
 # alarm
 A member raises an alarm when its database is full (NOSPACE) or its data is corrupt (CORRUPT). The
 cluster rejects writes until the alarm is disarmed.
+- check for alarms
+$ tsctl alarm list
+- clear them after fixing the cause
+$ tsctl alarm disarm
 
 # alarm list
 Lists the active alarms. Prints nothing if there are none.
@@ -159,6 +184,10 @@ $ tsctl move-leader m2
 # downgrade
 Prepares a cluster for members of the previous minor version. Run \`validate\`, then \`enable\`, and
 then replace the members one at a time.
+- check a downgrade to 3.6
+$ tsctl downgrade validate 3.6
+- start it
+$ tsctl downgrade enable 3.6
 
 # downgrade validate
 Checks whether the cluster can be downgraded to a version, without changing anything.

@@ -11,6 +11,12 @@ its own. ETCDCTL_ENDPOINTS disables a context unless you name it.
 
 Contexts are stored in \`$XDG_CONFIG_HOME/tsctl/config.yaml\` or \`~/.config/tsctl/config.yaml\`,
 which you can also edit by hand.
+- save the settings of a cluster
+$ tsctl context set prod --endpoints https://10.0.0.1:2379 --cacert ca.crt
+- use them for all later commands
+$ tsctl context use prod
+- list the contexts
+$ tsctl context list
 
 # context set
 Creates or updates a context from the global flags on the command line. An empty value removes a

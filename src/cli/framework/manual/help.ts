@@ -1,10 +1,11 @@
 // This module formats help and usage in the layout of etcdctl 3.7, from the same declarations that
 // the parser uses. Usage is the short form that follows an error. Help adds the command's manual
-// page: a description, examples and notes for scripts. Only the first paragraph of the description
-// precedes the examples, so that they start on the first screen. The connection and output flags
-// that all commands share are not listed; the last line refers to `tsctl options` for them.
+// page (a description, examples and notes for scripts) and its fields. Only the first paragraph of
+// the description precedes the examples, so that they start on the first screen. The flags that all
+// commands share are not listed; the last line refers to `tsctl options` for them.
 import { Command, type Option } from 'commander'
 import { Secret } from '../../../platform/secret.js'
+import { validNames } from '../../output/selection/select-rows.js'
 import { kindOf, shorthandOf } from '../arguments/declaration.js'
 import {
   type CommandEntry,
@@ -39,6 +40,7 @@ export async function formatHelp(
   const details = paragraphs.map((paragraph) => formatLines(paragraph, '  ')).join('\n')
   const notes = (page?.scriptNotes ?? []).map((note) => formatLines(note, '  ')).join('')
   const sections = [
+    await formatFields(resolved),
     details === '' ? '' : `\nDetails:\n${details}`,
     notes === '' ? '' : `\nFor scripts:\n${notes}`,
   ].join('')
@@ -53,6 +55,23 @@ export async function formatHelp(
     sections === '' ? '' : `${sections}\n`,
     hasOptionsCommand ? `${hint}\n` : '',
   ].join('')
+}
+
+/** Returns the sections with the fields that --columns and --where accept. */
+async function formatFields(resolved: ResolvedCommand): Promise<string> {
+  const { node, flags } = resolved
+  if (node?.kind !== 'command') return ''
+  const { formatFieldList, listFields } = await import('./fields.js')
+  const hasFlag = (wanted: string): boolean => flags.some(({ name }) => name === wanted)
+  const printed = hasFlag('columns') ? await listFields(resolved, 'printable') : []
+  const compared = hasFlag('where') ? await listFields(resolved, 'comparable') : []
+  const section = (title: string, lines: readonly string[]): string =>
+    lines.length === 0 ? '' : `\nFields for ${title}:\n${formatLines(lines.join('\n'), '  ')}`
+  const lines = printed.map((list) => formatFieldList(list))
+  const legend = lines.some((line) => line.includes('[')) ? ' ([...]: not printed by default)' : ''
+  if (node.filtersRows && lines.length > 0) return section(`--columns and --where${legend}`, lines)
+  const comparedLines = compared.map(({ columns }) => validNames(columns).join(' '))
+  return section(`--columns${legend}`, lines) + section('--where', comparedLines)
 }
 
 /** The width at which text is wrapped, which is the default width of most terminals. */

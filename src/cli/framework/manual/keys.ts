@@ -214,6 +214,12 @@ $ tsctl wait jobs/ --prefix --deleted --where value.state=running
 # lease
 A lease is a timer on the server. Keys that are attached to it (\`put --lease\`) are deleted when it
 expires. A program renews its lease while it runs, so its keys are deleted if it dies.
+- create a lease of 60 seconds
+$ tsctl lease grant 60
+- renew it until Ctrl-C
+$ tsctl lease keep-alive 32695410dcc0ca06
+- list the leases with their remaining time and keys
+$ tsctl lease list --columns id,ttl,keys
 
 # lease grant
 Creates a lease that expires after TTL seconds, and prints its ID.

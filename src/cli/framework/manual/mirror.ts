@@ -5,6 +5,10 @@ export const mirrorPages = `
 A mirror keeps a copy of a prefix in another cluster, as a standby or to move an application. The
 source is the current cluster, and --to names the destination. A mirror repeats a mistaken deletion
 at once, so it does not replace a backup.
+- keep a copy of /app in the cluster of the context dr
+$ tsctl mirror follow /app --to dr
+- check that the copy is up to date
+$ tsctl mirror status --to dr --max-lag 1m
 
 # mirror follow
 Copies the keys under PREFIX to another cluster, and then every change, until it is stopped. Its

@@ -11,7 +11,8 @@
 //     * A sentence.     a note for scripts: exit codes, and what is printed where
 //
 // Examples are ordered from the simplest to the most useful, and run in that order against one
-// initially empty server. Any line may continue on the next line.
+// initially empty server. Those of a group, such as `lease`, are shown only in the help.
+// Any line may continue on the next line.
 
 export interface ManualPage {
   readonly description: string

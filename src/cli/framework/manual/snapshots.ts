@@ -5,6 +5,10 @@ export const snapshotPages = `# backup
 A continuous backup records every change to a cluster in a directory. Commands with --from can read
 it at any point in time: FOLDER@14:05, FOLDER@20m, FOLDER@1756. For a single-file backup, see
 \`snapshot save\`.
+- record every change until Ctrl-C
+$ tsctl backup follow /backup/prod
+- check that the backup is up to date
+$ tsctl backup status /backup/prod --max-lag 1m
 
 # backup follow
 Runs the backup agent, which takes a snapshot and then records every change until it is stopped.
@@ -61,6 +65,12 @@ $ tsctl backup prune /backup/prod --keep-for 14d
 # snapshot
 A snapshot is a member's whole database in one file: all keys, their history, leases, users and
 roles. Every member has all the data, so one snapshot is a backup of the cluster.
+- save a snapshot
+$ tsctl snapshot save backup.db
+- check it
+$ tsctl snapshot verify backup.db
+- create a data directory from it
+$ tsctl snapshot restore backup.db --data-dir restored.etcd
 
 # snapshot save
 Saves a snapshot of the member at the endpoint to a file. The file appears only once it is

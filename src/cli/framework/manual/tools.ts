@@ -21,6 +21,10 @@ $ tsctl make-mirror --prefix /app/ other.example.com:2379
 
 # check
 Runs a load test against a cluster and reports whether it passes.
+- test the speed with a small load
+$ tsctl check perf --load s
+- measure the memory that a small load needs
+$ tsctl check datascale --load s
 
 # check perf
 Writes keys for one minute at the rate that --load selects (s, m, l, xl), and reports whether

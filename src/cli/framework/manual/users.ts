@@ -4,6 +4,12 @@
 export const userPages = `# auth
 Without authentication, every client has full access. To enable it, add the user \`root\` and run
 \`auth enable\`. After that, every command needs --user or a client certificate.
+- check whether authentication is enabled
+$ tsctl auth status
+- enable it, after adding the user root
+$ tsctl auth enable
+- check your own access to a key
+$ tsctl auth can-i read /app/name
 
 # auth enable
 Enables authentication. The user root must exist.
@@ -97,6 +103,12 @@ $ tsctl auth who-can write /app/name
 
 # user
 Users have roles, and roles have permissions on keys. The user root has full access.
+- add a user, with a prompt for the password
+$ tsctl user add app
+- give the user a role
+$ tsctl user grant-role app reader
+- list the users with their roles
+$ tsctl user list --columns user,roles
 
 # user add
 Adds a user. Give the password as name:password, or enter it at the prompt. A user created with
@@ -163,6 +175,12 @@ $ tsctl user revoke-role ann reader
 
 # role
 A role is a set of permissions: read, write or readwrite on a key, a range or a prefix.
+- add a role
+$ tsctl role add reader
+- let it read a prefix
+$ tsctl role grant-permission reader read /app/ --prefix
+- show its permissions
+$ tsctl role get reader
 
 # role add
 Adds a role without permissions.

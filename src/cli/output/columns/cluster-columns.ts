@@ -5,6 +5,7 @@ import { hexId } from '../../../protocol/etcd/ids.js'
 import type { ResultOf } from '../result.js'
 import { humanSize, notInUsePercent } from '../text/numbers.js'
 import { booleanKind, type Column, idKind, listKind } from './column.js'
+import { clusterIdColumn } from './member-columns.js'
 import { parseInteger } from './value.js'
 
 type StatusRow = ResultOf<'endpointStatus'>['rows'][number]
@@ -90,6 +91,7 @@ const statusColumns: readonly Column<StatusRow>[] = [
     isNamedOnly: true,
     value: ({ response }) => parseInteger(response.header?.revision ?? '0'),
   },
+  clusterIdColumn(({ response }) => response.header),
 ]
 
 /** The columns that etcdctl 3.6 added. Some are in the middle, which moved the others. */

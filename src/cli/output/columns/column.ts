@@ -21,6 +21,8 @@ export interface Column<Row> {
   readonly isOptional?: boolean
   /** Whether the column is printed only if --columns names it. */
   readonly isNamedOnly?: boolean
+  /** The kind of --from that the help names, if a live cluster does not offer the column. */
+  readonly onlyFrom?: 'BACKUP' | 'SNAPSHOT'
   /** Whether the column's bytes are stored values, which are displayed less strictly than keys. */
   readonly isStoredValue?: boolean
   readonly fit?: ColumnFit

@@ -1,6 +1,7 @@
 // This module defines the columns and rows for key-values and for watch events.
 import { type Event, KeyValue } from '../../../protocol/etcd/gen/kv.js'
 import type { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
+import { nameOfKey } from '../../../protocol/etcd/key-name.js'
 import { type Change, isEncodedEvent, KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { previewBytes, type ValueChange, type ValueComparer } from '../changes/value-change.js'
 import { eventName, progressRevision } from '../formats/response-text.js'
@@ -100,6 +101,18 @@ export const sizeColumn: Column<KeyValueRow> = {
   cell: ({ valueSize }) => humanSize(valueSize),
 }
 
+/**
+ * Returns the column for the last path segment of the key. It is not among `keyValueColumns`, so
+ * that `del --where name!=x` is refused, which could have been meant for `value.name`.
+ */
+export const keyNameColumn = (separator: Uint8Array = Buffer.from('/')): Column<KeyValueRow> => ({
+  name: 'name',
+  isLeftAligned: true,
+  isNamedOnly: true,
+  fit: { narrowing: 'middle' },
+  value: ({ key }) => nameOfKey(key, separator),
+})
+
 function decodedValue(
   { key, value }: Pick<KeyValueRow, 'key' | 'value'>,
   { decode, keysOnly }: KeyValueSettings,
@@ -187,6 +200,7 @@ export const watchColumns = ({
 }: EventColumnOptions): readonly Column<EventRow>[] => [
   ...(withTime ? [requestedColumn(receivedColumn)] : []),
   ...eventColumns(options),
+  columnOfPart(keyNameColumn(), ({ event, kv }) => (eventHasField(event, 'name') ? kv : undefined)),
 ]
 
 const receivedColumn: Column<EventRow> = {
@@ -210,11 +224,17 @@ export const toValueChange = ({ event, kv, previousKv }: EventRow): ValueChange 
 const timeColumns: readonly Column<EventRow>[] = [
   {
     name: 'notBefore',
+    onlyFrom: 'BACKUP',
     isLeftAligned: true,
     fit: { minorRank: 0 },
     value: ({ time }) => time && formatIsoTime(time.from),
   },
-  { name: 'time', isLeftAligned: true, value: ({ time }) => time && formatIsoTime(time.to) },
+  {
+    name: 'time',
+    onlyFrom: 'BACKUP',
+    isLeftAligned: true,
+    value: ({ time }) => time && formatIsoTime(time.to),
+  },
 ]
 
 const formatIsoTime = (time: number): string => new Date(time).toISOString()

@@ -10,6 +10,7 @@ import type {
   AlarmMember,
   AuthRoleGetResponse,
   LeaseTimeToLiveResponse,
+  Member,
 } from '../../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import { isOpenEnd } from '../../../protocol/etcd/key-order.js'
@@ -34,7 +35,7 @@ import {
   toKeyValueRow,
   watchColumns,
 } from './key-value-columns.js'
-import { memberColumns } from './member-columns.js'
+import { clusterIdColumn, memberColumns } from './member-columns.js'
 import { isSingleRowKind, type SingleRowKind, singleRowColumns } from './single-row-columns.js'
 import { parseInteger } from './value.js'
 
@@ -141,7 +142,7 @@ const definitions: {
   [K in Exclude<RowResultKind, SingleRowKind>]: TableDefinition<ResultOf<K>, unknown>
 } = {
   memberList: table({
-    columns: () => memberColumns,
+    columns: ({ response }) => [...memberColumns, clusterIdColumn<Member>(() => response?.header)],
     rows: ({ response }) => response.members,
     withRows: (result, members) => withResponse(result, { members }),
   }),

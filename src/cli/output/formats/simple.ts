@@ -251,11 +251,13 @@ function writeTimeToLive(
 
 function writeMemberAdd(
   out: OutputBuffer,
-  { response, name, peerUrls }: ResultOf<'memberAdd'>,
+  { response, name, peerUrls, wasPresent }: ResultOf<'memberAdd'>,
 ): void {
   const id = response.member?.ID ?? '0'
   const change = response.member?.isLearner ? 'added as learner to' : 'added to'
-  out.text(formatMemberChange({ response, memberId: id }, change))
+  out.text(
+    formatMemberChange({ response, memberId: id }, wasPresent ? `already ${change}` : change),
+  )
   // Print the settings for starting the new member, in a form that a shell can source.
   out.text(
     `\nETCD_NAME=${quoteGoString(name)}\n` +

@@ -74,7 +74,9 @@ function createBoxRowDrawer(
   // Later keys and values may need the width that is left.
   const { width, gap } = spaceInBox(terminal.width)
   const freeWidth = shown.reduce((free, column) => free - column.width - gap, width + gap)
-  const texts = shown.filter(({ name, fit }) => name === 'key' || fit.narrowing === 'end')
+  const texts = shown.filter(
+    ({ name, fit }) => ['key', 'name'].includes(name) || fit.narrowing === 'end',
+  )
   const widths = shown.map(
     (column) => column.width + (texts.includes(column) ? Math.floor(freeWidth / texts.length) : 0),
   )

@@ -1,5 +1,7 @@
 // This module turns the conditions of a search into a predicate on key-values. A key-value matches
 // if it meets all the conditions that are set.
+
+import { nameOffsetOf } from '../../../protocol/etcd/key-name.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { type ReadDetail, SourceError } from '../sources/source.js'
 import type { Pattern } from './pattern.js'
@@ -88,18 +90,7 @@ export function createMatcher(search: Search): Condition {
 }
 
 function nameCondition(name: Pattern, separator: Buffer, decoder: WindowedDecoder): Condition {
-  return ({ bytes, keyFrom, keyTo }) => {
-    let at = keyTo
-    while (at > keyFrom && !endsWith(bytes, keyFrom, at, separator)) at--
-    return name.test(decoder.decode(bytes, at, keyTo))
-  }
-}
-
-function endsWith(bytes: Buffer, from: number, to: number, suffix: Buffer): boolean {
-  const start = to - suffix.length
-  if (start < from) return false
-  for (let at = 0; at < suffix.length; at++) if (bytes[start + at] !== suffix[at]) return false
-  return true
+  return (kv) => name.test(decoder.decode(kv.bytes, nameOffsetOf(kv, separator), kv.keyTo))
 }
 
 function valueCondition(needle: Buffer, read: Search['decodeValue']): Condition {

@@ -40,3 +40,10 @@ test('every help has the rest of its description after the flags', async () => {
     expect(joinLines(after)).toContain(joinLines(rest.join(' ')))
   }
 })
+
+test('the help of every group has examples of its subcommands', async () => {
+  for (const { name, load } of registry) {
+    if ((await load()).kind !== 'group') continue
+    expect(await helpOf(name)).toMatch(new RegExp(`Examples:(\\s+# .+\\s+tsctl ${name} .+){2}`))
+  }
+})

@@ -13,6 +13,7 @@ import { loadDeclaredColumns } from '../../../../src/cli/framework/flags/row-fla
 import { columnTitle } from '../../../../src/cli/output/columns/column.js'
 import { resultColumns } from '../../../../src/cli/output/columns/result-columns.js'
 import { loadFormat } from '../../../../src/cli/output/format.js'
+import { validNames } from '../../../../src/cli/output/selection/select-rows.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { startSyntheticBackup } from '../../../support/synthetic-backup.js'
 import { lastLine, run } from '../../framework/run.js'
@@ -151,6 +152,55 @@ test('every command that declares rows is listed', async () => {
   }
   expect(missing).toEqual([])
 })
+
+/** Returns the fields that a command's help lists for --columns, by the flags that it names. */
+async function fieldsInHelp(command: string): Promise<Map<string, string[]>> {
+  const help = await outputOf(`${command} --help`)
+  const [, section = ''] = /^Fields for --columns.*\n((?: .*\n)+)/m.exec(help) ?? []
+  const entries = section.split(/^ +with /m).flatMap((text) => {
+    const [names = '', flags = ''] = text.split(/(?:, also)?:/).reverse()
+    const fields = names.match(/[\w.]+/g)
+    return fields === null ? [] : flags.split(' or ').map((it) => [it, [...fields]] as const)
+  })
+  return new Map(entries.map(([flags, fields]) => [flags, [...fields]]))
+}
+
+test.each(allLines)('the help of `%s` omits no field that any flags offer', async (line) => {
+  const { path, node, declaredFlags } = await resolveCommand(argsOf(line), registry)
+  const offered = new Set<string>()
+  for (const first of [undefined, ...declaredFlags]) {
+    for (const second of [undefined, ...declaredFlags]) {
+      const flags = { [first?.key ?? '']: true, [second?.key ?? '']: true }
+      const rows = node?.kind === 'command' ? await node.loadRows(flags) : undefined
+      const columns = rows ? (await loadDeclaredColumns(rows)).printable : []
+      for (const name of validNames(columns)) offered.add(name)
+    }
+  }
+  expect(new Set([...(await fieldsInHelp(path.join(' '))).values()].flat())).toEqual(offered)
+})
+
+/** The lines of `reads` have these flags in order to print every column. */
+const optionalFlags = / (--(count-only|deleted|prev-kv|time|diff|who|detail|ranges|dry-run)|-l)\b/g
+
+const withoutOptionalFlags = (line: string): string =>
+  line.replace(optionalFlags, '').replace(/^((du|history) .*) --from \S+/, '$1')
+
+test.each([...new Set([...reads, ...previews].map(withoutOptionalFlags))])(
+  '`%s` accepts the fields of its help with only the flags that the help names',
+  async (line) => {
+    const command = (await resolveCommand(argsOf(line), registry)).path.join(' ')
+    const lists = await fieldsInHelp(command)
+    expect(lists.size).toBeGreaterThan(0)
+    for (const [flags, fields] of lists) {
+      // The test of `writes` runs `del`, and an interactive watch takes no key.
+      if ((command === 'del' && flags === '') || flags === '--interactive') continue
+      const given = flags.replace('BACKUP', 'DIR/backup').replace('SNAPSHOT', 'DIR/now.db')
+      const isEffective = command === 'context show' && flags !== ''
+      const args = [isEffective ? command : line, given, command === 'auth import' && '--dry-run']
+      await outputOf(args.filter(Boolean).join(' '), '--columns', fields.join())
+    }
+  },
+)
 
 /** These columns differ from one run to the next. */
 const varyingPattern = /^(ttl|time|tookMs|roundTripMs|lagSeconds|verified|seen|message)$/

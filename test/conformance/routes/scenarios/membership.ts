@@ -20,6 +20,9 @@ async function addLearner(trial: Trial): Promise<string> {
   const m4 = await cluster.newMember(trial.setting.server)
   const line = `member add m4 --learner --peer-urls ${m4.peerUrl}`
   await trial.tsctl(line, { varying: memberOrderPattern })
+  // That proxy does not list the members.
+  if (trial.setting.route.reach !== 'grpc-proxy')
+    await trial.tsctl(`${line} --if-absent`, { varying: memberOrderPattern })
   await m4.start([
     `--initial-cluster=${cluster.initialCluster()}`,
     '--initial-cluster-state=existing',

@@ -2,7 +2,7 @@
 
 import { routeAdvice } from '../../../../connection/reach-member.js'
 import { assessCluster, type ClusterHealth } from '../../../../health/cluster-health.js'
-import { isVoter, memberLabel, nameOrId } from '../../../../health/member-status.js'
+import { hasStarted, isVoter, memberLabel, nameOrId } from '../../../../health/member-status.js'
 import { type Member, MemberAddRequest } from '../../../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../../../protocol/etcd/ids.js'
 import { surveyMembers } from '../../cluster/member-survey.js'
@@ -93,9 +93,6 @@ export const findLearner: Refinement = async (failure) => {
     command: failure.format(['member', 'promote'], [hexId(learner.ID)]),
   }
 }
-
-/** A member publishes its name when it starts for the first time. */
-const hasStarted = ({ name }: Member): boolean => name !== ''
 
 const startOrRemove = ({ ID, peerURLs }: Member, { format }: Pick<Failure, 'format'>): Remedy => ({
   text: `the new member at ${peerURLs.join(', ')} has not started; start it, or remove it`,

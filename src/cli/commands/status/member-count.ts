@@ -1,0 +1,29 @@
+// This module implements `status --count`, which requires a number of members that match --where.
+
+import { hasNoId } from '../../../connection/diagnosis/endpoint-query.js'
+import type { ClusterHealth } from '../../../health/cluster-health.js'
+import { formatCount } from '../../../platform/plural.js'
+import { CommandError } from '../../framework/command.js'
+
+export interface MemberGoal {
+  /** The value of --count. */
+  readonly count: number | undefined
+  /** The number of members that must match. Without --count, --exit-code makes --wait need one. */
+  readonly rowCountMin: number
+  readonly hasConditions: boolean
+}
+
+/** Throws if the rows are those of proxies, whose number says nothing about the members. */
+export function requireCountable({ members }: ClusterHealth, { count }: MemberGoal): void {
+  if (count === undefined || !members.some(({ member }) => hasNoId(member))) return
+  const cause = 'the endpoint lists itself instead of the members, as a gRPC proxy does'
+  throw new CommandError(`--count needs the address of a member in --endpoints: ${cause}`)
+}
+
+export function describeTooFew(rowCount: number, { count, hasConditions }: MemberGoal): string {
+  if (count === undefined) return 'no member matches --where'
+  const found = hasConditions
+    ? `${formatCount(rowCount, 'member matches', 'members match')} --where`
+    : `the cluster has ${formatCount(rowCount, 'member')}`
+  return `--count requires ${count}, but ${found}`
+}
