@@ -8,24 +8,12 @@
 
 import type { Channel, ClientStream } from '../protocol/grpc/client/channel.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
-import type { CallOptions, Calls } from './calls.js'
 import { replaceCalls } from './channel/replace-calls.js'
+import type { Abilities } from './contracts/abilities.js'
+import type { CallOptions, Calls } from './contracts/calls.js'
 import { isUnnamedRejection } from './failure-rules.js'
 import type { Call } from './kine/identify-server.js'
-import type { Ability } from './kine/kine.js'
 import { type KnownServer, observe } from './kine/known-server.js'
-
-export interface Abilities {
-  /** Throws only if the cluster is unavailable, in which case the next call tries again. */
-  has(ability: Ability, options?: CallOptions): Promise<boolean>
-  /** Throws an UnsupportedError unless the server has the ability. */
-  require(ability: Ability, options?: CallOptions): Promise<void>
-  /**
-   * A key that the server lists in ranges although it is the server's own record, and not data. It
-   * is known once a range has been read.
-   */
-  readonly internalKey: Buffer | undefined
-}
 
 const load = () => import('./kine/identify-server.js')
 

@@ -4,13 +4,13 @@
 // A module that nearly every command loads must import a codec from the file of its service, such
 // as `gen/rpc_kv.ts`. An import from `gen/rpc.ts` would load the codecs of all services.
 import type { DeepPartial } from '../protocol/etcd/gen/rpc.js'
-import type { CallOptions } from './calls.js'
 import type { authCodecs } from './codecs/auth.js'
 import type { clusterCodecs } from './codecs/cluster.js'
 import { kvCodecs } from './codecs/kv.js'
 import type { leaseCodecs } from './codecs/lease.js'
 import type { maintenanceCodecs } from './codecs/maintenance.js'
 import type { MethodCodec, ServiceCodecs } from './codecs/method-codec.js'
+import type { CallOptions } from './contracts/calls.js'
 
 const loaders: Readonly<Record<string, () => Promise<ServiceCodecs>>> = {
   Auth: async () => (await import('./codecs/auth.js')).authCodecs,

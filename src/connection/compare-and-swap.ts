@@ -14,8 +14,8 @@
 import { ifModRevision } from '../protocol/etcd/comparisons.js'
 import type { KeyValue } from '../protocol/etcd/gen/kv.js'
 import type { ResponseHeader } from '../protocol/etcd/gen/rpc.js'
-import type { CallOptions } from './calls.js'
 import type { Connection } from './connection.js'
+import type { CallOptions } from './contracts/calls.js'
 
 /** The value and lease to write. */
 export interface NewValue {

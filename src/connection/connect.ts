@@ -15,14 +15,18 @@ import type { ResponseHeader } from '../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 import { isValidFieldValue } from '../protocol/grpc/h2/field.js'
 import { createAbilities } from './abilities.js'
-import { type CallDeps, type CallOptions, type Calls, createCalls } from './calls.js'
+import { FixedTokenSource } from './auth/fixed-token-source.js'
+import type { TokenSource } from './auth/token-source.js'
+import { Caller } from './calls.js'
 import { createChannel, type OpenedChannel } from './channel/channel.js'
+import { Transport } from './channel/transport.js'
 import { encodeRangeRequest } from './codecs/kv.js'
 import { type ExecuteDeps, type MethodCodec, withEnumNumbers } from './codecs/method-codec.js'
 import { findMethodCodec, loadMethodCodec } from './codecs.js'
 import type { ConnectDeps, Connection, ConnectOptions, Watch } from './connection.js'
+import type { CallOptions, Calls } from './contracts/calls.js'
+import type { Guard } from './contracts/guard.js'
 import { ConnectionError } from './errors.js'
-import type { Guard } from './guard.js'
 import type { LeaseKeeper } from './lease/lease-keep-alive.js'
 import type { SeenRevision } from './seen-revision.js'
 import type { StreamPool } from './watch/stream-pool.js'
@@ -34,18 +38,10 @@ export type * from './connection.js'
  * first call.
  */
 export async function connect(options: ConnectOptions, deps: ConnectDeps): Promise<Connection> {
-  const token = options.token && normalizeToken(options.token)
-  const createLogin = await loadLogin(options, deps)
+  const createTokenSource = await loadTokenSource(options, deps)
   const channel = await createChannel(options, deps)
-  const unguardedCalls = createCalls({
-    ...channel,
-    clock: deps.clock,
-    random: deps.random,
-    signal: deps.signal,
-    onError: deps.onError,
-    token,
-    createLogin,
-  })
+  const transport = new Transport(channel, deps)
+  const unguardedCalls = new Caller({ ...deps, transport, tokens: createTokenSource(transport) })
   const { guard, calls } = await applyGuard(unguardedCalls, options)
   const { dialTimeoutMs, tls, user } = options
   const { seenRevision } = deps
@@ -70,14 +66,18 @@ function normalizeToken(token: Secret): Secret {
   throw new EtcdError('invalidAuthToken', { message })
 }
 
-async function loadLogin(
+async function loadTokenSource(
   { user, token, endpoints, isPinned = false }: ConnectOptions,
   { clock, sharedLogin: shared = {} }: ConnectDeps,
-): Promise<CallDeps['createLogin']> {
+): Promise<(transport: Transport) => TokenSource> {
   // An empty password counts as none: etcdctl then continues unauthenticated.
-  if (token || !user?.name || user.password.isEmpty) return undefined
-  const { Login } = await import('./auth/login.js')
-  return (transport) => new Login({ ...transport, user, clock, shared, endpoints, isPinned })
+  if (token || !user?.name || user.password.isEmpty) {
+    const text = token && normalizeToken(token)
+    return (transport) => new FixedTokenSource(transport, text)
+  }
+  const { LoginTokenSource } = await import('./auth/login-token-source.js')
+  return (transport) =>
+    new LoginTokenSource(transport, { user, clock, shared, endpoints, isPinned })
 }
 
 async function applyGuard(

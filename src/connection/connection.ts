@@ -15,10 +15,6 @@ import type {
 } from '../protocol/etcd/gen/rpc.js'
 import type { Change } from '../protocol/etcd/key-value-view.js'
 import type { Channel } from '../protocol/grpc/client/channel.js'
-import type { Abilities } from './abilities.js'
-import type { SharedLogin } from './auth/login.js'
-import type { CallOptions, RecoveredFailure } from './calls.js'
-import type { Environment } from './channel/system-authorities.js'
 import type {
   AuthClient,
   ClusterClient,
@@ -26,16 +22,21 @@ import type {
   LeaseClient,
   MaintenanceClient,
 } from './codecs.js'
-import type { Guard, GuardRules } from './guard.js'
+import type { Abilities } from './contracts/abilities.js'
+import type { CallOptions, RecoveredFailure, StreamedOptions } from './contracts/calls.js'
+import type { Guard, GuardRules } from './contracts/guard.js'
+import type { SharedLogin } from './contracts/shared-login.js'
+import type {
+  Baseline,
+  ChangeStream,
+  ChangeStreamOptions,
+  PastOptions,
+  PastSpan,
+  ReadRange,
+  ServerBugs,
+} from './contracts/watch.js'
 import type { LeaseExpiry } from './lease/lease-expiry.js'
-import type { ForwardProxy } from './proxy/proxy-url.js'
 import type { SeenRevision } from './seen-revision.js'
-import type { StreamedOptions } from './server-stream.js'
-import type { ChangeStream, ChangeStreamOptions } from './watch/change-stream.js'
-import type { ReadRange } from './watch/event-check.js'
-import type { PastOptions, PastSpan } from './watch/past-events.js'
-import type { ServerBugs } from './watch/server-bugs.js'
-import type { Baseline } from './watch/watch-history.js'
 
 /** The endpoints, credentials and limits of a connection. */
 export interface ConnectOptions {
@@ -326,3 +327,18 @@ export interface KeepAliveOptions {
   /** Called with the error of each renewal that will be retried, unless a new login cures it. */
   onError?: ((error: unknown) => void) | undefined
 }
+
+export interface ForwardProxy {
+  readonly protocol: 'socks5' | 'http'
+  /** A name, or an IP address without brackets. */
+  readonly host: string
+  readonly port: number
+  readonly login: { readonly user: string; readonly password: Secret } | undefined
+  /** The URL without the login, for messages. */
+  readonly name: string
+  readonly urlWithoutPassword: string
+  /** The URL with `***` for the password. */
+  readonly maskedUrl: string
+}
+
+export type Environment = Readonly<Record<string, string | undefined>>

@@ -9,7 +9,6 @@ import { ExitCode } from '../platform/process/exit-codes.js'
 import type { WatchResponse } from '../protocol/etcd/gen/rpc.js'
 import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../protocol/grpc/status.js'
-import type { Observation } from './diagnosis/diagnosis.js'
 
 /**
  * The kind of a ConnectionError. `notConnected` means that there are no endpoints, the TLS files
@@ -65,13 +64,27 @@ export class UnsupportedError extends EtcdError {
   }
 }
 
+/** The entries of the diagnosis table that concern a TLS file. */
+export type FileSymptom =
+  | 'noCertificate'
+  | 'noKey'
+  | 'keyEncrypted'
+  | 'keyOfAnother'
+  | 'noKeyInFile'
+  | 'unfitFile'
+
+interface FileObservation {
+  readonly symptom: FileSymptom
+  readonly facts: Readonly<Record<string, string>>
+}
+
 /** Describes a problem with the file given for --cert, --key or --cacert. */
 export class FileError extends OperatingError {
   override readonly name = 'FileError'
   readonly code = 'invalidTlsFile'
-  readonly observation: Observation
+  readonly observation: FileObservation
 
-  constructor(observation: Observation, cause?: unknown) {
+  constructor(observation: FileObservation, cause?: unknown) {
     super(`${observation.symptom}: ${observation.facts.file}`, cause === undefined ? {} : { cause })
     this.observation = observation
   }

@@ -5,17 +5,9 @@ import { InvalidDataError } from '../platform/operating-error.js'
 import * as rpc from '../protocol/etcd/gen/rpc.js'
 import { readVarint, varintEnd } from '../protocol/etcd/varint.js'
 import { type FieldSpan, locateField } from '../protocol/etcd/wire.js'
-import type { CallOptions, CallStream, Calls } from './calls.js'
+import type { CallOptions, CallStream, Calls, StreamedOptions } from './contracts/calls.js'
 import { withFailedCall } from './errors.js'
 import { withRetry } from './retry.js'
-
-export interface StreamedOptions extends CallOptions {
-  /**
-   * Reuses buffers, so that each chunk is only lent to the consumer: it is valid until the next one
-   * is requested.
-   */
-  isLent?: boolean
-}
 
 /**
  * Yields the messages of a server-streaming call. Opening the stream is retried like a read. After

@@ -11,10 +11,8 @@ import { ExitCode } from '../platform/process/exit-codes.js'
 import { formatSystemError } from '../platform/system-error.js'
 import type { TlsOptions } from '../protocol/grpc/client/channel.js'
 import { normalizePem, parseCertificates } from '../protocol/grpc/tls/pem.js'
-import type { Environment } from './channel/system-authorities.js'
-import type { TlsSettings } from './connection.js'
-import type { Symptom } from './diagnosis/diagnosis.js'
-import { ConnectionError, FileError } from './errors.js'
+import type { Environment, TlsSettings } from './connection.js'
+import { ConnectionError, FileError, type FileSymptom } from './errors.js'
 
 /** Reads and validates the TLS files. Throws a ConnectionError with exit code 128. */
 export async function readTlsOptions(tls: TlsSettings): Promise<TlsOptions> {
@@ -126,7 +124,7 @@ const noPemError = (kind: PemKind, file: string): ConnectionError =>
 const unusableFileError = (kind: PemKind, file: string): FileError =>
   fileError(kind === 'key' ? 'noKeyInFile' : 'unfitFile', file)
 
-const fileError = (symptom: Symptom, file: string | undefined, cause?: unknown): FileError =>
+const fileError = (symptom: FileSymptom, file: string | undefined, cause?: unknown): FileError =>
   new FileError({ symptom, facts: { file: displayName(file ?? '') } }, cause)
 
 /**

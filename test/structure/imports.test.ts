@@ -114,6 +114,38 @@ const finerRules: readonly FinerRule[] = [
   },
 ]
 
+/** The files and folders of src/connection/, from the lowest level to the highest. */
+const connectionLevels = [
+  'connection.ts contracts/ codecs.ts codecs/ errors.ts unnamed-errors.ts seen-revision.ts',
+  'channel/ endpoints.ts tls.ts proxy/ abilities.ts kine/ auth/ failure-rules.ts retry.ts',
+  'calls.ts guard.ts server-stream.ts',
+  'watch/ cluster-position.ts lease/ range/ compare-and-swap.ts fetch-each.ts',
+  'concurrency/ diagnosis/ reach-member.ts',
+  'connect.ts',
+]
+
+/** The imports of src/connection/ that may go to a higher level. */
+const upwardImports = [
+  // The public option `KeepAliveOptions.life` has this class as its type.
+  'connection.ts → lease/lease-expiry.ts',
+  // A channel gives up on an endpoint whose diagnosis is permanent. It loads that code lazily.
+  'channel/channel.ts → diagnosis/diagnose-failure.ts',
+  'channel/channel.ts → diagnosis/probe.ts',
+  // `isCertificateRefused()` needs the type of that diagnosis.
+  'auth/login.ts → diagnosis/diagnosis.ts',
+]
+
+function violatedConnectionOrder(...files: [string, string]): string | undefined {
+  if (!files.every((file) => file.startsWith('connection/'))) return undefined
+  const names = files.map((file) => file.slice('connection/'.length))
+  const [from = -1, to = -1] = names.map((name) =>
+    connectionLevels.findIndex((level) => level.split(' ').some((it) => name.startsWith(it))),
+  )
+  if (from < 0 || to < 0) return 'one of the files has no level in this test'
+  const isAllowed = to <= from || upwardImports.includes(names.join(' → '))
+  return isAllowed ? undefined : 'the imported file has a higher level in connection/'
+}
+
 /** Each package, with the folders of src/ that may import it. */
 const packages: Readonly<Record<string, readonly string[]>> = {
   '@aws-sdk/client-s3': ['data/s3'],
@@ -161,7 +193,8 @@ function violatedRule(from: string, to: string): string | undefined {
   if (target !== to && !allowedLayers.includes(layerOf(target))) {
     return `${layerOf(from)} may not import ${layerOf(target)}`
   }
-  return finerRules.find((rule) => rule.from.test(from) && rule.forbidden.test(target))?.reason
+  const rule = finerRules.find((it) => it.from.test(from) && it.forbidden.test(target))
+  return rule?.reason ?? violatedConnectionOrder(from, target)
 }
 
 function importViolations(file: SourceFile): string[] {
@@ -203,6 +236,9 @@ describe('the checks', () => {
   test.each([
     ['src/server/a.ts', "import { x } from '../connection/connect.js'"],
     ['src/connection/a.ts', "import { x } from '../health/cluster-view.js'"],
+    ['src/connection/calls.ts', "import { x } from './lease/a.js'"],
+    ['src/connection/connection.ts', "import type { X } from './watch/a.js'"],
+    ['src/connection/a.ts', "import { x } from './errors.js'"],
     ['src/health/a.ts', "import { x } from '../data/backup/a.js'"],
     ['src/storage/a.ts', "export { x } from '../server/node.js'"],
     ['src/server/raft/a.ts', "import type { Clock } from '../../platform/clock.js'"],

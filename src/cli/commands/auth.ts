@@ -1,8 +1,8 @@
 // `auth` controls authentication, prints tokens, queries permissions, and exports and imports users
 // and roles.
 
-import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connect.js'
+import type { CallOptions } from '../../connection/contracts/calls.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
 import {

@@ -1,8 +1,8 @@
 // This module finds out whether a cluster has authentication enabled, on every version of etcd.
 
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
-import type { CallOptions } from '../calls.js'
 import type { Connection } from '../connection.js'
+import type { CallOptions } from '../contracts/calls.js'
 import { isTransientFailure } from '../failure-rules.js'
 
 /**

@@ -29,6 +29,8 @@ import { waitAtMost } from '../../platform/time/pause.js'
 import { EtcdError, etcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
 import { DialError, type DialFault } from '../../protocol/grpc/client/dial-error.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
+import type { LoginOptions } from '../contracts/calls.js'
+import type { Attempt, SharedLogin, Token } from '../contracts/shared-login.js'
 import type { Observation, Symptom } from '../diagnosis/diagnosis.js'
 import { isTokenRejected, isUnavailable, UnsupportedError } from '../errors.js'
 import { classifyFailure, statusOf } from '../failure-rules.js'
@@ -45,33 +47,6 @@ export interface User extends Passwords {
   name: string
   /** Fetches the password again, after a login has failed with one that was valid before. */
   refreshPassword?(): Promise<Passwords>
-}
-
-/**
- * The result of one login. Tokens are compared by identity, since two logins may return the same
- * text.
- */
-export interface Token {
-  /** Undefined if authentication is not enabled; calls are then sent without a token. */
-  readonly text: Secret | undefined
-}
-
-interface Attempt {
-  readonly token: Promise<Token>
-  readonly startedAtMs: number
-}
-
-/**
- * Lets connections of one user share a login, because checking a password is slow. Two endpoints
- * may belong to two clusters, and a member does not respond to a simple token of a cluster with a
- * longer log. A login is therefore shared only for the same endpoints, and with pinned connections,
- * which lead to the members that a cluster has listed.
- */
-export interface SharedLogin {
-  /** The last attempt for each list of endpoints. */
-  attempts?: Map<string, Attempt>
-  /** How long the last successful attempt took. */
-  durationMs?: number
 }
 
 export interface AttemptOptions {
@@ -187,13 +162,6 @@ function codeOf(error: unknown): string | undefined {
   return error instanceof EtcdError ? error.code : undefined
 }
 
-/** The options of a login that precedes the calls. They have the meaning that a call's have. */
-export interface LoginOptions {
-  deadlineMs?: number | undefined
-  signal?: AbortSignal | undefined
-  isLongLived?: boolean | undefined
-}
-
 interface LazyConnection {
   readonly clock: Clock
   readonly userName?: string | undefined
@@ -295,8 +263,6 @@ export class Login {
       this.#isAfterDenial = isDoubtfulDenial
     } else if (isCurrent && gotNoResponse(error)) this.#suspect(token)
   }
-
-  readonly isRenewable = isRenewable
 
   #suspect(token: Token): void {
     if (token.text !== undefined) this.#state = { name: 'suspect', token }

@@ -5,8 +5,7 @@
 import { readdir, readFile, readlink } from 'node:fs/promises'
 import path from 'node:path'
 import { findPemBlocks, normalizePem } from '../../protocol/grpc/tls/pem.js'
-
-export type Environment = Readonly<Record<string, string | undefined>>
+import type { Environment } from '../connection.js'
 
 /** The bundle files of Debian, Fedora, openSUSE, OpenELEC, RHEL and Alpine. */
 const bundleFiles = [

@@ -1,6 +1,6 @@
 // This module lists the unary RPCs of etcd's Lease service.
 import * as rpc from '../../protocol/etcd/gen/rpc_lease.js'
-import { grantLease, revokeLease } from '../lease/grant-and-revoke.js'
+import { grantLease, revokeLease } from './grant-and-revoke.js'
 import { read, type ServiceCodecs, write } from './method-codec.js'
 
 export const leaseCodecs = {

@@ -5,8 +5,8 @@ import { Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import { RangeResponse, type ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
 import { prefixRange } from '../../protocol/etcd/key-range.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
-import type { CallOptions } from '../calls.js'
 import type { Connection } from '../connection.js'
+import type { CallOptions } from '../contracts/calls.js'
 import { eventsAfter } from './key-events.js'
 import {
   type HolderConnection,

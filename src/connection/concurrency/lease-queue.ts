@@ -23,8 +23,8 @@ import {
 import { hexId } from '../../protocol/etcd/ids.js'
 import { type KeyRange, prefixRange } from '../../protocol/etcd/key-range.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
-import type { CallOptions } from '../calls.js'
 import type { Connection } from '../connection.js'
+import type { CallOptions } from '../contracts/calls.js'
 import { eventsAfter } from './key-events.js'
 import type { Session } from './session.js'
 

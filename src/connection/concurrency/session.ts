@@ -6,10 +6,10 @@ import { readClocks } from '../../platform/time/clock-jumps.js'
 import { waitAtMost } from '../../platform/time/pause.js'
 import { unsignedHexId } from '../../protocol/etcd/ids.js'
 import { EtcdError, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
-import type { CallOptions } from '../calls.js'
 import type { Connection } from '../connection.js'
+import type { CallOptions } from '../contracts/calls.js'
+import { registerLeaseSignal } from '../contracts/lease-signal.js'
 import { LeaseExpiry, withUpdateOnRead } from '../lease/lease-expiry.js'
-import { registerLeaseSignal } from '../lease/lease-signal.js'
 
 export interface Session {
   readonly leaseId: string

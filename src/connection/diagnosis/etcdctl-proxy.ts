@@ -2,7 +2,7 @@
 // follows the rules of Go's `http.ProxyFromEnvironment`, and uses HTTPS_PROXY even for endpoints
 // without TLS. tsctl ignores that variable, and uses only the proxy of --proxy-url.
 import { BlockList, isIP } from 'node:net'
-import type { Environment } from '../channel/system-authorities.js'
+import type { Environment } from '../connection.js'
 import type { Observation, Symptom } from './diagnosis.js'
 
 /** The symptoms of a network that allows connections only through its proxy. */

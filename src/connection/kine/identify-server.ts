@@ -3,7 +3,7 @@
 
 import type { CallOptions as ChannelCallOptions } from '../../protocol/grpc/client/channel.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
-import type { CallOptions, Calls } from '../calls.js'
+import type { CallOptions, Calls } from '../contracts/calls.js'
 import { isCanceledByCaller, isTransientFailure } from '../failure-rules.js'
 import {
   findLacking,

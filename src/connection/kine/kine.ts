@@ -18,6 +18,7 @@ import { WatchRequest } from '../../protocol/etcd/gen/rpc_watch.js'
 import { openEnd, prefixEnd } from '../../protocol/etcd/key-order.js'
 import { type KeyRange, prefixRange } from '../../protocol/etcd/key-range.js'
 import { encodeRangeRequest } from '../codecs/kv.js'
+import type { Ability } from '../contracts/abilities.js'
 import { UnsupportedError } from '../errors.js'
 import { isUnnamedRejection } from '../failure-rules.js'
 
@@ -39,9 +40,7 @@ const abilities = {
   alarms: ['alarms', 'monitor its SQL database instead'],
   auth: ['users and roles', 'control access with client certificates'],
   administration: ['maintaining members or their databases', 'maintain its SQL database instead'],
-} as const
-
-export type Ability = keyof typeof abilities
+} as const satisfies Record<Ability, readonly string[]>
 
 export type Send = (path: string, request: Uint8Array) => Promise<Buffer>
 

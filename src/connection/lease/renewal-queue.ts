@@ -17,7 +17,7 @@ import { type ClockReading, readClocks } from '../../platform/time/clock-jumps.j
 import { LeaseKeepAliveRequest, LeaseKeepAliveResponse } from '../../protocol/etcd/gen/rpc.js'
 import { etcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
-import type { CallStream, Calls } from '../calls.js'
+import type { CallStream, Calls } from '../contracts/calls.js'
 
 const keepAlivePath = '/etcdserverpb.Lease/LeaseKeepAlive'
 

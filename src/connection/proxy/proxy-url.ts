@@ -1,6 +1,7 @@
 // This module parses the URL of a forward proxy, `SCHEME://[USER[:PASSWORD]@]HOST[:PORT]`.
 
 import { Secret } from '../../platform/secret.js'
+import type { ForwardProxy } from '../connection.js'
 
 /** The text of a proxy's URL, which may be empty or invalid. Only `reveal` returns the password. */
 export class ProxyUrl extends Secret {
@@ -11,19 +12,6 @@ export class ProxyUrl extends Secret {
 }
 
 export const noProxy = new ProxyUrl('')
-
-export interface ForwardProxy {
-  readonly protocol: 'socks5' | 'http'
-  /** A name, or an IP address without brackets. */
-  readonly host: string
-  readonly port: number
-  readonly login: { readonly user: string; readonly password: Secret } | undefined
-  /** The URL without the login, for messages. */
-  readonly name: string
-  readonly urlWithoutPassword: string
-  /** The URL with `***` for the password. */
-  readonly maskedUrl: string
-}
 
 export interface TunnelRequest {
   readonly proxy: ForwardProxy

@@ -10,8 +10,9 @@ import type { Address } from '../../protocol/grpc/address.js'
 import { connectToFastest } from '../../protocol/grpc/client/address-race.js'
 import type { Route } from '../../protocol/grpc/client/dial.js'
 import { toDialError } from '../../protocol/grpc/client/dial-error.js'
+import type { ForwardProxy } from '../connection.js'
 import { ProxyError } from './proxy-error.js'
-import type { ForwardProxy, TunnelRequest } from './proxy-url.js'
+import type { TunnelRequest } from './proxy-url.js'
 
 /** Returns the route through `proxy`, or the direct one. `lookup` resolves the proxy's own name. */
 export function routeThrough(proxy: ForwardProxy | undefined, { lookup }: Route = {}): Route {

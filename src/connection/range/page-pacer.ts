@@ -4,7 +4,7 @@
 
 import { isTimeout } from '../../platform/abort/context-error.js'
 import type { Clock } from '../../platform/time/clock.js'
-import type { CallOptions } from '../calls.js'
+import type { CallOptions } from '../contracts/calls.js'
 
 /**
  * How many times the deadline of a page the link may take to deliver the rest of an abandoned

@@ -12,8 +12,8 @@ import type { KeyRange } from '../../protocol/etcd/key-range.js'
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { type RangeSummary, summarizeRange } from '../../protocol/etcd/range-summary.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
-import type { CallOptions } from '../calls.js'
 import type { Connection } from '../connection.js'
+import type { CallOptions } from '../contracts/calls.js'
 import { PagePacer } from './page-pacer.js'
 
 type RangeConnection = Pick<Connection, 'rangeRaw' | 'rangeStream'>

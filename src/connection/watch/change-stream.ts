@@ -6,38 +6,13 @@ import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import { openEnd } from '../../protocol/etcd/key-order.js'
 import { type ParsedWatchResponse, parseWatchResponse } from '../../protocol/etcd/watch-response.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
-import type { CallOptions, CallStream, Calls } from '../calls.js'
+import type { CallOptions, CallStream, Calls } from '../contracts/calls.js'
+import type { ChangeStream, ChangeStreamOptions, ServerBugs } from '../contracts/watch.js'
 import { CompactedError, cancellationStatus } from '../errors.js'
 import { throwIfCompacted } from './compaction-check.js'
 import { MergeGuard } from './merge-guard.js'
-import { fetchServerBugs, type ServerBugs } from './server-bugs.js'
+import { fetchServerBugs } from './server-bugs.js'
 import { WatchRequests } from './watch-requests.js'
-
-export interface ChangeStreamOptions {
-  signal?: AbortSignal | undefined
-  /**
-   * Lets the server split large responses into fragments. Otherwise a response above
-   * `answerMaxBytes` ends the stream with a `LargeAnswerError`. Use it only when needed, because
-   * etcd's fragmenting takes quadratic time in the number of events.
-   */
-  isFragmented: boolean
-  /** The size limit of one watch response. It is ignored if `isFragmented` is set. */
-  answerMaxBytes: number
-}
-
-/** One gRPC stream that carries any number of watches, each of which covers all keys. */
-export interface ChangeStream {
-  /** Starts a watch at revision `from`. Its responses have `id` as their `watch_id`. */
-  watch(id: number, from: number): void
-  cancel(id: number): void
-  /** Whether the endpoint is etcd's gRPC proxy. It is undefined until a watch has to catch up. */
-  readonly isGrpcProxy: boolean | undefined
-  /**
-   * Yields the responses of all watches. Throws if the stream breaks or a watch is rejected, with a
-   * CompactedError if its start revision has been compacted.
-   */
-  answers(): AsyncGenerator<ParsedWatchResponse, void, undefined>
-}
 
 /** Thrown when an unfragmented response exceeds `answerMaxBytes`. */
 export class LargeAnswerError extends OperatingError {

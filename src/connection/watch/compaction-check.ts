@@ -3,8 +3,8 @@
 
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
-import type { CallOptions, Calls } from '../calls.js'
 import { encodeRangeRequest } from '../codecs/kv.js'
+import type { CallOptions, Calls } from '../contracts/calls.js'
 import { CompactedError } from '../errors.js'
 
 interface CompactionQuery {

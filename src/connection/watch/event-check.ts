@@ -1,10 +1,7 @@
 // This module checks whether an event that a watch has delivered is still in the cluster's history.
 // It is not after a restore, even if the cluster has reached the same revision again.
-import type { RangeRequest, RangeResponse } from '../../protocol/etcd/gen/rpc.js'
+import type { ReadRange } from '../contracts/watch.js'
 import { isTransientFailure } from '../failure-rules.js'
-
-/** Sends a linearizable read. */
-export type ReadRange = (request: Partial<RangeRequest>) => Promise<RangeResponse>
 
 export interface KnownEvent {
   readonly key: Buffer

@@ -34,50 +34,18 @@ import { ContextError } from '../../platform/abort/context-error.js'
 import { pause, waitAtMost } from '../../platform/time/pause.js'
 import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import { openEnd } from '../../protocol/etcd/key-order.js'
-import type { KeyRange } from '../../protocol/etcd/key-range.js'
 import type { Change } from '../../protocol/etcd/key-value-view.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { type ParsedWatchResponse, parseWatchResponse } from '../../protocol/etcd/watch-response.js'
 import type { ClientStream } from '../../protocol/grpc/client/channel.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
-import type { CallStream, Calls } from '../calls.js'
+import type { CallStream, Calls } from '../contracts/calls.js'
+import type { PastOptions, PastSpan, ServerBugs } from '../contracts/watch.js'
 import { CompactedError, cancellationError, cancellationStatus } from '../errors.js'
 import { throwIfCompacted } from './compaction-check.js'
 import { MergeGuard } from './merge-guard.js'
-import { fetchServerBugs, type ServerBugs } from './server-bugs.js'
+import { fetchServerBugs } from './server-bugs.js'
 import { type CreateRequest, WatchRequests } from './watch-requests.js'
-
-export interface PastSpan {
-  range: KeyRange
-  /**
-   * The first revision. Both `from` and `to` are inclusive, and `to` must not be less than `from`.
-   */
-  from: number
-  to: number
-  /**
-   * Set this if the range is known to have an event at or after `to`. That event then marks the
-   * end, so no progress requests or probes are needed.
-   */
-  isLastKnown?: boolean
-  /**
-   * Applies when the end of the span cannot be confirmed, because the user may not create probe
-   * watches. If true, a `permissionDenied` error is then thrown. If false, an idle stream counts as
-   * the end, and events might be missing.
-   */
-  needsEnd?: boolean
-  /**
-   * Called before events are yielded if the caller must not continue with other spans instead of
-   * this one: etcd's gRPC proxy would merge their watches, and a fragment may end within a
-   * revision.
-   */
-  onIndivisible?: () => void
-}
-
-export interface PastOptions {
-  /** The longest time to wait for more data from the server. */
-  deadlineMs?: number | undefined
-  signal?: AbortSignal | undefined
-}
 
 /**
  * How long the stream must be idle before a progress request or a probe is sent. etcd serves

@@ -2,8 +2,8 @@
 // expired, the proxy can stay silent when a client creates a watch, even if that client has a new
 // token and its other calls succeed. Without this check, the watch would retry forever.
 
-import type { Calls } from '../calls.js'
 import type { KvClient } from '../codecs.js'
+import type { Calls } from '../contracts/calls.js'
 import { UnsupportedError } from '../errors.js'
 import { detectGrpcProxy } from './server-bugs.js'
 

@@ -12,29 +12,9 @@ import { ResponseHeader } from '../../protocol/etcd/gen/rpc.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { splitVersion } from '../../protocol/etcd/version-numbers.js'
 import { type FieldSpan, locateField } from '../../protocol/etcd/wire.js'
-import type { CallOptions, Calls } from '../calls.js'
+import type { CallOptions, Calls } from '../contracts/calls.js'
+import type { ServerBugs } from '../contracts/watch.js'
 import { isCanceledByCaller, isTransientFailure } from '../failure-rules.js'
-
-export interface ServerBugs {
-  /** The response to a progress request can overtake earlier events (etcd#15220). */
-  readonly sendsEarlyProgress: boolean
-  /**
-   * A progress request that arrives while a watch catches up suspends all responses to progress
-   * requests until the next event (etcd#17557).
-   */
-  readonly withholdsProgress: boolean
-  /**
-   * A watch that catches up can lose changes to a compaction without an error: the deletions of the
-   * compaction revision (etcd#18089, etcd#19179), or all compacted changes if the server's queue
-   * for the stream is full (etcd#17529, which was fixed earlier, in 3.4.31 and 3.5.13).
-   */
-  readonly hidesCompaction: boolean
-  /**
-   * The endpoint is etcd's gRPC proxy, which ignores progress requests, and can lose the backlog of
-   * a watch by merging it with another one (see `merge-guard.ts`).
-   */
-  readonly isGrpcProxy?: boolean
-}
 
 /** Returns the bugs of a version. A text that is no version is assumed to have all of them. */
 export function bugsOfVersion(version: string): ServerBugs {

@@ -3,8 +3,9 @@
 // and new watches get a new stream.
 
 import { Fifo } from '../../protocol/grpc/fifo.js'
-import type { Calls } from '../calls.js'
-import { fetchServerBugs, type ServerBugs } from './server-bugs.js'
+import type { Calls } from '../contracts/calls.js'
+import type { ServerBugs } from '../contracts/watch.js'
+import { fetchServerBugs } from './server-bugs.js'
 import { SharedStream } from './shared-stream.js'
 import type { BacklogTotal } from './subscription.js'
 

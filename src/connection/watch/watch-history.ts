@@ -14,7 +14,7 @@
 //
 // The check runs before a reconnected watch delivers anything. After a restore, the watch ends as
 // it does after a compaction, so that its consumers handle both in one way: they read again.
-import { type Event, Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
+import { type Event, Event_EventType } from '../../protocol/etcd/gen/kv.js'
 import type {
   RangeRequest,
   ResponseHeader,
@@ -23,24 +23,10 @@ import type {
 } from '../../protocol/etcd/gen/rpc.js'
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { findDiscontinuity } from '../cluster-position.js'
-import { isEventMissing, type KnownEvent, type ReadRange, unlessRejected } from './event-check.js'
+import type { Baseline, KeyState, ReadRange } from '../contracts/watch.js'
+import { isEventMissing, type KnownEvent, unlessRejected } from './event-check.js'
 
 type WatchedKeys = Partial<WatchCreateRequest> & { key: Buffer }
-type KeyState = Pick<KeyValue, 'key' | 'value' | 'mod_revision'>
-
-/** What a consumer knows about the watched keys at the revision before the start of its watch. */
-export interface Baseline {
-  readonly revision: bigint
-  /** The number of keys, if it is known. */
-  readonly keyCount?: number
-  /** The most recently modified key, if it is known. */
-  readonly newestKey?: KeyState | undefined
-  /**
-   * Returns whether the consumer's own copy, with all delivered events, equals the cluster's keys
-   * at a revision.
-   */
-  readonly matchesAt?: (revision: bigint) => Promise<boolean>
-}
 
 /** Summarizes the keys of a listing, batch by batch, as the baseline of the watch that follows. */
 export class BaselineBuilder {

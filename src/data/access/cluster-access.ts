@@ -1,7 +1,7 @@
 // This module reads the users and roles of a running cluster, and applies changes to them.
 import { isAuthEnabled } from '../../connection/auth/auth-status.js'
-import type { CallOptions } from '../../connection/calls.js'
 import type { AuthClient } from '../../connection/codecs.js'
+import type { CallOptions } from '../../connection/contracts/calls.js'
 import { isPasswordRejected, unnamedErrorCode } from '../../connection/unnamed-errors.js'
 import { GeneralError } from '../../platform/operating-error.js'
 import type { Secret } from '../../platform/secret.js'

@@ -1,7 +1,7 @@
 // This module reads and compares the two prefixes of a mirror, each at a fixed revision and with
 // constant memory.
 
-import type { CallOptions } from '../../connection/calls.js'
+import type { CallOptions } from '../../connection/contracts/calls.js'
 import { readRangePages } from '../../connection/range/whole-range.js'
 import { hexId } from '../../protocol/etcd/ids.js'
 import { prefixRange, rangesOverlap } from '../../protocol/etcd/key-range.js'

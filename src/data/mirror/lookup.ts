@@ -1,7 +1,7 @@
 // This module finds the position that a command line names, and takes the settings that the
 // command line omits from it.
 
-import type { CallOptions } from '../../connection/calls.js'
+import type { CallOptions } from '../../connection/contracts/calls.js'
 import { prefixRange } from '../../protocol/etcd/key-range.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'

@@ -3,8 +3,8 @@
 // The other modules name a key by its suffix, which is the part after the prefix and therefore the
 // same in both clusters.
 
-import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connection.js'
+import type { CallOptions } from '../../connection/contracts/calls.js'
 import { OperatingError } from '../../platform/operating-error.js'
 import type { Random } from '../../platform/random.js'
 import type { Clock } from '../../platform/time/clock.js'

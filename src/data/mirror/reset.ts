@@ -2,7 +2,7 @@
 // whatever the copy contains. The caller executes the plan between `begin` and `finish`. The mirror
 // is stopped meanwhile, so no agent writes. A reset that fails leaves it stopped, unless it is
 // certain that no key was changed.
-import { GuardError } from '../../connection/guard.js'
+import { GuardError } from '../../connection/contracts/guard.js'
 import { formatCount } from '../../platform/plural.js'
 import { displayText } from '../../protocol/etcd/quote.js'
 import { KeySample } from '../keyspace/key-sample.js'

@@ -2,11 +2,9 @@
 // their member, so they are attributed correctly behind a tunnel or load balancer, and whatever the
 // order of the endpoints is.
 
-import type { Environment } from '../../connection/channel/system-authorities.js'
-import type { TlsSettings } from '../../connection/connection.js'
+import type { Environment, ForwardProxy, TlsSettings } from '../../connection/connection.js'
 import { hasNoId } from '../../connection/diagnosis/endpoint-query.js'
 import { parseEndpoints } from '../../connection/endpoints.js'
-import type { ForwardProxy } from '../../connection/proxy/proxy-url.js'
 import { isSameAddress, ownUrlsOf, withoutScheme } from '../../connection/reach-member.js'
 import { errorMessage } from '../../platform/error-message.js'
 import { GeneralError } from '../../platform/operating-error.js'

@@ -6,8 +6,8 @@
 // response of the watch may be from before that sleep, so it removes the jump from the age only
 // after the server has responded to a read that was sent since.
 
-import type { CallOptions } from '../../connection/calls.js'
 import type { Connection, Watch } from '../../connection/connection.js'
+import type { CallOptions } from '../../connection/contracts/calls.js'
 import type { Clock } from '../../platform/time/clock.js'
 import { readClocks } from '../../platform/time/clock-jumps.js'
 import { waitAtMost } from '../../platform/time/pause.js'

@@ -4,10 +4,11 @@
 // loads all keys again and serves the old copy meanwhile.
 
 import { isDeepStrictEqual } from 'node:util'
-import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connection.js'
+import type { CallOptions } from '../../connection/contracts/calls.js'
+import type { Baseline } from '../../connection/contracts/watch.js'
 import { ConnectionError, cancellationError, needsReread } from '../../connection/errors.js'
-import { type Baseline, BaselineBuilder } from '../../connection/watch/watch-history.js'
+import { BaselineBuilder } from '../../connection/watch/watch-history.js'
 import { createClusterSource } from '../../data/keyspace/sources/cluster-source.js'
 import { toCallSignal } from '../../platform/abort/call-signal.js'
 import { backoffMs } from '../../platform/time/backoff.js'

@@ -3,11 +3,12 @@
 // and the watch starts at the next revision so that nothing is missed.
 
 import type { Connection, WatchCreate } from '../../connection/connection.js'
+import { pendingConfirmation } from '../../connection/contracts/lease-signal.js'
+import type { Baseline } from '../../connection/contracts/watch.js'
 import { cancellationError, cancelReason } from '../../connection/errors.js'
-import { pendingConfirmation } from '../../connection/lease/lease-signal.js'
 import { isCausedBySlowReader, slowReaderMessage } from '../../connection/watch/slow-reader.js'
 import { type Checkpoint, parseCheckpoint } from '../../connection/watch/watch-checkpoint.js'
-import { type Baseline, BaselineBuilder } from '../../connection/watch/watch-history.js'
+import { BaselineBuilder } from '../../connection/watch/watch-history.js'
 import { createClusterSource } from '../../data/keyspace/sources/cluster-source.js'
 import { LinkedAbortController } from '../../platform/abort/linked-abort.js'
 import { systemClock } from '../../platform/time/clock.js'

@@ -1,7 +1,7 @@
 // `KeyQueue` serializes the conditional writes of one client to the same key. If n of them ran at
 // once, only one would succeed in each round, and they would need n²/2 attempts.
 import { AsyncLocalStorage } from 'node:async_hooks'
-import type { CallOptions } from '../../connection/calls.js'
+import type { CallOptions } from '../../connection/contracts/calls.js'
 import { ContextError } from '../../platform/abort/context-error.js'
 import { GeneralError } from '../../platform/operating-error.js'
 import { systemClock } from '../../platform/time/clock.js'

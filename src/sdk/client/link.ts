@@ -2,8 +2,8 @@
 // timeout, and the resources to release on close. The connection is created on the first call.
 
 import { setMaxListeners } from 'node:events'
-import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connection.js'
+import type { CallOptions } from '../../connection/contracts/calls.js'
 import { ConnectionError } from '../../connection/errors.js'
 import { SeenRevision } from '../../connection/seen-revision.js'
 import { toCallSignal } from '../../platform/abort/call-signal.js'

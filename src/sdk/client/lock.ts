@@ -12,8 +12,8 @@ import {
   type QueueEntry,
   queuePrefix,
 } from '../../connection/concurrency/lease-queue.js'
+import { pendingConfirmation } from '../../connection/contracts/lease-signal.js'
 import { ConnectionError } from '../../connection/errors.js'
-import { pendingConfirmation } from '../../connection/lease/lease-signal.js'
 import { toCallSignal } from '../../platform/abort/call-signal.js'
 import { ContextError } from '../../platform/abort/context-error.js'
 import { LinkedAbortController } from '../../platform/abort/linked-abort.js'

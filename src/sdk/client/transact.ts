@@ -4,8 +4,8 @@
 // has changed. Otherwise the response to the commit carries the current values of those keys, and
 // the function runs again with them, after the client's other writes that contend for the same key.
 
-import type { CallOptions } from '../../connection/calls.js'
 import type { Connection } from '../../connection/connection.js'
+import type { CallOptions } from '../../connection/contracts/calls.js'
 import { ifLease, ifModRevision } from '../../protocol/etcd/comparisons.js'
 import type { RangeResponse, TxnResponse } from '../../protocol/etcd/gen/rpc.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'

@@ -1,9 +1,9 @@
 // This module implements the client's `put()`, `update()` and deletions.
 
-import type { CallOptions } from '../../connection/calls.js'
 import { type CompareAndSwapParams, compareAndSwap } from '../../connection/compare-and-swap.js'
 import { revokeLease } from '../../connection/concurrency/session.js'
 import type { Connection } from '../../connection/connection.js'
+import type { CallOptions } from '../../connection/contracts/calls.js'
 import { putConditions } from '../../protocol/etcd/comparisons.js'
 import type { DeepPartial, PutRequest } from '../../protocol/etcd/gen/rpc.js'
 import type { KeyRange } from '../../protocol/etcd/key-range.js'

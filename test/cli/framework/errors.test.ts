@@ -7,8 +7,8 @@ import {
   UsageError,
 } from '../../../src/cli/framework/errors.js'
 import { UnsupportedFormatError } from '../../../src/cli/output/result.js'
+import { GuardError } from '../../../src/connection/contracts/guard.js'
 import { ConnectionError } from '../../../src/connection/errors.js'
-import { GuardError } from '../../../src/connection/guard.js'
 import { MirrorError, ResetRequiredError } from '../../../src/data/mirror/mirror.js'
 import { ContextError } from '../../../src/platform/abort/context-error.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'

@@ -1,7 +1,7 @@
 // Tests that the readers of pages complete on a narrow link, and fail promptly on a frozen member.
 // The link is simulated on a manual clock, with the data that an abandoned response leaves in it.
 import { expect, test } from 'vitest'
-import type { CallOptions } from '../../../src/connection/calls.js'
+import type { CallOptions } from '../../../src/connection/contracts/calls.js'
 import { PagePacer } from '../../../src/connection/range/page-pacer.js'
 import { readRangePages, readWholeRange } from '../../../src/connection/range/whole-range.js'
 import { ClusterKeyLookup } from '../../../src/data/keyspace/sources/key-lookup.js'

@@ -1,10 +1,11 @@
 // Tests that `pastEvents` returns every event between two revisions exactly once, even if the
 // server does not signal the end or the connection breaks in the middle of a revision.
 import { expect, test, vi } from 'vitest'
-import type { CallStream, Calls } from '../../../src/connection/calls.js'
 import type { Connection } from '../../../src/connection/connect.js'
+import type { CallStream, Calls } from '../../../src/connection/contracts/calls.js'
+import type { PastSpan } from '../../../src/connection/contracts/watch.js'
 import { CompactedError } from '../../../src/connection/errors.js'
-import { type PastSpan, pastEvents } from '../../../src/connection/watch/past-events.js'
+import { pastEvents } from '../../../src/connection/watch/past-events.js'
 import { type Clock, systemClock } from '../../../src/platform/time/clock.js'
 import {
   type DeepPartial,

@@ -1,8 +1,8 @@
 // This module serves the calls of a backup agent from a `ModelCluster`, with the delays and the
 // transient errors of a real cluster.
 
+import type { ChangeStream } from '../../../src/connection/contracts/watch.js'
 import { CompactedError } from '../../../src/connection/errors.js'
-import type { ChangeStream } from '../../../src/connection/watch/change-stream.js'
 import type { BackupConnection } from '../../../src/data/backup/cluster/cluster-queries.js'
 import { User } from '../../../src/protocol/etcd/gen/auth.js'
 import { KeyValue } from '../../../src/protocol/etcd/gen/kv.js'

@@ -2,8 +2,8 @@
 // or lost, a request can arrive long after its sender has given up, and the process can be killed
 // at any request.
 
-import type { CallOptions } from '../../../src/connection/calls.js'
 import type { WatchCreate, WatchOptions } from '../../../src/connection/connection.js'
+import type { CallOptions } from '../../../src/connection/contracts/calls.js'
 import type { MirrorConnection } from '../../../src/data/mirror/mirror.js'
 import { ContextError } from '../../../src/platform/abort/context-error.js'
 import {

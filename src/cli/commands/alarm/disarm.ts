@@ -1,7 +1,7 @@
 // This module disarms alarms. etcd has only a request for one alarm of one member.
 
-import type { CallOptions } from '../../../connection/calls.js'
 import type { Connection } from '../../../connection/connect.js'
+import type { CallOptions } from '../../../connection/contracts/calls.js'
 import type { AlarmMember } from '../../../protocol/etcd/gen/rpc.js'
 import { AlarmRequest_AlarmAction as Action } from '../../../protocol/etcd/gen/rpc_maintenance.js'
 

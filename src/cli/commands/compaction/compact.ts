@@ -1,7 +1,7 @@
 // This module compacts the history, for `compaction` and `defrag --compact`.
 
-import type { CallOptions } from '../../../connection/calls.js'
 import type { Connection } from '../../../connection/connect.js'
+import type { CallOptions } from '../../../connection/contracts/calls.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { requireSingleCluster } from '../../framework/cluster/single-cluster.js'
 import { argToBytes, type CommandContext, CommandError } from '../../framework/command.js'

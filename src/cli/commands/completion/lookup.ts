@@ -1,8 +1,8 @@
 // This module looks up contexts, keys and members for shell completion. It uses the cluster that
 // the flags typed so far select, and never prompts for a password or runs a password command.
 
-import type { CallOptions } from '../../../connection/calls.js'
 import { type Connection, type ConnectOptions, connect } from '../../../connection/connect.js'
+import type { CallOptions } from '../../../connection/contracts/calls.js'
 import {
   type FindSubdirectory,
   ListingPlanner,

@@ -1,6 +1,6 @@
 // This module has the time limits of `defrag`.
 
-import type { CallOptions } from '../../../connection/calls.js'
+import type { CallOptions } from '../../../connection/contracts/calls.js'
 import { shortTimeoutMs } from '../../framework/cluster/connect-options.js'
 import type { MemberTimeout } from '../../framework/cluster/member-timeout.js'
 import type { CommandContext } from '../../framework/command.js'

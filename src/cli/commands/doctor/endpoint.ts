@@ -2,6 +2,7 @@
 // version. It connects as any other command does, so it sees the same failures. The lower layers
 // (DNS, TCP, TLS) are probed separately for details.
 import { isIP } from 'node:net'
+import type { ForwardProxy } from '../../../connection/connection.js'
 import { diagnoseError, refineObservation } from '../../../connection/diagnosis/diagnose-failure.js'
 import {
   type DiagnosisStep,
@@ -16,7 +17,6 @@ import {
   type StatusResult,
 } from '../../../connection/diagnosis/endpoint-query.js'
 import type { PortInfo } from '../../../connection/diagnosis/http-probe.js'
-import type { ForwardProxy } from '../../../connection/proxy/proxy-url.js'
 import { routeThrough } from '../../../connection/proxy/tunnel.js'
 import { isTimeout } from '../../../platform/abort/context-error.js'
 import { transportFromFlags, userNameOf } from '../../framework/cluster/connect-options.js'

@@ -1,7 +1,7 @@
 // This module reads the range of `get` from a server or another source, as encoded RangeResponses.
 
-import type { CallOptions } from '../../../connection/calls.js'
 import type { Connection } from '../../../connection/connect.js'
+import type { CallOptions } from '../../../connection/contracts/calls.js'
 import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import {
   type DeepPartial,

@@ -1,7 +1,7 @@
 // This module prints `lease list`. The list has only IDs, so any other column costs a request for
 // each lease.
 
-import type { CallOptions } from '../../../connection/calls.js'
+import type { CallOptions } from '../../../connection/contracts/calls.js'
 import { fetchEach } from '../../../connection/fetch-each.js'
 import type { LeaseLeasesResponse } from '../../../protocol/etcd/gen/rpc.js'
 import type { CommandContext } from '../../framework/command.js'

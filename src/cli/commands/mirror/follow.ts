@@ -3,8 +3,8 @@
 
 import { hostname } from 'node:os'
 import { waitForLogin } from '../../../connection/auth/login.js'
+import { GuardError } from '../../../connection/contracts/guard.js'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
-import { GuardError } from '../../../connection/guard.js'
 import {
   maxTimeoutMs,
   retryBackoff,

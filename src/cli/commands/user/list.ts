@@ -1,6 +1,6 @@
 // `user list` prints the users. The list has only names, so the roles cost a request for each user.
 
-import type { CallOptions } from '../../../connection/calls.js'
+import type { CallOptions } from '../../../connection/contracts/calls.js'
 import { fetchEach } from '../../../connection/fetch-each.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import type { CommandContext } from '../../framework/command.js'

@@ -1,13 +1,13 @@
 // `watch --state` records the last event that it has handled, and confirms that the cluster still
 // has it in the next run and after a reconnect. A cluster's counters do not show every restore.
 import { createHash } from 'node:crypto'
-import type { CallOptions } from '../../../connection/calls.js'
 import type { Connection } from '../../../connection/connection.js'
+import type { CallOptions } from '../../../connection/contracts/calls.js'
+import type { ReadRange } from '../../../connection/contracts/watch.js'
 import { isKineHeader } from '../../../connection/kine/known-server.js'
 import {
   isEventMissing,
   type KnownEvent,
-  type ReadRange,
   unlessRejected,
 } from '../../../connection/watch/event-check.js'
 import { type Event, Event_EventType } from '../../../protocol/etcd/gen/kv.js'

@@ -3,8 +3,8 @@
 // state file may have, so an edit of the state file voids it.
 import { findDiscontinuity, type KnownPosition } from '../../../connection/cluster-position.js'
 import type { Connection, WatchCreate } from '../../../connection/connect.js'
+import type { ReadRange } from '../../../connection/contracts/watch.js'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
-import type { ReadRange } from '../../../connection/watch/event-check.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import { toRevisionNumber } from '../../../protocol/etcd/revision-number.js'
 import { type EventRecord, isEventRecord, isRecordMissing } from './last-event.js'

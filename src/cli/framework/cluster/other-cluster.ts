@@ -7,7 +7,7 @@
 import { spawn } from 'node:child_process'
 import type { Passwords, User } from '../../../connection/auth/login.js'
 import type { ConnectOptions } from '../../../connection/connect.js'
-import type { GuardRules } from '../../../connection/guard.js'
+import type { GuardRules } from '../../../connection/contracts/guard.js'
 import { convertMarkedText, findPasswordWarning } from '../../../data/documents/file-text.js'
 import { noSecret, Secret } from '../../../platform/secret.js'
 import type { CommandContext, Environment, SecondCluster } from '../command.js'

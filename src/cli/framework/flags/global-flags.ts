@@ -6,7 +6,7 @@
 // `-`. The variables of --context and --strict begin with TSCTL_ instead. In `globalFlags`, the
 // flags from --table-style onward do not exist in etcdctl.
 
-import type { GuardRules } from '../../../connection/guard.js'
+import type { GuardRules } from '../../../connection/contracts/guard.js'
 import {
   noProxy,
   ProxyUrl,

@@ -2,8 +2,8 @@
 // and only `openDestination` creates one. A context's guards are enforced later, for each plan and
 // each request, because a read-only context may still preview a plan.
 
-import type { CallOptions } from '../../../connection/calls.js'
 import type { Connection } from '../../../connection/connect.js'
+import type { CallOptions } from '../../../connection/contracts/calls.js'
 import { formatMoment, type SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { isBucketPath } from '../../../platform/files/url-scheme.js'
 import { clusterName } from '../cluster/cluster-context.js'

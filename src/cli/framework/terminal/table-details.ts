@@ -1,6 +1,6 @@
 // This module decides when a table shows more than scripts get, and fetches those details.
 
-import type { CallOptions } from '../../../connection/calls.js'
+import type { CallOptions } from '../../../connection/contracts/calls.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import type { CommandContext } from '../command.js'
 

@@ -2,7 +2,7 @@
 // reconnects, so all of its changes come from the server process that accepted the watch, and
 // belong to one history.
 
-import type { ChangeStream } from '../../../connection/watch/change-stream.js'
+import type { ChangeStream } from '../../../connection/contracts/watch.js'
 import { LinkedAbortController } from '../../../platform/abort/linked-abort.js'
 import { GeneralError } from '../../../platform/operating-error.js'
 import type { Clock } from '../../../platform/time/clock.js'

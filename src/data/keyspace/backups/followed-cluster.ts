@@ -10,7 +10,7 @@
 // changes of that revision. If they disagree, the cluster has a different history (for example, it
 // was restored), and the result is discarded.
 
-import type { PastSpan } from '../../../connection/watch/past-events.js'
+import type { PastSpan } from '../../../connection/contracts/watch.js'
 import type { Clock } from '../../../platform/time/clock.js'
 import { openEnd } from '../../../protocol/etcd/key-order.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'

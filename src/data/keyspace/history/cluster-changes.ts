@@ -3,8 +3,8 @@
 // revision that remains. The keys are then read at that revision and reported as puts, and the
 // watch starts again after it.
 
+import type { PastSpan } from '../../../connection/contracts/watch.js'
 import { CompactedError } from '../../../connection/errors.js'
-import type { PastSpan } from '../../../connection/watch/past-events.js'
 import type { Clock } from '../../../platform/time/clock.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { Change, KeyValueView } from '../../../protocol/etcd/key-value-view.js'

@@ -7,8 +7,8 @@
 //     one watch        ▒▒▒▒ ─── scan ─── ▒▒▒▒ ─── scan ─── ▒▒▒▒ ─── …
 //     many watches     ▒▒▒▒ ─── scan ─── ▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒
 
+import type { PastSpan } from '../../../connection/contracts/watch.js'
 import { revisionsPerBatch } from '../../../connection/watch/merge-guard.js'
-import type { PastSpan } from '../../../connection/watch/past-events.js'
 import type { Clock } from '../../../platform/time/clock.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
 

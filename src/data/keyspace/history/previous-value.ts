@@ -1,6 +1,7 @@
 // This module finds the previous value of a key, and how to select that key without its children.
-import type { CallOptions } from '../../../connection/calls.js'
+
 import type { Connection } from '../../../connection/connection.js'
+import type { CallOptions } from '../../../connection/contracts/calls.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
 import { directoryRanges } from '../key-directory.js'
 import type { Source } from '../sources/source.js'

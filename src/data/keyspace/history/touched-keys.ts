@@ -3,8 +3,8 @@
 // For example, if a watch from revision 91 to 93 reports a put of `c` and a deletion of `x`, only
 // those two keys are read at revisions 90 and 93, even if the store has 400,000 keys.
 
+import type { PastSpan } from '../../../connection/contracts/watch.js'
 import { CompactedError } from '../../../connection/errors.js'
-import type { PastSpan } from '../../../connection/watch/past-events.js'
 import { ContextError } from '../../../platform/abort/context-error.js'
 import { openEnd } from '../../../protocol/etcd/key-order.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'

@@ -9,8 +9,8 @@
 // earlier attempt was committed. A key that another client gave the planned value and lease
 // counts as written. The write and the deletion of a moved key are always in the same transaction.
 
-import type { CallOptions } from '../../../connection/calls.js'
 import type { Connection } from '../../../connection/connection.js'
+import type { CallOptions } from '../../../connection/contracts/calls.js'
 import { isOutcomeUnknown } from '../../../connection/errors.js'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
 import { ifModRevision } from '../../../protocol/etcd/comparisons.js'

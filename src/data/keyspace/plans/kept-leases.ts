@@ -1,8 +1,8 @@
 // This module implements the lease rule 'keep', which puts keys back on the leases that they had.
 // A lease ID has a meaning only in the cluster that granted it, and only until the lease ends.
 
-import type { CallOptions } from '../../../connection/calls.js'
 import type { Connection } from '../../../connection/connection.js'
+import type { CallOptions } from '../../../connection/contracts/calls.js'
 import { fetchTtls, type LeaseTtls } from '../export/lease-ttls.js'
 import { reachSameCluster } from '../sources/cluster-identity.js'
 import { type Source, SourceError } from '../sources/source.js'

@@ -1,7 +1,8 @@
 // This module counts the changes of a plan, and finds the reasons to refuse it before any write.
-import type { CallOptions } from '../../../connection/calls.js'
+
 import type { Connection } from '../../../connection/connection.js'
-import type { Guard, GuardError } from '../../../connection/guard.js'
+import type { CallOptions } from '../../../connection/contracts/calls.js'
+import type { Guard, GuardError } from '../../../connection/contracts/guard.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import { displayText, quoteGoString } from '../../../protocol/etcd/quote.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'

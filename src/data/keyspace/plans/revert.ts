@@ -1,7 +1,8 @@
 // This module reads what some revisions of a cluster have changed, in order to revert them.
-import type { CallOptions } from '../../../connection/calls.js'
+
 import type { Connection } from '../../../connection/connection.js'
-import type { PastSpan } from '../../../connection/watch/past-events.js'
+import type { CallOptions } from '../../../connection/contracts/calls.js'
+import type { PastSpan } from '../../../connection/contracts/watch.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import { type RevisionSpan, restrictToKeys } from '../history/touched-keys.js'
 import type { ComparableSource, Source } from '../sources/source.js'

@@ -3,8 +3,8 @@
 // started with the same peer URLs have the same ID. Two connections count as one cluster unless
 // their responses are impossible within one.
 
-import type { CallOptions } from '../../../connection/calls.js'
 import type { Connection } from '../../../connection/connection.js'
+import type { CallOptions } from '../../../connection/contracts/calls.js'
 import { prefixRange } from '../../../protocol/etcd/key-range.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 

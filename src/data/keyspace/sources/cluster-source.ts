@@ -2,12 +2,12 @@
 // that has not been compacted. The current revision is taken from the first response and pinned for
 // all later requests, so that they see one consistent state.
 
-import type { CallOptions } from '../../../connection/calls.js'
 import type { Connection } from '../../../connection/connection.js'
+import type { CallOptions } from '../../../connection/contracts/calls.js'
+import type { PastSpan } from '../../../connection/contracts/watch.js'
 import { CompactedError } from '../../../connection/errors.js'
 import { PagePacer } from '../../../connection/range/page-pacer.js'
 import { readRangePages, readWholeRange } from '../../../connection/range/whole-range.js'
-import type { PastSpan } from '../../../connection/watch/past-events.js'
 import type { Clock } from '../../../platform/time/clock.js'
 import type { DeepPartial, RangeRequest } from '../../../protocol/etcd/gen/rpc.js'
 import { openEnd, prefixEnd } from '../../../protocol/etcd/key-order.js'

@@ -8,7 +8,7 @@
 //     a b c d e f                          one range from a to f
 //     a · · · · · · · b · · · c            three single-key ranges
 
-import type { CallOptions } from '../../../connection/calls.js'
+import type { CallOptions } from '../../../connection/contracts/calls.js'
 import type { PagePacer } from '../../../connection/range/page-pacer.js'
 import type { DeepPartial, RangeRequest } from '../../../protocol/etcd/gen/rpc.js'
 import { keyAfter, openEnd } from '../../../protocol/etcd/key-order.js'

@@ -1,8 +1,8 @@
 // This module opens the `Source` of a cluster or a path. The code for each kind of source is loaded
 // lazily.
 
-import type { CallOptions } from '../../../connection/calls.js'
 import type { Connection } from '../../../connection/connection.js'
+import type { CallOptions } from '../../../connection/contracts/calls.js'
 import type { Files } from '../../../platform/files/files.js'
 import type { Clock } from '../../../platform/time/clock.js'
 import type { StoreDeps } from '../../backup/store/open-store.js'

@@ -1,7 +1,8 @@
 // This module finds keys that a user with limited permissions may read. etcd checks permissions
 // before revisions, so even a read that only tests a revision has to name such a key.
-import type { CallOptions } from '../../../connection/calls.js'
+
 import type { Connection } from '../../../connection/connection.js'
+import type { CallOptions } from '../../../connection/contracts/calls.js'
 import type { Permission } from '../../../protocol/etcd/gen/auth.js'
 import { openEnd } from '../../../protocol/etcd/key-order.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'

@@ -3,9 +3,9 @@
 // from interrupting each other: the safety of the copy does not depend on it, or on any clock.
 
 import { awaitingPasswordMessage, isAwaitingPassword } from '../../../connection/auth/login.js'
+import { GuardError } from '../../../connection/contracts/guard.js'
 import { UnsupportedError } from '../../../connection/errors.js'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
-import { GuardError } from '../../../connection/guard.js'
 import { ContextError } from '../../../platform/abort/context-error.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { backoffMs } from '../../../platform/time/backoff.js'

@@ -1,7 +1,7 @@
 // Tests the order of the steps of `defrag --compact --disarm`, and when it leaves the alarm active.
 
 import { describe, expect, test } from 'vitest'
-import type { CallOptions } from '../../../../src/connection/calls.js'
+import type { CallOptions } from '../../../../src/connection/contracts/calls.js'
 import { ConnectionError } from '../../../../src/connection/errors.js'
 import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
 import {

@@ -2,7 +2,7 @@
 import { stripVTControlCharacters } from 'node:util'
 import { expect, test } from 'vitest'
 import { reportOutages } from '../../../../src/cli/framework/hints/waiting-notice.js'
-import type { RecoveredFailure } from '../../../../src/connection/calls.js'
+import type { RecoveredFailure } from '../../../../src/connection/contracts/calls.js'
 import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
 import {
   LeaseGrantResponse,

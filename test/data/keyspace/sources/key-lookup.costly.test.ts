@@ -2,7 +2,7 @@
 // responses of limited size.
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { CallOptions } from '../../../../src/connection/calls.js'
+import type { CallOptions } from '../../../../src/connection/contracts/calls.js'
 import { PagePacer } from '../../../../src/connection/range/page-pacer.js'
 import {
   ClusterKeyLookup,

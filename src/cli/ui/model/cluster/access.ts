@@ -1,8 +1,8 @@
 // This module loads what the UIs' access view shows about a cluster: its users, its roles with
 // their permissions, and its leases with their keys.
 
-import type { CallOptions } from '../../../../connection/calls.js'
 import type { Connection } from '../../../../connection/connect.js'
+import type { CallOptions } from '../../../../connection/contracts/calls.js'
 import { effectiveRoles } from '../../../../data/access/access-state.js'
 import { errorMessage } from '../../../../platform/error-message.js'
 import { type Permission, Permission_Type } from '../../../../protocol/etcd/gen/auth.js'

@@ -5,7 +5,7 @@
 // changed since the plan was made, so concurrent changes are never overwritten.
 
 import assert from 'node:assert'
-import type { GuardError } from '../../../../connection/guard.js'
+import type { GuardError } from '../../../../connection/contracts/guard.js'
 import { directoryRanges, type KeyDirectory } from '../../../../data/keyspace/key-directory.js'
 import { applyChanges, findDeniedKey } from '../../../../data/keyspace/plans/apply.js'
 import {

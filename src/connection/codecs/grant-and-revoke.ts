@@ -3,8 +3,8 @@
 // the error of the next one then shows that it was.
 import type * as rpc from '../../protocol/etcd/gen/rpc_lease.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
-import type { ExecuteDeps, ExecuteOptions } from '../codecs/method-codec.js'
 import { withUnknownOutcome } from '../errors.js'
+import type { ExecuteDeps, ExecuteOptions } from './method-codec.js'
 
 export async function grantLease(
   request: rpc.LeaseGrantRequest,
