@@ -16,6 +16,12 @@ import type { Call } from './kine/identify-server.js'
 import { type KnownServer, observe } from './kine/known-server.js'
 
 const load = () => import('./kine/identify-server.js')
+const identifyBeforeTxn = async (server: KnownServer, call: Call) =>
+  (await load()).identifyBeforeTxn(server, call)
+const identifyIfMisread = async (server: KnownServer, call: Call) =>
+  (await load()).identifyIfMisread(server, call)
+const identifyIfLacking = async (server: KnownServer, call: Call) =>
+  (await load()).identifyIfLacking(server, call)
 
 /** `server` is undefined if no endpoint is a valid address, so that every request will fail. */
 export function createAbilities(server: KnownServer | undefined, calls: Calls): Abilities {
@@ -49,15 +55,15 @@ async function adaptUnary(server: KnownServer, call: Call): Promise<Buffer> {
   const send = (path: string, request: Uint8Array) =>
     server.channel.unary(path, request, call.options)
   // A write cannot be corrected after its response has shown that the server is kine.
-  if (call.path.endsWith('/Txn')) await (await load()).identifyBeforeTxn(server, call)
+  if (call.path.endsWith('/Txn')) await identifyBeforeTxn(server, call)
   let { kine } = server
   if (kine === undefined) {
     try {
       const response = await send(call.path, call.request)
-      if (!observe(server, response)) kine = await (await load()).identifyIfMisread(server, call)
+      if (!observe(server, response)) kine = await identifyIfMisread(server, call)
       if (kine === undefined) return response
     } catch (error) {
-      if (isUnnamedRejection(error)) kine = await (await load()).identifyIfLacking(server, call)
+      if (isUnnamedRejection(error)) kine = await identifyIfLacking(server, call)
       if (kine === undefined) throw error
     }
   }
@@ -82,13 +88,12 @@ function adaptStream(
   }
   async function next(messages: AsyncIterator<Buffer>): Promise<IteratorResult<Buffer>> {
     const result = await messages.next().catch(async (error: unknown) => {
-      const kine =
-        isUnnamedRejection(error) && (await (await load()).identifyIfLacking(server, last))
+      const kine = isUnnamedRejection(error) && (await identifyIfLacking(server, last))
       throw failure ?? (kine ? kine.explain(last.path, last.request, error) : error)
     })
     for (const sent of result.done || observe(server, result.value) ? [] : unadapted.splice(0)) {
       // Every reader of a stream opens a new one after this status.
-      if (await (await load()).identifyIfMisread(server, sent))
+      if (await identifyIfMisread(server, sent))
         fail(new RpcError(Status.unavailable, 'the request must be adapted to kine'))
     }
     if (failure !== undefined) throw failure

@@ -173,15 +173,19 @@ function createConnection(
       return (await import('./watch/change-stream.js')).openChangeStream(calls, options)
     },
     async *keepAlive(leaseId, { once, ...options } = {}) {
-      const { LeaseKeeper, renewLeaseOnce } = await import('./lease/lease-keep-alive.js')
+      if (once) {
+        const { renewLeaseOnce } = await import('./lease/renew-once.js')
+        yield await renewLeaseOnce(calls, leaseId, options)
+        return
+      }
+      const { LeaseKeeper } = await import('./lease/lease-keep-alive.js')
       keeper ??= new LeaseKeeper({
         calls,
         dialTimeoutMs,
         getStreamLimit,
         getConnectError: () => channel?.lastConnectError,
       })
-      if (once) yield await renewLeaseOnce(calls, leaseId, options)
-      else yield* keeper.keepAlive(leaseId, options)
+      yield* keeper.keepAlive(leaseId, options)
     },
     async *snapshot(options) {
       const { streamSnapshot } = await import('./server-stream.js')

@@ -1,9 +1,20 @@
-// This module retries a call for as long as the rules in `failure-rules.ts` allow, or its auth
-// token was rejected and can be renewed. Writes send the `hasleader` header, so that a member
-// without a leader rejects them before appending anything to its log. They wait for a leader until
-// their deadline.
+// This module retries a call. `decideRetry()` chooses the step after a failed attempt, and
+// `withRetry()` carries it out, until the deadline passes or a signal is aborted.
 //
-// The number of attempts and the delay between them are those of etcd's Go client.
+//   the attempt                                the call is sent again   limit
+//   was rejected for lack of a leader          yes, elsewhere           only the deadline
+//   had a token that can be renewed            yes                      `maxAttempts`
+//   failed for now, and had no effect          yes                      `maxAttempts`
+//   failed for now, and may have been applied  only if `isRepeatable`   `maxAttempts`
+//   failed for good                            no
+//
+// An ordinary write is not repeatable. It is therefore sent twice only if the first attempt
+// certainly had no effect, and never after a timeout or a connection that broke during the call.
+// Writes send the `hasleader` header, so that a member without a leader rejects them before it
+// appends anything to its log. `failure-rules.ts` says which error belongs to which row.
+//
+// The number of attempts and the delay between them are those of etcd's Go client. A call that
+// `isLongLived` has no limit on its attempts.
 
 import { ContextError, isTimeout } from '../platform/abort/context-error.js'
 import { LinkedAbortController } from '../platform/abort/linked-abort.js'
@@ -15,7 +26,12 @@ import { quorumSize } from '../protocol/etcd/quorum-size.js'
 import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 import { RpcError } from '../protocol/grpc/status.js'
 import { isDeadlineExceeded } from './errors.js'
-import { chooseRecovery, classifyFailure } from './failure-rules.js'
+import {
+  chooseRecovery,
+  classifyFailure,
+  type Recovery,
+  type RequestTraits,
+} from './failure-rules.js'
 
 /**
  * The maximum number of attempts, including the first but not those that were rejected for lack of
@@ -68,70 +84,115 @@ export async function withRetry<T>(
   deps: RetryDeps,
   options: RetryOptions,
 ): Promise<T> {
-  const { clock, random, endpointCount } = deps
-  const { deadline, isRepeatable, needsLeader, isLongLived, signals = [] } = options
-  const isPastDeadline = () => deadline !== undefined && clock.now() >= deadline
-  // With several endpoints, try a majority of them without a delay, because another one may respond
-  // immediately.
-  const attemptsPerDelay = quorumSize(endpointCount)
-  const traits = { isRepeatable, needsLeader, isLongLived, endpointCount }
-  let leaderlessCount = 0
-  let previousError: unknown
-  for (let attempt = 1; ; ) {
+  const { deadline, signals = [] } = options
+  const isPastDeadline = () => deadline !== undefined && deps.clock.now() >= deadline
+  let state = firstAttempt
+  for (;;) {
     try {
       return await call()
     } catch (error) {
       if (signals.some((signal) => signal?.aborted)) throw error
-      const isUnexplainedTimeout = hasTimedOut(error) && error.cause === undefined
-      let waitMs = 0
-      if (isLeaderless(error) && (needsLeader || error.unprocessed)) {
-        deps.switchAddress(error)
-        waitMs = backoffMs({ minMs: retryDelayMs, maxMs: maxLeaderBackoffMs }, ++leaderlessCount)
-      } else {
-        if (!options.isTokenRenewable?.(error)) {
-          // Any other error is not the outcome of an attempt, but for example a passed deadline.
-          if (!(error instanceof RpcError)) {
-            const isExplained = !isUnexplainedTimeout || previousError === undefined
-            throw isExplained
-              ? error
-              : new ContextError('deadlineExceeded', { cause: previousError })
-          }
-          const recovery = chooseRecovery(error, traits)
-          if (recovery === 'giveUp') throw error
-          if (recovery === 'switch') deps.switchAddress(error)
-        }
-        if (attempt >= maxAttempts) {
-          if (!isLongLived) throw error
-          waitMs = maxLeaderBackoffMs
-        } else if (attempt++ % attemptsPerDelay === 0) waitMs = retryDelayMs
-      }
-      if (waitMs > 0 && !isPastDeadline()) {
-        const stop = new LinkedAbortController(...signals)
-        await pause(deps, withJitter(waitMs, random), { deadline, signal: stop.signal })
-        stop.abort()
-      }
-      if (isPastDeadline()) throw deadlineError(error, previousError)
-      // The server can end the last attempt just before the deadline has passed here.
-      if (!isUnexplainedTimeout || previousError === undefined) previousError = error
+      const failure = { error, isTokenRenewable: options.isTokenRenewable?.(error) === true }
+      const step = decideRetry(state, failure, { ...options, endpointCount: deps.endpointCount })
+      if (step.endpoint === 'other') deps.switchAddress(error)
+      if (step.action === 'giveUp') throw step.error
+      if (step.delayMs > 0 && !isPastDeadline()) await waitToRetry(step.delayMs, deps, options)
+      if (isPastDeadline()) throw deadlineError(error, state)
+      state = step.state
     }
   }
 }
 
-const hasTimedOut = (error: unknown): error is Error =>
-  error instanceof RpcError ? isDeadlineExceeded(error) : isTimeout(error)
+async function waitToRetry(
+  delayMs: number,
+  deps: RetryDeps,
+  { deadline, signals = [] }: RetryOptions,
+): Promise<void> {
+  const stop = new LinkedAbortController(...signals)
+  await pause(deps, withJitter(delayMs, deps.random), { deadline, signal: stop.signal })
+  stop.abort()
+}
+
+export interface RetryState {
+  /** The number of the current attempt, counted as for `maxAttempts`. */
+  readonly attempt: number
+  /** The number of attempts that were rejected for lack of a leader. */
+  readonly leaderlessCount: number
+  /** The earlier failure that explains a timeout which has no cause of its own. */
+  readonly previousError: unknown
+}
+
+export const firstAttempt: RetryState = { attempt: 1, leaderlessCount: 0, previousError: undefined }
+
+interface FailedAttempt {
+  readonly error: unknown
+  readonly isTokenRenewable: boolean
+}
+
+/** `endpoint` says where the next attempt goes, and also the connection's later calls. */
+type RetryStep = { readonly endpoint: 'same' | 'other' } & (
+  | { readonly action: 'giveUp'; readonly error: unknown }
+  | { readonly action: 'retry'; readonly delayMs: number; readonly state: RetryState }
+)
+
+export function decideRetry(
+  state: RetryState,
+  failure: FailedAttempt,
+  request: RequestTraits,
+): RetryStep {
+  const { error } = failure
+  const recovery = recoveryOf(failure, request)
+  const endpoint = recovery === 'switch' || recovery === 'waitForLeader' ? 'other' : 'same'
+  // A bare timeout does not replace a more informative failure. The server can report one just
+  // before the deadline has passed here.
+  const previousError = isBareTimeout(error) ? (state.previousError ?? error) : error
+  const retry = (delayMs: number, counts?: Partial<RetryState>): RetryStep => {
+    return { action: 'retry', endpoint, delayMs, state: { ...state, ...counts, previousError } }
+  }
+
+  if (recovery === 'giveUp') {
+    const finalError = error instanceof RpcError ? error : explainTimeout(error, state)
+    return { action: 'giveUp', endpoint, error: finalError }
+  }
+  if (recovery === 'waitForLeader') {
+    const leaderlessCount = state.leaderlessCount + 1
+    const backoff = { minMs: retryDelayMs, maxMs: maxLeaderBackoffMs }
+    return retry(backoffMs(backoff, leaderlessCount), { leaderlessCount })
+  }
+  if (state.attempt >= maxAttempts)
+    return request.isLongLived ? retry(maxLeaderBackoffMs) : { action: 'giveUp', endpoint, error }
+  // A majority of the endpoints is tried without a delay, because another one may respond at once.
+  const hasTriedMajority = state.attempt % quorumSize(request.endpointCount) === 0
+  return retry(hasTriedMajority ? retryDelayMs : 0, { attempt: state.attempt + 1 })
+}
+
+function recoveryOf(
+  { error, isTokenRenewable }: FailedAttempt,
+  request: RequestTraits,
+): Recovery | 'waitForLeader' {
+  if (isLeaderless(error) && (request.needsLeader || error.unprocessed)) return 'waitForLeader'
+  if (isTokenRenewable) return 'retry'
+  // Any other error is not the outcome of an attempt, but for example a passed deadline.
+  return error instanceof RpcError ? chooseRecovery(error, request) : 'giveUp'
+}
 
 const isLeaderless = (error: unknown): error is RpcError =>
   error instanceof RpcError && classifyFailure(error) === 'noLeader'
 
-/**
- * Returns the error for a call whose deadline passed before it could be retried. Its cause is the
- * most informative failure.
- */
-function deadlineError(error: unknown, previousError: unknown): unknown {
-  if (error instanceof RpcError && isDeadlineExceeded(error)) {
-    const isExplained = error.cause !== undefined || previousError === undefined
-    return isExplained ? error : new ContextError('deadlineExceeded', { cause: previousError })
-  }
+const hasTimedOut = (error: unknown): error is Error =>
+  error instanceof RpcError ? isDeadlineExceeded(error) : isTimeout(error)
+
+const isBareTimeout = (error: unknown): boolean => hasTimedOut(error) && error.cause === undefined
+
+/** Gives a timeout that has no cause the earlier failure as its cause. */
+const explainTimeout = (error: unknown, { previousError }: RetryState): unknown =>
+  isBareTimeout(error) && previousError !== undefined
+    ? new ContextError('deadlineExceeded', { cause: previousError })
+    : error
+
+/** Returns the error for a call whose deadline has passed before `error` could be retried. */
+function deadlineError(error: unknown, state: RetryState): unknown {
+  if (hasTimedOut(error)) return explainTimeout(error, state)
   const cause = isLeaderless(error) ? new EtcdError('noLeader', { cause: error }) : error
   return new ContextError('deadlineExceeded', { cause })
 }

@@ -1,7 +1,7 @@
 // Tests which failed calls are retried, how often, and after what delay.
 
 import { expect, test } from 'vitest'
-import { withRetry } from '../../src/connection/retry.js'
+import { decideRetry, firstAttempt, withRetry } from '../../src/connection/retry.js'
 import { ContextError } from '../../src/platform/abort/context-error.js'
 import type { Random } from '../../src/platform/random.js'
 import { withJitter } from '../../src/platform/time/backoff.js'
@@ -174,4 +174,30 @@ test.each([
       cause: noLeader,
     },
   )
+})
+
+const read = { isRepeatable: true, endpointCount: 1 }
+const write = { isRepeatable: false, needsLeader: true, endpointCount: 3 }
+const memberTimeout = new RpcError(Status.unavailable, 'etcdserver: request timed out')
+const expiredToken = new RpcError(Status.unauthenticated, 'etcdserver: invalid auth token')
+
+test.each([
+  ['a read without a response', read, unavailable, {}, 'retry same 25'],
+  ['a read that has timed out in the member', read, memberTimeout, {}, 'retry other 25'],
+  ['a denied read', read, denied, {}, 'giveUp same'],
+  ['a write without a response', write, unavailable, {}, 'giveUp same'],
+  ['a write that has timed out in the member', write, memberTimeout, {}, 'giveUp same'],
+  ['an unsent write', write, unprocessed, {}, 'retry same 0'],
+  ['an unsent write, after a majority', write, unprocessed, { attempt: 2 }, 'retry same 25'],
+  ['a write with an expired token', write, expiredToken, {}, 'retry same 0'],
+  ['a write at a learner', write, learner, {}, 'retry other 0'],
+  ['a write without a leader', write, noLeader, { leaderlessCount: 2 }, 'retry other 100'],
+  ['the last attempt without a leader', write, noLeader, { attempt: 100 }, 'retry other 25'],
+  ['the last attempt', read, memberTimeout, { attempt: 100 }, 'giveUp other'],
+  ['a lock', { ...read, isLongLived: true }, unavailable, { attempt: 100 }, 'retry same 400'],
+])('decides the step after %s', (_name, request, error, counts, expected) => {
+  const attempt = { error, isTokenRenewable: error === expiredToken }
+  const step = decideRetry({ ...firstAttempt, ...counts }, attempt, request)
+  const delay = step.action === 'retry' ? ` ${step.delayMs}` : ''
+  expect(`${step.action} ${step.endpoint}${delay}`).toBe(expected)
 })

@@ -2,7 +2,6 @@
 // the facts for its texts. Often the error itself is enough; if it is ambiguous, the port is
 // probed. The module is loaded only after a failure.
 
-import type { X509Certificate } from 'node:crypto'
 import { OperatingError } from '../../platform/operating-error.js'
 import { ExitCode } from '../../platform/process/exit-codes.js'
 import {
@@ -29,12 +28,6 @@ import {
   type TlsOptions,
 } from '../../protocol/grpc/client/channel.js'
 import { RpcError } from '../../protocol/grpc/status.js'
-import {
-  isForClients,
-  sentChain,
-  serverAuthOid,
-} from '../../protocol/grpc/tls/certificate-chain.js'
-import { normalizePem, parseCertificates } from '../../protocol/grpc/tls/pem.js'
 import { queueRangeOf } from '../concurrency/lease-queue.js'
 import type { TlsSettings } from '../connection.js'
 import { parseEndpoints } from '../endpoints.js'
@@ -48,6 +41,7 @@ import {
 } from '../errors.js'
 import { ProxyError } from '../proxy/proxy-error.js'
 import { unnamedErrorCode } from '../unnamed-errors.js'
+import { diagnoseCertificate } from './diagnose-certificate.js'
 import { diagnose, type Observation, type Symptom } from './diagnosis.js'
 import { LoginTimeoutError } from './endpoint-query.js'
 import { diagnoseOverHttp } from './http-probe.js'
@@ -129,7 +123,13 @@ export async function diagnoseDialError(
     if (fault === 'hungUp' && (await acceptsClient(address, tlsProbe, deps))) {
       return { symptom: 'hungUp', facts }
     }
-    return diagnoseCertificate(failure, tlsProbe, { facts, deps })
+    const { certificate } = tlsProbe
+    return diagnoseCertificate(fault, {
+      certificate,
+      tls: deps.tls,
+      wallMs: deps.clock.wall(),
+      facts,
+    })
   }
   // If the server speaks plaintext HTTP/2 and the client used TLS, the client has the wrong scheme.
   // If the client used plaintext too, it is configured correctly, and the server merely closed one
@@ -269,80 +269,6 @@ function diagnoseReply(reply: string, facts: Observation['facts']): Observation 
   const [, protocol = 'another protocol'] =
     protocolsByReplyPattern.find(([pattern]) => pattern.test(reply)) ?? []
   return { symptom: 'otherService', facts: { ...facts, protocol } }
-}
-
-const certificatesIn = (pem: string | Buffer = ''): X509Certificate[] =>
-  parseCertificates(normalizePem(Buffer.from(pem)))
-
-const issuerOf = (certificate: X509Certificate | undefined): string =>
-  certificate?.issuer?.replace(/\n/g, ', ') ?? '(name unavailable)'
-
-function diagnoseCertificate(
-  { fault }: DialError,
-  { certificate }: TlsProbeResult,
-  { facts, deps: { tls, clock } }: { facts: Observation['facts']; deps: DiagnoseDeps },
-): Observation {
-  const dayOf = (date: string): string => new Date(date).toISOString().slice(0, 10)
-  const hasExpired = ({ validTo }: { validTo: string }): boolean =>
-    Date.parse(validTo) < clock.wall()
-  switch (fault) {
-    case 'unknownAuthority': {
-      // On Node, a trusted intermediate CA is left out once it has expired.
-      const issuers = certificatesIn(tls?.ca).filter((it) => certificate?.checkIssued(it))
-      if (issuers.length > 0 && issuers.every(hasExpired))
-        return { symptom: 'authorityExpired', facts }
-      return { symptom: 'unknownAuthority', facts: { ...facts, issuer: issuerOf(certificate) } }
-    }
-    case 'expired': {
-      if (certificate && !hasExpired(certificate)) return { symptom: 'authorityExpired', facts }
-      const date = certificate === undefined ? 'an unknown date' : dayOf(certificate.validTo)
-      return { symptom: 'expired', facts: { ...facts, date } }
-    }
-    case 'notYetValid': {
-      const date = certificate === undefined ? 'a future date' : dayOf(certificate.validFrom)
-      const now = new Date(clock.wall()).toISOString().slice(0, 10)
-      return { symptom: 'notYetValid', facts: { ...facts, date, now } }
-    }
-    case 'wrongPurpose': {
-      // OpenSSL reports the same code for a fault of an issuer.
-      const isForServers = certificate && (certificate.keyUsage?.includes(serverAuthOid) ?? true)
-      if (!isForServers) return { symptom: 'wrongPurpose', facts }
-      const detail =
-        'its chain has an issuer that is not a CA, or a certificate for another purpose'
-      return { symptom: 'tlsFailed', facts: { ...facts, detail } }
-    }
-    case 'wrongName': {
-      const names = (certificate?.subjectAltName ?? '').match(/(?<=DNS:|IP Address:)[^,]+/g) ?? []
-      const host = tls?.serverName ?? facts.host ?? ''
-      if (names.some((it) => it === host))
-        return { symptom: 'addressAsName', facts: { ...facts, host } }
-      // A wildcard is no name that a client can use.
-      const name = names.find((it) => !it.includes('*')) ?? names[0]?.replace('*', 'HOST')
-      if (name === undefined) return { symptom: 'noNames', facts: { ...facts, host } }
-      const symptom = tls?.serverName === undefined ? 'wrongName' : 'wrongServerName'
-      return { symptom, facts: { ...facts, host, name, names: names.join(', ') } }
-    }
-    case 'certificateRefused':
-    case 'hungUp': {
-      if (tls?.cert === undefined) return { symptom: 'certificateMissing', facts }
-      const own = certificatesIn(tls.cert)
-      const expired = own.find(hasExpired)
-      if (expired !== undefined)
-        return { symptom: 'ownExpired', facts: { ...facts, date: dayOf(expired.validTo) } }
-      if (!own.every(isForClients)) return { symptom: 'ownWrongPurpose', facts }
-      // Without the issuer's certificate, a missing intermediate CA looks like another CA.
-      const last = own.at(-1)
-      const lacksIntermediate = [...certificatesIn(tls.ca), ...sentChain(certificate)].some(
-        (it) => it.subject !== it.issuer && last?.checkIssued(it),
-      )
-      const symptom = lacksIntermediate ? 'ownChainIncomplete' : 'certificateRefused'
-      return { symptom, facts: { ...facts, issuer: issuerOf(last) } }
-    }
-    default: {
-      const detail = (facts.detail ?? '').replace(/^TLS failed: /, '')
-      return { symptom: 'tlsFailed', facts: { ...facts, detail } }
-    }
-  }
 }
 
 /** The etcd errors that concern authentication or the cluster's ability to serve requests. */

@@ -1,6 +1,14 @@
 // `WatchSession` is a watch that survives reconnects. It is a series of subscriptions on shared
 // streams, each of which starts at the `WatchPosition` that the previous one has reached, so every
-// event is delivered exactly once.
+// event is delivered exactly once. That position is the revision after the last delivered event or
+// confirmed progress notification. Before either, it is the requested start revision, or else the
+// revision after the one at which the server first created the watch.
+//
+//   phase         step         next phase
+//   subscribing   `#start`     running, when the subscription exists and has passed its checks
+//   running       `#receive`   subscribing, when the subscription has ended
+//
+// If a step fails, `decideResume()` ends the watch, or lets it subscribe again on a new stream.
 //
 // A subscription on a new stream delivers nothing until `WatchHistory` has checked that the cluster
 // was not restored in the meantime. If it was, the watch ends with a `canceled` response.
@@ -14,19 +22,20 @@ import { pause, waitAtMost } from '../../platform/time/pause.js'
 import { type ResponseHeader, WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { LazyEvent } from '../../protocol/etcd/watch-response.js'
-import { RpcError, Status } from '../../protocol/grpc/status.js'
+import { RpcError } from '../../protocol/grpc/status.js'
 import type { KvClient } from '../codecs.js'
 import type { Watch, WatchCreate, WatchOptions } from '../connection.js'
 import type { ReadRange, ServerBugs } from '../contracts/watch.js'
-import { CompactedError, UnsupportedError, withFailedLogin } from '../errors.js'
-import { classifyFailure, statusOf } from '../failure-rules.js'
+import { CompactedError, withFailedLogin } from '../errors.js'
+import { statusOf } from '../failure-rules.js'
 import { correctKineEvents } from '../kine/kine-events.js'
 import { isKineHeader } from '../kine/known-server.js'
 import { attemptTimeoutMs } from '../retry.js'
 import { throwIfCompacted } from './compaction-check.js'
 import { MergeGuard, revisionsPerBatch } from './merge-guard.js'
 import { ProxyTokenCheck } from './proxy-token-check.js'
-import { type SharedStream, StreamFailure } from './shared-stream.js'
+import { causeOfFailure, decideResume } from './resume-decision.js'
+import type { SharedStream } from './shared-stream.js'
 import { markCausedBySlowReader } from './slow-reader.js'
 import type { StreamPool } from './stream-pool.js'
 import type { Delivery, Subscription } from './subscription.js'
@@ -62,8 +71,7 @@ export class WatchSession implements Watch {
   #proxyCheck: ProxyTokenCheck | undefined
   #stream: SharedStream | undefined
   #subscription: Subscription | undefined
-  /** Whether the current subscription has been created and has passed its checks. */
-  #isRunning = false
+  #phase: 'subscribing' | 'running' = 'subscribing'
   /** Whether the cluster behind the current stream is known to have the watch's history. */
   #isHistoryChecked = false
   /** Whether the watch has had to catch up on a stream whose server has `hidesCompaction`. */
@@ -90,7 +98,7 @@ export class WatchSession implements Watch {
   }
 
   async requestProgress(): Promise<void> {
-    const subscription = this.#isRunning ? this.#subscription : undefined
+    const subscription = this.#phase === 'running' ? this.#subscription : undefined
     this.#isProgressDeferred = subscription === undefined || subscription.hasEnded
     if (subscription === undefined || subscription.hasEnded) return
     subscription.pendingProgressCount++
@@ -98,7 +106,7 @@ export class WatchSession implements Watch {
   }
 
   async fetchServerBugs(): Promise<ServerBugs | undefined> {
-    return this.#isRunning ? this.#stream?.fetchBugs() : undefined
+    return this.#phase === 'running' ? this.#stream?.fetchBugs() : undefined
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<WatchResponse, void, undefined> {
@@ -109,41 +117,63 @@ export class WatchSession implements Watch {
     signal.addEventListener('abort', () => this.#releaseStream(), { once: true })
     try {
       while (!signal.aborted) {
-        const silentAtMs = calls.clock.now() + this.#timeoutMs
-        try {
-          const created = await this.#subscribe(signal)
-          if (signal.aborted) return
-          if (created !== undefined) yield created
-          if (created?.canceled) return
-          const subscription = this.#subscription
-          for (let next = await subscription?.next(); next; next = await subscription?.next()) {
-            const response = this.#accept(next)
-            if (response === undefined) continue
-            yield response
-            if (response.canceled) return
-          }
-        } catch (error) {
-          if (signal.aborted) return
-          const cause = error instanceof StreamFailure ? error.cause : error
-          const wasSilent = !this.#isRunning && calls.clock.now() >= silentAtMs - timerSlackMs
-          this.#releaseStream()
-          if (cause instanceof UnsupportedError) throw calls.convertError(cause)
-          if (!this.#mayResume(error, cause)) {
-            yield canceledResponse(calls.convertError(cause))
-            return
-          }
-          if (wasSilent) {
-            this.#proxyCheck ??= new ProxyTokenCheck(calls, this.#deps.kv, this.#createRequest.key)
-            this.#proxyCheck.recordSilence(signal)
-          }
-          this.#isInterrupted = true
-          this.#options.onInterrupt?.(calls.convertError(cause))
-          await this.#backOff(signal)
-        }
+        const response = await (this.#phase === 'running'
+          ? this.#receive(signal)
+          : this.#start(signal))
+        if (response === undefined) continue
+        yield response
+        if (response.canceled) return
       }
     } finally {
       controller.abort()
     }
+  }
+
+  /** Like `#receive` and `#recover`, it returns the response for the consumer, if there is one. */
+  async #start(signal: AbortSignal): Promise<WatchResponse | undefined> {
+    const { clock } = this.#deps.pool.calls
+    const silentAtMs = clock.now() + this.#timeoutMs - timerSlackMs
+    try {
+      const created = await this.#subscribe(signal)
+      return signal.aborted ? undefined : created
+    } catch (error) {
+      return this.#recover(error, { signal, wasSilent: clock.now() >= silentAtMs })
+    }
+  }
+
+  async #receive(signal: AbortSignal): Promise<WatchResponse | undefined> {
+    try {
+      const delivery = await this.#subscription?.next()
+      if (delivery !== undefined) return this.#accept(delivery)
+      this.#phase = 'subscribing'
+      return undefined
+    } catch (error) {
+      return this.#recover(error, { signal, wasSilent: false })
+    }
+  }
+
+  async #recover(
+    error: unknown,
+    { signal, wasSilent }: { signal: AbortSignal; wasSilent: boolean },
+  ): Promise<WatchResponse | undefined> {
+    if (signal.aborted) return undefined
+    const { calls } = this.#deps.pool
+    const cause = causeOfFailure(error)
+    this.#releaseStream()
+    const decision = decideResume(error, this.#options)
+    if (decision === 'throw') throw calls.convertError(cause)
+    if (decision === 'cancel' || (decision === 'resumeIfTransient' && !calls.recoverStream(cause)))
+      return canceledResponse(calls.convertError(cause))
+    // Each watch of the failed stream draws one of two new groups.
+    if (decision === 'resumeApart') this.#group += calls.random.below(2)
+    if (wasSilent) {
+      this.#proxyCheck ??= new ProxyTokenCheck(calls, this.#deps.kv, this.#createRequest.key)
+      this.#proxyCheck.recordSilence(signal)
+    }
+    this.#isInterrupted = true
+    this.#options.onInterrupt?.(calls.convertError(cause))
+    await this.#backOff(signal)
+    return undefined
   }
 
   /**
@@ -202,7 +232,7 @@ export class WatchSession implements Watch {
     if (this.#subscription?.isSuspended) this.#isReaderBehind = true
     this.#subscription?.close()
     this.#subscription = undefined
-    this.#isRunning = false
+    this.#phase = 'subscribing'
   }
 
   #unlessAborted<T>(pending: Promise<T>, signal: AbortSignal): Promise<T | undefined> {
@@ -264,7 +294,11 @@ export class WatchSession implements Watch {
     }
   }
 
-  /** Returns whether the watch can continue in spite of the compaction that a response reports. */
+  /**
+   * Returns whether the watch can continue in spite of the compaction that a response reports. An
+   * old server cannot confirm progress, so an idle watch then resumes after the revision up to
+   * which `ProgressTracker` presumes that there was no event.
+   */
   #skipCompaction({ compact_revision }: WatchResponse): boolean {
     if (compact_revision === '0' || !this.#position.skipTo(BigInt(compact_revision))) return false
     // The check also finds most changes that the watch would miss if the presumption were wrong.
@@ -274,7 +308,7 @@ export class WatchSession implements Watch {
 
   #acceptCreated(created: WatchResponse, revision: bigint): WatchResponse | undefined {
     this.#position.recordCreation(revision)
-    this.#isRunning = true
+    this.#phase = 'running'
     if (this.#isProgressDeferred) void this.requestProgress()
     const isFirst = !this.#isCreatedDelivered
     if (!isFirst && this.#isInterrupted) this.#options.onResume?.(this.#position.nextRevision - 1n)
@@ -339,18 +373,6 @@ export class WatchSession implements Watch {
     this.#proxyCheck = undefined
     this.#history.record(response)
     this.#options.onResponse?.()
-  }
-
-  #mayResume(error: unknown, cause: unknown): boolean {
-    const { calls } = this.#deps.pool
-    if (classifyFailure(cause) === 'noLeader' && !this.#options.waitsForLeader) return false
-    if (!(error instanceof StreamFailure)) return calls.recoverStream(cause)
-    const isTooLarge = cause instanceof RpcError && cause.code === Status.resourceExhausted
-    if (error.isRecoverable || !isTooLarge || !error.wasShared) return error.isRecoverable
-    // A message of one watch was too large, but which one is unknown. The watches of the stream are
-    // split in two until the one that fails is alone.
-    this.#group += calls.random.below(2)
-    return true
   }
 
   async #backOff(signal: AbortSignal): Promise<void> {

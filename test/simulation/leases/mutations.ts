@@ -35,14 +35,14 @@ export const leaseMutations: readonly SourceMutation[] = [
   {
     name: 'a jump causes no renewal',
     file: '../connection/lease/lease-keep-alive.ts',
-    original: 'pendingSince === undefined || isOutdated',
-    replacement: 'pendingSince !== undefined && isOutdated',
+    original: "round.phase === 'waiting' || this.#isOutdated",
+    replacement: "round.phase !== 'waiting' && this.#isOutdated",
   },
   {
     name: 'the confirmation waits for an older renewal',
     file: '../connection/lease/lease-keep-alive.ts',
-    original: 'pendingSince === undefined || isOutdated(pendingSince)',
-    replacement: 'pendingSince === undefined',
+    original: "round.phase === 'waiting' || this.#isOutdated(round)",
+    replacement: "round.phase === 'waiting'",
   },
   {
     name: 'keep-alive prints a renewal from before a sleep',
