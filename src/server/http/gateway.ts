@@ -5,7 +5,7 @@
 //
 // A unary response is one JSON object. A stream is one {"result":...} object per message, followed
 // by an {"error":...} object if it fails. A client-streaming call takes a sequence of JSON objects.
-import { type Json, parseJson } from '../../protocol/etcd/exact-json.js'
+import type { Json } from '../../protocol/etcd/exact-json.js'
 import { methods } from '../../protocol/etcd/gen/schema.js'
 import {
   type Handler,
@@ -17,6 +17,7 @@ import { RpcError, Status, type StatusCode } from '../../protocol/grpc/status.js
 import { toRpcPath } from './gateway-paths.js'
 import { encodeFromJson } from './json.js'
 import { decodeToJson } from './json-response.js'
+import { parseJsonValues } from './json-values.js'
 
 /**
  * The gRPC method that a gateway path maps to. `path` is its gRPC path, and `schema` names its kind
@@ -186,76 +187,3 @@ const httpStatuses: Partial<Record<StatusCode, number>> = {
   [Status.unimplemented]: 501,
   [Status.unavailable]: 503,
 }
-
-const quote = 0x22
-const backslash = 0x5c
-const comma = 0x2c
-const openingBrackets: ReadonlySet<number> = new Set([0x7b, 0x5b])
-const whitespace: ReadonlySet<number> = new Set([0x20, 0x09, 0x0a, 0x0d])
-const closingBrackets: ReadonlySet<number> = new Set([0x7d, 0x5d])
-
-/**
- * A request may have one field or list item for this many bytes of the size limit. A million empty
- * objects fit within that limit, but converting them would stop the member for seconds.
- */
-const limitBytesPerItem = 32
-
-/**
- * Parses a sequence of JSON values such as `{"ID":"1"}{"ID":"2"}`, with or without whitespace
- * between them. Each value is yielded as soon as it is complete, so a client may keep the request
- * open.
- * @throws RpcError resourceExhausted for a value over `bytesMax`, invalidArgument for invalid JSON
- */
-async function* parseJsonValues(
-  body: AsyncIterable<Buffer>,
-  bytesMax: number,
-): AsyncGenerator<Json, undefined> {
-  let buffer: Buffer = Buffer.alloc(0)
-  let offset = 0
-  let depth = 0
-  let itemCount = 0
-  const itemsMax = Math.floor(bytesMax / limitBytesPerItem)
-  let isInString = false
-  for await (const chunk of body) {
-    buffer = Buffer.concat([buffer, chunk])
-    if (buffer.length > bytesMax) throw tooLargeError(buffer.length, bytesMax)
-    for (; offset < buffer.length; offset++) {
-      const byte = buffer[offset] ?? 0
-      if (isInString) {
-        if (byte === backslash) offset++
-        else if (byte === quote) isInString = false
-      } else if (depth === 0 && whitespace.has(byte)) {
-        // Outside any brackets, whitespace ends the preceding text, if there is any. That text is a
-        // value other than an object or array.
-        if (offset > 0) yield parseValue(buffer.subarray(0, offset))
-        while (whitespace.has(buffer[offset + 1] ?? 0)) offset++
-        buffer = buffer.subarray(offset + 1)
-        offset = -1
-      } else if (byte === quote) isInString = true
-      else if (byte === comma && ++itemCount > itemsMax) throw tooManyItemsError(itemsMax)
-      else if (openingBrackets.has(byte)) depth++
-      else if (closingBrackets.has(byte) && --depth <= 0) {
-        yield parseValue(buffer.subarray(0, offset + 1))
-        buffer = buffer.subarray(offset + 1)
-        offset = -1
-        depth = 0
-        itemCount = 0
-      }
-    }
-  }
-  if (/\S/.test(buffer.toString())) yield parseValue(buffer)
-}
-
-function parseValue(bytes: Buffer): Json {
-  const value = parseJson(bytes.toString())
-  if (value !== undefined) return value
-  throw new RpcError(Status.invalidArgument, 'the body is not JSON')
-}
-
-function tooLargeError(bytes: number, bytesMax: number): RpcError {
-  const message = `grpc: received message larger than max (${bytes} vs. ${bytesMax})`
-  return new RpcError(Status.resourceExhausted, message)
-}
-
-const tooManyItemsError = (itemsMax: number): RpcError =>
-  new RpcError(Status.resourceExhausted, `the request has more than ${itemsMax} fields and items`)
