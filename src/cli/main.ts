@@ -14,7 +14,7 @@ import {
   checkEmptyArgs,
   checkEmptyValues,
 } from './framework/arguments/declaration.js'
-import { parseCommandLine, parseServerArgs } from './framework/arguments/parse.js'
+import { type ParsedArgs, parseCommandLine, parseServerArgs } from './framework/arguments/parse.js'
 import {
   endsWithChildCommand,
   type Program,
@@ -23,7 +23,12 @@ import {
   UnknownCommandError,
 } from './framework/arguments/resolve-command.js'
 import { hideSecretArguments } from './framework/arguments/secret-arguments.js'
-import { type CommandContext, type CommandLine, UsageError } from './framework/command.js'
+import {
+  type CommandContext,
+  type CommandLine,
+  type DefinedCommand,
+  UsageError,
+} from './framework/command.js'
 import type { OutputState } from './framework/command-run/io.js'
 import { createCommandRun } from './framework/command-run.js'
 import { loadCurrentContext } from './framework/contexts/current.js'
@@ -103,23 +108,52 @@ async function runCommandLine(
     resolved.remainingArgs,
     resolved.flags,
   )
-  if (parsed.values.version === true && resolved.node === undefined) {
+  const action = chooseAction(resolved, parsed)
+  if (action.kind === 'version') {
     const { formatFullVersion } = await import('./commands/version.js')
     const isTerminal = io.stdout.isTTY === true
     return output.writer.write(formatFullVersion({ program: io.program ?? 'tsctl', isTerminal }))
   }
-  const [firstPositional] = parsed.positionals
-  const isUnknownSubcommand = resolved.node?.kind === 'group' && firstPositional !== undefined
-  if (isUnknownSubcommand && name === 'tsctl' && parsed.values.help !== true) {
-    throw new UnknownCommandError(firstPositional, resolved)
-  }
-  const isHelp = parsed.values.help === true || resolved.node?.kind !== 'command'
-  if ((isHelp || resolved.node.isPaged) && name === 'tsctl' && parsed.values.noPager !== true)
-    await pageOutput(io, output)
-  if (isHelp) {
+  const isLong = action.kind === 'help' || action.command.isPaged
+  if (isLong && name === 'tsctl' && parsed.values.noPager !== true) await pageOutput(io, output)
+  if (action.kind === 'help') {
     const { formatHelp } = await import('./framework/manual/help.js')
     return output.writer.write(await formatHelp(resolved, registry))
   }
+  const invocation = { argv, resolved, parsed, command: action.command, io, output }
+  const prepared = await prepareCommand(invocation)
+  await prepareStreams(invocation, prepared)
+  await runCommand(invocation, prepared)
+}
+
+type Action = { kind: 'version' } | { kind: 'help' } | { kind: 'run'; command: DefinedCommand }
+
+function chooseAction(resolved: ResolvedCommand, { values, positionals }: ParsedArgs): Action {
+  const { node, program } = resolved
+  if (node === undefined) return values.version === true ? { kind: 'version' } : { kind: 'help' }
+  if (values.help === true) return { kind: 'help' }
+  if (node.kind === 'command') return { kind: 'run', command: node }
+  // etcdctl prints the help of a group for a subcommand that it does not know.
+  const [subcommand] = positionals
+  if (subcommand === undefined || program !== 'tsctl') return { kind: 'help' }
+  throw new UnknownCommandError(subcommand, resolved)
+}
+
+/** A command line that names a command, and the streams that it runs with. */
+interface Invocation {
+  readonly argv: readonly string[]
+  readonly resolved: ResolvedCommand
+  readonly parsed: ParsedArgs
+  readonly command: DefinedCommand
+  readonly io: ProcessIo
+  readonly output: OutputState
+}
+
+type PreparedCommand = ReturnType<DefinedCommand['prepare']>
+
+/** Validates the flags and arguments. */
+async function prepareCommand(invocation: Invocation): Promise<PreparedCommand> {
+  const { argv, resolved, parsed, command, io, output } = invocation
   const { explicitFlags, values, positionalsBeforeSeparator, positionals } = parsed
   const { env, program = 'tsctl' } = io
   const line: CommandLine = {
@@ -130,70 +164,92 @@ async function runCommandLine(
     env,
     program,
   }
-  const { isTsctlOnly } = resolved
-  const command = resolved.node
-  const flags = localFlags(resolved, values)
   checkConflicts(resolved.declaredFlags, values)
   // The server follows etcd, where an empty value switches a setting off.
-  if (!isServer) checkEmptyValues(resolved.declaredFlags, values)
+  if (!command.isServer) checkEmptyValues(resolved.declaredFlags, values)
   checkEmptyArgs(resolved, positionals)
-  const declaredLine = { ...resolved, ...command, ...parsed }
-  const prepare = async () => command.prepare(flags, positionals, line)
-  const { run, isLongRunning, startsChildren } = await prepare().catch(async (error: unknown) => {
+  try {
+    return command.prepare(localFlags(resolved, values), positionals, line)
+  } catch (error) {
     const { hintAtExtraArgs } = await import('./framework/hints/extra-arguments.js')
-    if (program === 'tsctl' && io.stderr.isTTY) hintAtExtraArgs(error, declaredLine, output)
+    if (program === 'tsctl' && io.stderr.isTTY)
+      hintAtExtraArgs(error, { ...resolved, ...command, ...parsed }, output)
     throw error
-  })
+  }
+}
+
+async function prepareStreams(
+  { resolved, parsed, io, output }: Invocation,
+  { isLongRunning, startsChildren }: PreparedCommand,
+): Promise<void> {
   if (isLongRunning || startsChildren || endsWithChildCommand(resolved, parsed))
     await io.recordInheritance?.()
   if (isLongRunning) await io.useNonBlockingOutput?.()
   // The exit code is then the result, which `| head` must not turn into 0.
-  if (values.exitCode && !output.isPaged)
+  if (parsed.values.exitCode && !output.isPaged)
     output.writer = createOutputWriter(io.stdout, { outlastsReader: true })
+}
+
+async function openCommandRun({ resolved, parsed, command, io, output }: Invocation) {
+  const { env, program = 'tsctl' } = io
+  const { isServer, countFlags, filtersRows } = command
   const getCurrentContext = isServer
     ? () => undefined
     : await loadCurrentContext({ parsed, env, program })
-  const {
-    context: ctx,
-    checkRowFlags,
-    checkRowCount,
-    finish,
-    close,
-  } = createCommandRun(parsed, io, {
+  return createCommandRun(parsed, io, {
     output,
     getCurrentContext,
-    isTsctlOnly,
+    isTsctlOnly: resolved.isTsctlOnly,
     strictMode: isServer ? undefined : findStrictMode(resolved, parsed, env),
-    countFlags: command.countFlags,
-    filtersRows: command.filtersRows,
-    loadRows: () => command.loadRows(flags),
+    countFlags,
+    filtersRows,
+    loadRows: () => command.loadRows(localFlags(resolved, parsed.values)),
   })
+}
+
+async function runCommand(invocation: Invocation, { run }: PreparedCommand): Promise<void> {
+  const { argv, parsed, command, io } = invocation
+  const commandRun = await openCommandRun(invocation)
+  const ctx = commandRun.context
   const stopKeepingAlive = io.stayAwake()
   let hasFailed = false
   try {
-    await checkRowFlags(argv)
-    const environment = { env, settings: () => ctx.settings, isFile: isRegularFile }
-    const checked = { ...declaredLine, ...environment }
-    for (const mistake of isServer ? [] : findLineMistakes(checked))
-      ctx.mistake(mistake.text, mistake)
-    await (values.exitCode ? runAsGate(ctx, run) : run(ctx))
-    await finish()
-    checkRowCount()
+    await commandRun.checkRowFlags(argv)
+    if (!command.isServer) reportLineMistakes(ctx, invocation)
+    await (parsed.values.exitCode ? runAsGate(ctx, run) : run(ctx))
+    await commandRun.finish()
+    commandRun.checkRowCount()
   } catch (thrown) {
     const error = originalError(thrown)
     hasFailed = exitCodeOf(error) !== ExitCode.conditionNotMet
-    const isExplainable =
-      error instanceof Error && !(error instanceof UsageError) && !output.strictError
-    if (isExplainable && !output.writer.isReaderGone() && interruptSignal === undefined) {
-      const { explainFailure, printRemedy } = await import('./framework/hints/explain-error.js')
-      output.explanation = await explainFailure(error, ctx, argv)
-      const failed = { name: resolved.path.join(' '), args: positionals, values }
-      if (output.explanation === '') await printRemedy(error, ctx, failed)
-    }
+    await explainError(error, ctx, invocation)
     throw error
   } finally {
-    await close({ hasFailed }).finally(stopKeepingAlive)
+    await commandRun.close({ hasFailed }).finally(stopKeepingAlive)
   }
+}
+
+function reportLineMistakes(
+  ctx: CommandContext,
+  { resolved, command, parsed, io }: Invocation,
+): void {
+  const environment = { env: io.env, settings: () => ctx.settings, isFile: isRegularFile }
+  for (const mistake of findLineMistakes({ ...resolved, ...command, ...parsed, ...environment }))
+    ctx.mistake(mistake.text, mistake)
+}
+
+/** Looks for the cause of an error, or else for a remedy, while the connections are still open. */
+async function explainError(
+  error: unknown,
+  ctx: CommandContext,
+  { argv, resolved, parsed, output }: Invocation,
+): Promise<void> {
+  if (!(error instanceof Error) || error instanceof UsageError || output.strictError) return
+  if (output.writer.isReaderGone() || interruptSignal !== undefined) return
+  const { explainFailure, printRemedy } = await import('./framework/hints/explain-error.js')
+  output.explanation = await explainFailure(error, ctx, argv)
+  const failed = { name: resolved.path.join(' '), args: parsed.positionals, values: parsed.values }
+  if (output.explanation === '') await printRemedy(error, ctx, failed)
 }
 
 /** Runs a command with --exit-code, whose 0 or 7 must not come from a mistyped condition. */

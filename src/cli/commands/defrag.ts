@@ -98,7 +98,10 @@ async function runRolling(ctx: CommandContext, options: DefragOptions): Promise<
   if (options.compact !== undefined) await requireHealthyMembers(ctx)
   const threshold = await compactIfRequested(ctx, options)
   await runRollingDefrag(ctx, threshold).catch(explainActiveAlarm(ctx, options))
-  if (options.disarm) await (await import('./defrag/disarm.js')).disarmNoSpace(ctx)
+  if (options.disarm) {
+    const { disarmNoSpace } = await import('./defrag/disarm.js')
+    await disarmNoSpace(ctx)
+  }
 }
 
 async function runOnEndpoints(ctx: CommandContext, options: DefragOptions): Promise<void> {
@@ -131,9 +134,9 @@ async function compactIfRequested(
   flags: DefragOptions,
 ): Promise<Threshold | undefined> {
   const { compact, minFree } = flags
-  const isAfterCompaction =
-    compact !== undefined &&
-    (await (await import('./defrag/compact.js')).compactMembers(ctx, compact, flags))
+  if (compact === undefined) return minFree && { minFree, isAfterCompaction: false }
+  const { compactMembers } = await import('./defrag/compact.js')
+  const isAfterCompaction = await compactMembers(ctx, compact, flags)
   return minFree && { minFree, isAfterCompaction }
 }
 

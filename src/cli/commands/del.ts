@@ -82,7 +82,10 @@ export const delCommand = defineCommand({
       const count = await printKeys(ctx, range)
       return count === 0 ? explainNoDeletion(ctx, options) : undefined
     }
-    if (prompts) await (await import('./del/many-keys.js')).confirmDeletion(ctx, range)
+    if (prompts) {
+      const { confirmDeletion } = await import('./del/many-keys.js')
+      await confirmDeletion(ctx, range)
+    }
     await warnAndDelay(ctx, options)
     const budget = ctx.startCommandTimeout()
     const { kv } = await ctx.connect()

@@ -106,11 +106,6 @@ const declareArgs = (command: ArgsDeclaration) =>
 export type GetFlags = FlagsOf<typeof declareArgs>
 
 interface GetOptions extends HintOptions, RowOptions {
-  mode:
-    | 'plain' // One request to the server.
-    | 'chunked' // --stream, --from and --snapshot
-    | 'rows' // --where, and every format with columns
-    | 'raw' // --raw
   hasRowFlags: boolean // Whether --where or --columns is given.
   defaultValue: Buffer | undefined
 }
@@ -119,13 +114,11 @@ export const getCommand = defineCommand({
   declareArgs,
   options: parseCommandOptions,
   effect: 'read',
-  formats: ({ mode }) => (mode === 'raw' ? ['simple'] : 'etcdctl'),
+  formats: ({ raw }) => (raw ? ['simple'] : 'etcdctl'),
   rows: async (flags) => (await import('./get/rows.js')).declareRows(flags),
   countFlags: [],
   async run(ctx, options) {
-    // The options lack the format, because it may come from a variable or a context.
-    const hasRows = hasColumns(ctx.outputFormat) || printsBareCount(ctx, options)
-    const mode = options.mode !== 'raw' && hasRows ? 'rows' : options.mode
+    const mode = chooseMode(ctx, options)
     if (mode !== 'rows' && options.exitCode && options.countOnly && options.hasRevisionFilter) {
       throw new UsageError(
         '--exit-code cannot be combined with both --count-only and a revision filter, because ' +
@@ -139,6 +132,17 @@ export const getCommand = defineCommand({
     if (options.exitCode || mode === 'raw') throw noMatchError(options)
   },
 })
+
+/** The mode is not part of the options, because a variable or a context may set the format. */
+function chooseMode(
+  ctx: CommandContext,
+  options: GetOptions,
+): 'raw' | 'rows' | 'chunked' | 'plain' {
+  const { raw, hasConditions, stream, from, snapshot } = options
+  if (raw) return 'raw'
+  if (hasConditions || hasColumns(ctx.outputFormat) || printsBareCount(ctx, options)) return 'rows'
+  return stream || (from ?? snapshot) !== undefined ? 'chunked' : 'plain'
+}
 
 /** Like the other modes, this returns whether any key has matched. */
 async function getPlain(ctx: CommandContext, options: GetOptions, inspect: Inspect) {
@@ -202,10 +206,7 @@ function parseCommandOptions(flags: GetFlags, args: readonly string[], line: Com
   const hasConditions = explicitFlags.has('where')
   const hasRowFlags = hasConditions || explicitFlags.has('columns')
   const selection = { keyArgs: toKeyArgs(flags, args), hasRevisionFilter, hasConditions }
-  const isChunked = options.stream || (options.from ?? options.snapshot) !== undefined
-  const mode = raw ? 'raw' : hasConditions ? 'rows' : isChunked ? 'chunked' : 'plain'
   return {
-    mode,
     ...options,
     ...selection,
     decode,

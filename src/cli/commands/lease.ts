@@ -66,7 +66,8 @@ export const leaseCommand = defineGroup({
     rows: { kind: 'leaseList' },
     async run(ctx) {
       const response = await connectAndCall(ctx, ({ lease }, options) => lease.leaseLeases(options))
-      await (await import('./lease/list.js')).printLeases(ctx, response)
+      const { printLeases } = await import('./lease/list.js')
+      await printLeases(ctx, response)
     },
   }),
   revoke: subcommand('Revokes a lease and deletes its keys', {

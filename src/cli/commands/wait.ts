@@ -8,6 +8,7 @@ import { ContextError } from '../../platform/abort/context-error.js'
 import { LinkedAbortController } from '../../platform/abort/linked-abort.js'
 import type { Timer } from '../../platform/time/clock.js'
 import { Event_EventType } from '../../protocol/etcd/gen/kv.js'
+import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import { prefixRange } from '../../protocol/etcd/key-range.js'
 import {
   anyText,
@@ -156,23 +157,35 @@ async function waitForGoal(
     if (isDone()) return true
     if (progress.isTimedOut) return false
     const revision = BigInt(header?.revision ?? '0')
-    let isIncomplete = false
-    for await (const response of connection.watch(
-      { ...range, start_revision: String(revision + 1n) },
-      { signal, baseline: { revision } },
-    )) {
-      for (const [index, { type, kv }] of response.events.entries()) {
-        if (kv === undefined) continue
-        if (type === Event_EventType.DELETE) tally.delete(kv.key)
-        else tally.put(kv)
-        // The cluster never had the state between two events of one transaction.
-        const endsRevision = response.events[index + 1]?.kv?.mod_revision !== kv.mod_revision
-        if (endsRevision && isDone()) return true
-      }
-      isIncomplete = needsReread(response)
-      if (response.canceled && !isIncomplete) throw new CommandError(response.cancel_reason)
+    const request = { ...range, start_revision: String(revision + 1n) }
+    let outcome: WaitOutcome = 'pending'
+    for await (const response of connection.watch(request, { signal, baseline: { revision } })) {
+      outcome = applyResponse(tally, response, isDone)
+      if (outcome === 'reached') return true
     }
-    // After a compaction or a restore, events may have been missed, so the keys are read again.
-    if (!isIncomplete) return false
+    if (outcome !== 'needsReread') return false
   }
+}
+
+/** After a compaction or a restore, events may have been missed, so the keys are read again. */
+type WaitOutcome = 'pending' | 'reached' | 'needsReread'
+
+/** Applies the events to `tally`, up to the first revision at which the goal is reached. */
+function applyResponse(
+  tally: KeyTally,
+  response: WatchResponse,
+  isDone: () => boolean,
+): WaitOutcome {
+  const { events } = response
+  for (const [index, { type, kv }] of events.entries()) {
+    if (kv === undefined) continue
+    if (type === Event_EventType.DELETE) tally.delete(kv.key)
+    else tally.put(kv)
+    // The cluster never had the state between two events of one transaction.
+    const endsRevision = events[index + 1]?.kv?.mod_revision !== kv.mod_revision
+    if (endsRevision && isDone()) return 'reached'
+  }
+  if (needsReread(response)) return 'needsReread'
+  if (response.canceled) throw new CommandError(response.cancel_reason)
+  return 'pending'
 }

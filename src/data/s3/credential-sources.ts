@@ -1,6 +1,10 @@
-// This module turns the configuration into one source of credentials for S3. A source that is
-// configured but fails never leads to the next one in botocore's order, which is another identity.
-// Where botocore cannot read a source, the SDK's more lenient syntax is accepted, with a warning.
+// This module turns the configuration into one source of credentials for S3, in botocore's order. A
+// source that is configured but fails never leads to the next one, which is another identity.
+//
+// The fallback of `withFallback()` is not that next source. It is a second reading of the same
+// configuration, by the SDK's more lenient rules: a `credential_process` runs in a shell, or the
+// SDK reads a profile in which botocore sees no source, after botocore's last resort, the instance
+// role, has failed. Using the fallback causes a warning.
 //
 // The SDK's providers fetch the credentials. Its default chain is not used, because it continues
 // with another identity after such a failure.

@@ -120,8 +120,10 @@ export const systemFiles: Files = {
         : rethrowWithPath(file)(error)
     }
   },
-  statOpen: async (descriptor) =>
-    toFileStat(await (await import('./file-handle.js')).statDescriptor(descriptor)),
+  async statOpen(descriptor) {
+    const { statDescriptor } = await import('./file-handle.js')
+    return toFileStat(await statDescriptor(descriptor))
+  },
   statEntry: async (entry) => (await loadEntries()).statEntry(entry),
   hasContent: async (file, content) => (await loadEntries()).hasContent(file, content),
   async realPath(file) {

@@ -17,8 +17,8 @@ import { isBucketPath } from '../../../platform/files/url-scheme.js'
 import { formatCount } from '../../../platform/plural.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import type { MemberRecord } from '../../../storage/schema.js'
+import type { ClusterSettings } from '../../framework/hints/cluster-args.js'
 import {
-  type ClusterSettings,
   formatSuggestedCommand,
   type SuggestedArg,
 } from '../../framework/hints/suggested-command.js'

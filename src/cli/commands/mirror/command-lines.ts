@@ -6,8 +6,8 @@ import type { Position } from '../../../data/mirror/position.js'
 import { clusterName, contextForCluster } from '../../framework/cluster/cluster-context.js'
 import type { CommandContext } from '../../framework/command.js'
 import { resolveSettings } from '../../framework/flags/settings.js'
+import type { ClusterSettings } from '../../framework/hints/cluster-args.js'
 import {
-  type ClusterSettings,
   formatSuggestedCommand,
   type SuggestedArg,
   settingsForBoth,

@@ -4,8 +4,8 @@ import type { NewCluster } from '../../../data/recovery/plan.js'
 import { absolutePath } from '../../../platform/files/absolute-path.js'
 import { isBucketPath } from '../../../platform/files/url-scheme.js'
 import type { MemberRecord } from '../../../storage/schema.js'
+import type { ClusterSettings } from '../../framework/hints/cluster-args.js'
 import {
-  type ClusterSettings,
   formatSuggestedCommand,
   type SuggestedArg,
 } from '../../framework/hints/suggested-command.js'

@@ -110,7 +110,8 @@ export const restoreCommand = defineCommand({
   declareArgs: declareFlags,
   options: parseRestoreOptions,
   async run(ctx, { file, restore: given, startsAtClock, replaces, yes, argv }) {
-    await (await import('./keep/find-snapshots.js')).refuseRotatedFolder(ctx, file, argv)
+    const { refuseRotatedFolder } = await import('./keep/find-snapshots.js')
+    await refuseRotatedFolder(ctx, file, argv)
     const restore = startsAtClock ? withClockRevision(given, ctx.clock.wall()) : given
     // Catch Ctrl-C, so that the partly restored directory is removed before the command exits.
     ctx.catchInterrupts()

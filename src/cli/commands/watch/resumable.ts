@@ -12,10 +12,9 @@ import type { WatchOptions } from '../../../connection/connection.js'
 import { classifyFailure } from '../../../connection/failure-rules.js'
 import { ContextError } from '../../../platform/abort/context-error.js'
 import { LinkedAbortController } from '../../../platform/abort/linked-abort.js'
-import type { Event } from '../../../protocol/etcd/gen/kv.js'
 import { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
-import type { EventFilter } from './rows.js'
+import { takeEvents, timeoutError, type WatchLimits, type WatchProgress } from './limits.js'
 import type { StateFile } from './state-file.js'
 import { checkpointAfter, type WatchStep } from './step.js'
 import { type StepOptions, watchSteps } from './step-source.js'
@@ -31,85 +30,96 @@ export interface ResumableWatchOptions extends StepOptions {
 export async function* startResumableWatch(
   ctx: CommandContext,
   { connection, createRequest }: { connection: Connection; createRequest: WatchCreate },
-  options: ResumableWatchOptions & { matches?: EventFilter | undefined },
+  options: ResumableWatchOptions & WatchLimits,
 ): AsyncGenerator<WatchResponse, void, undefined> {
-  const { only, stateFile, eventCount, timeoutMs, matches } = options
+  const { stateFile, eventCount, timeoutMs } = options
   const timeoutController = new AbortController()
   const timer =
     timeoutMs === undefined
       ? undefined
       : ctx.clock.after(timeoutMs, () => timeoutController.abort())
   const { signal } = new LinkedAbortController(ctx.signal, timeoutController.signal)
-  let remainingCount = eventCount ?? Number.POSITIVE_INFINITY
-  let hasResponse = false
-  let noLeaderError: unknown
+  const remainingCount = eventCount ?? Number.POSITIVE_INFINITY
+  const progress: WatchProgress = { remainingCount, hasResponse: false, noLeaderError: undefined }
   try {
     await using state = stateFile === undefined ? undefined : await openState(ctx, stateFile)
     await state?.resume(ctx, createRequest)
-    const call = { deadlineMs: ctx.globals.commandTimeoutMs, signal }
-    const watchOptions: WatchOptions | undefined = state && {
-      waitsForLeader: true,
-      confirmHistory: (read) => state.confirmLastEvent({ read, connection, call }),
-      onInterrupt(cause) {
-        if (classifyFailure(cause) === 'noLeader') noLeaderError = cause
-      },
-      onResponse() {
-        noLeaderError = undefined
-      },
-    }
-    const params = { connection, createRequest, signal, watchOptions }
-    const startSteps = () => {
-      const { checkpoint, origin } = state?.saved ?? {}
-      return watchSteps(ctx, { ...params, checkpoint, origin }, options)
-    }
-    const retryOptions = { connection, signal, waitsAtStart: timeoutMs !== undefined }
-    const steps = state
-      ? (await import('./outage.js')).retryAfterOutages(ctx, startSteps, retryOptions)
-      : startSteps()
-    let previous = state?.saved.checkpoint ?? { revision: 0n, extraEvents: 0 }
-    for await (const step of steps) {
-      if (step.kind === 'origin') state?.setOrigin(step.origin)
-      else hasResponse = true
-      const response = responseOf(step)
-      const events: Event[] = []
-      for (const event of response?.events ?? []) {
-        if (remainingCount <= 0) break
-        events.push(event)
-        if (eventCount !== undefined && (matches?.(event) ?? true)) remainingCount--
-      }
-      if (response && (events.length > 0 || response.canceled || createRequest.progress_notify))
-        yield { ...response, events }
-      const nextCheckpoint = checkpointAfter(step, events.length, previous)
-      if (nextCheckpoint !== undefined) await state?.write(nextCheckpoint, events)
-      previous = nextCheckpoint ?? previous
-      if (remainingCount <= 0) return
-    }
+    const watch = { connection, createRequest, signal, options, state, progress }
+    if ((yield* deliverSteps(await openSteps(ctx, watch), watch)) === 'countReached') return
   } catch (error) {
     // The timeout has canceled the read with which --initial and --state begin.
     const isTimedOut = timeoutController.signal.aborted && error instanceof ContextError
     if (!isTimedOut) throw error
-    if (hasResponse) throw new CommandError('timed out while reading the keys', { cause: error })
+    if (progress.hasResponse)
+      throw new CommandError('timed out while reading the keys', { cause: error })
   } finally {
     timer?.cancel()
   }
-  // The other members may have committed events, so this ends as a watch without --state does.
-  if (timeoutController.signal.aborted && noLeaderError !== undefined) {
-    const problem = 'timed out while waiting for a leader'
-    throw new CommandError(problem, { code: 'interrupted', cause: noLeaderError })
+  if (!timeoutController.signal.aborted) return
+  const error = timeoutError(progress, options, connection.lastConnectError)
+  if (error !== undefined) throw error
+}
+
+interface RunningWatch {
+  readonly connection: Connection
+  readonly createRequest: WatchCreate
+  readonly signal: AbortSignal
+  readonly options: ResumableWatchOptions & WatchLimits
+  readonly state: StateFile | undefined
+  readonly progress: WatchProgress
+}
+
+/** With a state file, the steps begin at its checkpoint, and do so again after each outage. */
+async function openSteps(
+  ctx: CommandContext,
+  { options, state, progress, ...params }: RunningWatch,
+): Promise<AsyncIterable<WatchStep>> {
+  if (state === undefined) return watchSteps(ctx, params, options)
+  const { connection, signal } = params
+  const call = { deadlineMs: ctx.globals.commandTimeoutMs, signal }
+  const watchOptions: WatchOptions = {
+    waitsForLeader: true,
+    confirmHistory: (read) => state.confirmLastEvent({ read, connection, call }),
+    onInterrupt(cause) {
+      if (classifyFailure(cause) === 'noLeader') progress.noLeaderError = cause
+    },
+    onResponse() {
+      progress.noLeaderError = undefined
+    },
   }
-  if (timeoutController.signal.aborted && eventCount !== undefined) {
-    const eventNoun = only === undefined ? 'changes' : only === 'put' ? 'puts' : 'deletions'
-    const events = matches ? `matching ${eventNoun}` : eventNoun
-    const problem = `only ${eventCount - remainingCount} of ${eventCount} ${events} arrived`
-    throw new CommandError(problem, { code: 'conditionNotMet' })
+  const startSteps = () => {
+    const { checkpoint, origin } = state.saved
+    return watchSteps(ctx, { ...params, watchOptions, checkpoint, origin }, options)
   }
-  // Without a response, the absence of events does not show that nothing has changed.
-  if (timeoutController.signal.aborted && !hasResponse) {
-    throw new CommandError('timed out before any server accepted the watch', {
-      code: 'noConnection',
-      cause: connection.lastConnectError,
-    })
+  const { retryAfterOutages } = await import('./outage.js')
+  const waitsAtStart = options.timeoutMs !== undefined
+  return retryAfterOutages(ctx, startSteps, { connection, signal, waitsAtStart })
+}
+
+/** Yields the response of each step, and saves its checkpoint when the consumer has returned. */
+async function* deliverSteps(
+  steps: AsyncIterable<WatchStep>,
+  { createRequest, options, state, progress }: RunningWatch,
+): AsyncGenerator<WatchResponse, 'countReached' | 'ended', undefined> {
+  let previous = state?.saved.checkpoint ?? { revision: 0n, extraEvents: 0 }
+  for await (const step of steps) {
+    if (step.kind === 'origin') state?.setOrigin(step.origin)
+    else progress.hasResponse = true
+    const response = responseOf(step)
+    const { events, remainingCount } = takeEvents(
+      response?.events ?? [],
+      progress.remainingCount,
+      options,
+    )
+    progress.remainingCount = remainingCount
+    if (response && (events.length > 0 || response.canceled || createRequest.progress_notify))
+      yield { ...response, events }
+    const checkpoint = checkpointAfter(step, events.length, previous)
+    if (checkpoint !== undefined) await state?.write(checkpoint, events)
+    previous = checkpoint ?? previous
+    if (remainingCount <= 0) return 'countReached'
   }
+  return 'ended'
 }
 
 const openState = async ({ files }: CommandContext, name: string): Promise<StateFile> =>

@@ -1,5 +1,13 @@
 // This module produces the steps of a resumable watch: the existing keys if they are wanted, and
 // then the changes after the checkpoint. If those are lost, it fails or lists the keys again.
+//
+//   saved checkpoint      the steps begin
+//   none                  at the requested revision or now; with --initial, with a listing
+//   within a listing      at the next key, or at the first if the listing's revision is gone
+//   after a revision      at the next revision, without those of its events that were handled
+//
+// If a compaction or a restore has removed the next revision, --initial begins a new listing, and
+// any other watch fails. With `--only delete`, a listing has no keys.
 
 import { hasStartedFromSnapshot } from '../../../connection/cluster-position.js'
 import type { Connection, WatchCreate } from '../../../connection/connect.js'
@@ -29,85 +37,115 @@ interface WatchParams {
   connection: Connection
   createRequest: WatchCreate
   /** The checkpoint saved by an earlier run, if any. */
-  checkpoint: Checkpoint | undefined
+  checkpoint?: Checkpoint | undefined
   /** The origin of that checkpoint, if it is known. */
-  origin: Origin | undefined
+  origin?: Origin | undefined
   signal: AbortSignal
-  watchOptions: WatchOptions | undefined
+  watchOptions?: WatchOptions | undefined
 }
 
-export async function* watchSteps(
+type Steps = AsyncGenerator<WatchStep, void, undefined>
+
+export function watchSteps(ctx: CommandContext, params: WatchParams, options: StepOptions): Steps {
+  const startsFresh = params.checkpoint === undefined && !options.initial
+  return (startsFresh ? watchWithoutCheckpoint : watchFromCheckpoint)(ctx, params, options)
+}
+
+async function* watchWithoutCheckpoint(
   ctx: CommandContext,
   params: WatchParams,
-  { initial, only, stateFile }: StepOptions,
-): AsyncGenerator<WatchStep, void, undefined> {
-  const request: WatchCreate = {
-    ...params.createRequest,
-    // Progress notifications advance the checkpoint of an idle watch, which would otherwise fall
-    // behind the compaction revision.
-    progress_notify: params.createRequest.progress_notify === true || stateFile !== undefined,
-    ...(only !== undefined && { filters: [filters[only]] }),
+  options: StepOptions,
+): Steps {
+  const watchOptions = { ...params.watchOptions, signal: params.signal, decodesLate: true }
+  for await (const response of params.connection.watch(requestOf(params, options), watchOptions)) {
+    yield { kind: 'response', response }
+    if (!response.created) continue
+    // The first checkpoint is the revision at which the watch was created. Every later change
+    // arrives as an event. No earlier change is pending, because --state excludes --rev.
+    yield { kind: 'checkpoint', revision: BigInt(response.header?.revision ?? '0') }
+    if (response.canceled) continue
+    // The watch outlasts an outage or ends by its timeout, so this read must not fail it.
+    const found = await findOrigin(ctx, params, options).catch(() => undefined)
+    if (found) yield { kind: 'origin', origin: found.origin, isResumed: true }
   }
-  const { connection, signal, checkpoint } = params
-  const call = { deadlineMs: ctx.globals.commandTimeoutMs, signal }
-  const findOrigin = async (saved?: Origin) =>
-    stateFile === undefined
-      ? undefined
-      : (await import('./origin.js')).readOrigin({ ...params, call }, saved)
-  if (checkpoint === undefined && !initial) {
-    const watchOptions = { ...params.watchOptions, signal, decodesLate: true }
-    for await (const response of connection.watch(request, watchOptions)) {
-      yield { kind: 'response', response }
-      if (!response.created) continue
-      // The first checkpoint is the revision at which the watch was created. Every later change
-      // arrives as an event.
-      yield { kind: 'checkpoint', revision: BigInt(response.header?.revision ?? '0') }
-      // The watch outlasts an outage or ends by its timeout, so this read must not fail it.
-      const found = response.canceled ? undefined : await findOrigin().catch(() => undefined)
-      if (found) yield { kind: 'origin', origin: found.origin, isResumed: true }
-    }
-    return
-  }
-  let position = checkpoint ?? {
-    revision: 0n,
-    extraEvents: 0,
-    list: { since: 0n, after: undefined },
-  }
-  const restartAfter = (failure: ResumeFailure): Checkpoint => {
-    if (initial) return restartListing(ctx, failure, position.revision)
-    const advice = 'use --initial to print the existing keys and watch from there'
-    throw new CommandError(`${failure.reason}; ${advice}`)
-  }
-  let found = await findOrigin(params.origin)
+}
+
+async function* watchFromCheckpoint(
+  ctx: CommandContext,
+  params: WatchParams,
+  options: StepOptions,
+): Steps {
+  const createRequest = requestOf(params, options)
+  let checkpoint = params.checkpoint ?? startOfListing(0n)
+  let found = await findOrigin(ctx, params, options, params.origin)
   if (found?.evidence !== undefined) {
     const reason = `the cluster was restored or replaced: ${found.evidence}`
-    position = restartAfter({ reason, isRestored: true })
+    checkpoint = restartAfter(ctx, { reason, isRestored: true }, checkpoint, options)
   }
-  while (true) {
+  for (;;) {
     if (found) {
       // A checkpoint that is ahead of the cluster is not of this origin, and will be refused.
       const isResumed =
-        position === checkpoint && position.revision <= found.origin.position.revision
+        checkpoint === params.checkpoint && checkpoint.revision <= found.origin.position.revision
       yield { kind: 'origin', origin: found.origin, isResumed }
     }
-    if (position.list !== undefined) {
+    if (checkpoint.list !== undefined) {
       const revision =
-        only === 'delete'
+        options.only === 'delete'
           ? await fetchCurrentRevision(ctx, params)
-          : yield* listExistingKeys(ctx, params, position)
+          : yield* listExistingKeys(ctx, params, checkpoint)
       yield { kind: 'checkpoint', revision }
-      position = { revision, extraEvents: 0 }
+      checkpoint = { revision, extraEvents: 0 }
     }
-    const resumeFailure = yield* resumeWatch(ctx, {
-      ...params,
-      createRequest: request,
-      checkpoint: position,
-    })
-    if (resumeFailure === undefined) return
-    position = restartAfter(resumeFailure)
-    found = await findOrigin()
+    const failure = yield* resumeWatch(ctx, { ...params, createRequest, checkpoint })
+    if (failure === undefined) return
+    checkpoint = restartAfter(ctx, failure, checkpoint, options)
+    found = await findOrigin(ctx, params, options)
   }
 }
+
+const requestOf = (
+  { createRequest }: WatchParams,
+  { only, stateFile }: StepOptions,
+): WatchCreate => ({
+  ...createRequest,
+  // Progress notifications advance the checkpoint of an idle watch, which would otherwise fall
+  // behind the compaction revision.
+  progress_notify: createRequest.progress_notify === true || stateFile !== undefined,
+  ...(only !== undefined && { filters: [filters[only]] }),
+})
+
+/** Reads the cluster's origin, and compares it with `saved`. Only a state file needs an origin. */
+async function findOrigin(
+  ctx: CommandContext,
+  params: WatchParams,
+  { stateFile }: StepOptions,
+  saved?: Origin,
+) {
+  if (stateFile === undefined) return undefined
+  const { readOrigin } = await import('./origin.js')
+  const call = { deadlineMs: ctx.globals.commandTimeoutMs, signal: params.signal }
+  return readOrigin({ ...params, call }, saved)
+}
+
+/** Returns the checkpoint that replaces `lost`. Throws unless the user accepts a new listing. */
+function restartAfter(
+  ctx: CommandContext,
+  failure: ResumeFailure,
+  lost: Checkpoint,
+  { initial }: StepOptions,
+): Checkpoint {
+  if (initial) return restartListing(ctx, failure, lost.revision)
+  const advice = 'use --initial to print the existing keys and watch from there'
+  throw new CommandError(`${failure.reason}; ${advice}`)
+}
+
+/** Returns the checkpoint before a listing of the keys that were modified after `since`. */
+const startOfListing = (since: bigint): Checkpoint => ({
+  revision: 0n,
+  extraEvents: 0,
+  list: { since, after: undefined },
+})
 
 /**
  * Returns the checkpoint of a new listing, for a consumer that has handled all puts up to revision
@@ -119,8 +157,7 @@ function restartListing(
   since: bigint,
 ): Checkpoint {
   ctx.warning(`${reason}; keys that were deleted in the meantime may not be reported`)
-  const list = { since: isRestored ? 0n : since, after: undefined }
-  return { revision: 0n, extraEvents: 0, list }
+  return startOfListing(isRestored ? 0n : since)
 }
 
 /** The reason why a watch cannot resume from its checkpoint. */
@@ -168,7 +205,7 @@ async function* resumeWatch(
     const alreadyHandled = response.events
       .slice(0, skipCount)
       .filter((event) => revisionOf(event) === startRevision)
-    skipCount -= response.events.length > 0 ? skipCount : 0
+    if (response.events.length > 0) skipCount = 0
     const events = response.events.slice(alreadyHandled.length)
     // If all events of this response were already handled, set the checkpoint to their revision. An
     // empty response would move it to the header revision, which may be ahead of events that are

@@ -32,6 +32,7 @@ import { readMemberMetrics } from '../cluster/member-metrics.js'
 import { memberTimeoutMs } from '../cluster/member-timeout.js'
 import { type CommandContext, CommandExit } from '../command.js'
 import { describeOrigin, originOf } from '../flags/settings.js'
+import type { ClusterSettings } from './cluster-args.js'
 import { rootCommand, withGrantCommands } from './grant-commands.js'
 import { readOnlyPrecondition } from './maintenance-commands.js'
 import type { FailedCommand } from './remedies/remedy.js'
@@ -40,7 +41,6 @@ import { explainForSecondCluster } from './second-cluster.js'
 import { showsRemedies } from './shows-hints.js'
 import { withStreamNote } from './stream-note.js'
 import {
-  type ClusterSettings,
   formatCommandAtEndpoint,
   formatSuggestedCommand,
   quoteForLocalShell,

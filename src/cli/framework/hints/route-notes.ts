@@ -8,7 +8,7 @@ import { withProxyNote } from '../../../connection/diagnosis/etcdctl-proxy.js'
 import { parseProxyUrl } from '../../../connection/proxy/proxy-url.js'
 import type { Settings } from '../flags/global-flags.js'
 import { describeOrigin, loginKeys, tlsKeys } from '../flags/settings.js'
-import type { ClusterSettings } from './suggested-command.js'
+import type { ClusterSettings } from './cluster-args.js'
 
 export function withRouteNotes(
   observation: Observation,

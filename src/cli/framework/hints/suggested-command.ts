@@ -8,27 +8,23 @@
 // If a context is in use, the command names it instead of its endpoints, so that the context's
 // write restrictions still apply. A suggested command never contains a password.
 
-import { ProxyUrl, parseProxyUrl } from '../../../connection/proxy/proxy-url.js'
-import { absolutePath } from '../../../platform/files/absolute-path.js'
 import { isBucketPath } from '../../../platform/files/url-scheme.js'
-import { isPemText } from '../../../platform/pem-text.js'
 import { noSecret } from '../../../platform/secret.js'
 import { bytesToArg } from '../arguments/argument.js'
-import { absoluteEndpoint } from '../cluster/absolute-endpoint.js'
-import { flagsOfFirstCluster } from '../cluster/first-cluster-flags.js'
 import type { CommandContext } from '../command.js'
-import {
-  fileKeys,
-  type GlobalFlag,
-  type GlobalFlagKey,
-  type Setting,
-} from '../flags/global-flags.js'
-import { hasValue, parseEnvVariable, tlsKeys } from '../flags/settings.js'
+import type { Setting } from '../flags/global-flags.js'
+import { parseEnvVariable } from '../flags/settings.js'
 import { UserArg } from '../flags/user-arg.js'
+import {
+  type ClusterSettings,
+  clusterArgs,
+  discoveryKeys,
+  flagArgs,
+  identityKeys,
+  secretKeys,
+  type Target,
+} from './cluster-args.js'
 import { type Shell, shellQuote } from './shell-quote.js'
-
-/** The part of a command's context that a suggested command repeats. */
-export type ClusterSettings = Pick<CommandContext, 'settings' | 'env'>
 
 /**
  * An argument, or a shell variable that the user sets. The command fails if it is not set. With
@@ -37,8 +33,6 @@ export type ClusterSettings = Pick<CommandContext, 'settings' | 'env'>
 export type SuggestedArg =
   | string
   | { readonly variable: string; readonly between?: readonly string[] }
-
-type Target = { readonly endpoints: readonly string[] }
 
 /**
  * Formats a tsctl command line for the cluster of `ctx`, or for its members at `target`. Omit `ctx`
@@ -141,87 +135,12 @@ export function settingsForBoth(
   return { settings: { ...ctx.settings, all }, env: ctx.env }
 }
 
-const secretKeys: readonly GlobalFlagKey[] = ['password', 'authJwtToken']
-const identityKeys: readonly GlobalFlagKey[] = [...tlsKeys, 'user', 'proxyUrl']
-const discoveryKeys: readonly GlobalFlagKey[] = [
-  'discoverySrv',
-  'discoverySrvName',
-  'insecureDiscovery',
-]
-
-function clusterArgs(
-  { settings, env }: ClusterSettings,
-  target: Target | undefined,
-): readonly string[] {
-  const { all, options, context, guardContext } = settings
-  const usesDiscovery = target === undefined && options.discoverySrv !== ''
-  const keys = usesDiscovery ? [...discoveryKeys, ...identityKeys] : identityKeys
-  const usesContext = target === undefined && context !== undefined
-  const isSupplied =
-    guardContext?.overridesFor(target ? { ...target, discoverySrv: '' } : options) !== undefined
-  const repeatedValue = ({ flag, value, origin }: Setting): unknown => {
-    if (origin === 'flag' || origin === 'variable') return value
-    const variable = () => parseEnvVariable(flag, env)
-    // With --endpoints, a context gives way to variables, and applies only to its own endpoints.
-    if (origin === 'context') return usesContext || (isSupplied && !variable()) ? undefined : value
-    // An empty flag overrides the proxy that a variable names for another cluster.
-    if (flag.key === 'proxyUrl') return variable() && value
-    return target && variable()
-  }
-  // A named context ignores the variables of another cluster, but only without --endpoints.
-  const isIgnoredSecret = ({ flag, origin }: Setting): boolean =>
-    !usesContext &&
-    guardContext !== undefined &&
-    secretKeys.includes(flag.key) &&
-    (origin === 'context' || origin === 'default') &&
-    parseEnvVariable(flag, env) !== undefined
-  const userSetting = all.find(({ flag }) => flag.key === 'user')
-  const user = new UserArg(`${(userSetting && repeatedValue(userSetting)) ?? ''}`)
-  const clearedKeys = target ? flagsOfFirstCluster({ ...options, user }, target.endpoints) : []
-  const connectionArgs = all.flatMap((setting) => {
-    const { flag, value, origin } = setting
-    // The variable is still set when the command is pasted, so an empty flag overrides it.
-    if (clearedKeys.includes(flag.key))
-      return parseEnvVariable(flag, env) ? [`--${flag.name}=`] : []
-    const isClearedSecret = secretKeys.includes(flag.key) && origin === 'flag' && !hasValue(value)
-    if (isClearedSecret || isIgnoredSecret(setting)) return [`--${flag.name}=`]
-    if (!keys.includes(flag.key)) return []
-    const effectiveValue = repeatedValue(setting)
-    return effectiveValue === undefined ? [] : flagArgs(flag, effectiveValue)
-  })
-  if (usesContext) return ['--context', context.name, ...connectionArgs]
-  // Only the context has the password of its proxy.
-  const hasContextValues = all.some(
-    ({ flag, origin }) => origin === 'context' && (isSupplied || flag.key === 'proxyUrl'),
-  )
-  const isNeeded = guardContext?.guard || guardContext?.backupLocation || hasContextValues
-  const guardArgs = guardContext && isNeeded ? ['--context', guardContext.name] : []
-  // The variable names the context of another cluster, whose guards must not apply to this one.
-  if (guardContext === undefined && env.TSCTL_CONTEXT) guardArgs.push('--context=')
-  const endpoints = (target ?? options).endpoints.map(absoluteEndpoint).join(',')
-  const endpointArgs = usesDiscovery ? [] : ['--endpoints', endpoints]
-  return [...guardArgs, ...endpointArgs, ...connectionArgs]
-}
-
 /** Returns the --s3-* flags that a flag or variable set. A context's values need no repeating. */
 function bucketArgs({ settings }: Pick<CommandContext, 'settings'>): readonly string[] {
   return settings.all
     .filter(({ flag }) => flag.name.startsWith('s3-'))
     .filter(({ origin }) => origin === 'flag' || origin === 'variable')
     .flatMap(({ flag, value }) => flagArgs(flag, value))
-}
-
-function flagArgs({ name, key, isBoolean }: GlobalFlag, value: unknown): readonly string[] {
-  if (isBoolean) return [value === true ? `--${name}` : `--${name}=${value}`]
-  if (value instanceof UserArg) return value.isEmpty ? [] : [`--${name}`, value.name]
-  const text = String(
-    value instanceof ProxyUrl ? (parseProxyUrl(value)?.urlWithoutPassword ?? '') : value,
-  )
-  if (text === '') return [`--${name}=`]
-  // The text of a key is a secret, and that of a certificate is too long to repeat.
-  if (isPemText(text)) return []
-  // Make paths absolute, because the command may be pasted in another directory.
-  return [`--${name}`, fileKeys.includes(key) ? absolutePath(text) : text]
 }
 
 /** Returns the kind of shell that this machine has. */

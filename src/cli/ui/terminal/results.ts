@@ -5,20 +5,15 @@
 import { countWhile } from '../../../platform/count-while.js'
 import { affectsDeletedList } from '../model/history/deleted-view.js'
 import { compareKeys, withChangedMatches } from '../model/keys/listing.js'
-import type {
-  DeletedList,
-  DirectoryEntry,
-  EntryPage,
-  LiveUpdate,
-  Methods,
-  ReloadHint,
-} from '../model/protocol.js'
+import type { DirectoryEntry, EntryPage, LiveUpdate, Methods } from '../model/protocol.js'
 import { computeLayout, scrollTopFor } from './layout.js'
 import {
   type CachedResult,
   type EntryList,
+  isResultOf,
   listedEntries,
   type Query,
+  type QueryResult,
   queryKey,
   type State,
   selectedEntry,
@@ -31,30 +26,25 @@ import {
  */
 const maxCachedResults = 80
 
-export function withResult(state: State, query: Query, result: unknown): State {
+export function withResult(state: State, outcome: QueryResult): State {
   // Later pages of a directory are not cached. Only the first page is needed again when the user
   // returns to the directory.
-  const isLaterPage = query.method === 'names' && query.params.after !== undefined
-  const results = isLaterPage ? state.results : cacheResult(state, { query, result })
-  const next = { ...state, results }
-  if (query.method === 'counts' && query.params.at === undefined) {
+  const isLaterPage = isResultOf(outcome, 'names') && outcome.query.params.after !== undefined
+  const next = { ...state, results: isLaterPage ? state.results : cacheResult(state, outcome) }
+  if (isResultOf(outcome, 'counts') && outcome.query.params.at === undefined) {
     // A directory exists only while it contains keys, so remove those whose count is 0.
-    const { counts } = result as { counts: readonly number[] }
-    const removedPaths = new Set(query.params.prefixes.filter((_, at) => counts[at] === 0))
-    const names =
-      removedPaths.size === 0 ? state.list.names : withoutPaths(state.list.names, removedPaths)
-    return names === state.list.names ? next : withList(next, { ...state.list, names })
+    const { counts } = outcome.result
+    const removedPaths = new Set(outcome.query.params.prefixes.filter((_, at) => counts[at] === 0))
+    if (removedPaths.size === 0) return next
+    return withList(next, { ...state.list, names: withoutPaths(state.list.names, removedPaths) })
   }
-  if (query.method === 'previews' && query.params.at === undefined) {
-    // The cast is safe because the method is `previews`.
-    return withSearchPreviews(next, query.params.keys, result as Methods['previews']['result'])
-  }
-  if (query.method !== 'names') return next
-  const { prefix, at, after, before } = query.params
+  if (isResultOf(outcome, 'previews') && outcome.query.params.at === undefined)
+    return withSearchPreviews(next, outcome.query.params.keys, outcome.result)
+  if (!isResultOf(outcome, 'names')) return next
+  const { prefix, at, after, before } = outcome.query.params
   if (prefix !== state.prefix || at !== state.at) return next
-  if (before !== undefined) return withEntriesBefore(next, before, result as EntryPage)
-  // The cast is safe because the method is `names`.
-  return withEntries(next, after, result as EntryPage)
+  if (before !== undefined) return withEntriesBefore(next, before, outcome.result)
+  return withEntries(next, after, outcome.result)
 }
 
 /** Updates the search results with the latest previews of `keys`. */
@@ -82,7 +72,7 @@ export function withFailure(state: State, { query, problem, isTransient }: Failu
 
 function cacheResult(
   { results, revision }: State,
-  entry: Omit<CachedResult, 'isStale' | 'revision'>,
+  entry: QueryResult | Failure,
 ): ReadonlyMap<string, CachedResult> {
   const cacheKey = queryKey(entry.query)
   const next = new Map(results)
@@ -178,8 +168,8 @@ export function withLiveUpdate(state: State, { revision, rows, restoreCount }: L
     if (isAffected(cached, changedKeys, revision) || (restoreCount && rows === undefined))
       results.set(cacheKey, { ...cached, isStale: true })
     else if (cached.staleAtMs === undefined && isSlowQueryAffected(cached, rows)) {
-      // The cast is safe because the result of every slow query has the hint.
-      const { reloadDelayMs = 0 } = (cached.result ?? {}) as Partial<ReloadHint>
+      const hasHint = isResultOf(cached, 'deleted') || isResultOf(cached, 'changedRows')
+      const reloadDelayMs = hasHint ? cached.result.reloadDelayMs : 0
       results.set(cacheKey, { ...cached, staleAtMs: state.now + reloadDelayMs })
     }
   }
@@ -198,13 +188,13 @@ export function withLiveUpdate(state: State, { revision, rows, restoreCount }: L
 }
 
 function isAffected(
-  { query, result, revision: cachedRevision }: CachedResult,
+  cached: CachedResult,
   changedKeys: readonly string[] | undefined,
   revision: number,
 ): boolean {
   const anyChanged = (predicate: (key: string) => boolean): boolean =>
     changedKeys?.some(predicate) ?? true
-  const { method, params } = query
+  const { method, params } = cached.query
   switch (method) {
     case 'value':
     case 'difference':
@@ -215,9 +205,9 @@ function isAffected(
     case 'names':
       return params.at === undefined && anyChanged((key) => key.startsWith(params.prefix))
     case 'counts': {
-      const { counts } = (result ?? { counts: [] }) as { counts: readonly number[] }
+      const counts = isResultOf(cached, 'counts') ? cached.result.counts : []
       const isLarge = counts.some((count) => count > largeDirectoryKeys)
-      if (params.at !== undefined || (isLarge && revision - cachedRevision < recountRevisions))
+      if (params.at !== undefined || (isLarge && revision - cached.revision < recountRevisions))
         return false
       return anyChanged((key) => params.prefixes.some((prefix) => key.startsWith(prefix)))
     }
@@ -227,13 +217,12 @@ function isAffected(
 }
 
 /** Returns whether changes affect a query that is too expensive to repeat after each of them. */
-function isSlowQueryAffected({ query, result }: CachedResult, rows: LiveUpdate['rows']): boolean {
-  const { method, params } = query
+function isSlowQueryAffected(cached: CachedResult, rows: LiveUpdate['rows']): boolean {
+  const { method, params } = cached.query
   if (method === 'changedRows')
     return rows?.some(({ key }) => key.startsWith(params.prefix)) ?? true
   if (method !== 'deleted') return false
-  // The cast is safe because the method is `deleted`.
-  const list = result as DeletedList | undefined
+  const list = isResultOf(cached, 'deleted') ? cached.result : undefined
   return affectsDeletedList({ rows }, { prefix: params.prefix, list })
 }
 

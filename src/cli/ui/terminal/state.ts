@@ -134,10 +134,26 @@ export type Query = {
   readonly [Q in QueryMethod]: { readonly method: Q; readonly params: Methods[Q]['params'] }
 }[QueryMethod]
 
+/** A query with the result of its method. */
+export type QueryResult = {
+  readonly [Q in QueryMethod]: {
+    readonly query: Extract<Query, { method: Q }>
+    readonly result: Methods[Q]['result']
+  }
+}[QueryMethod]
+
+/** A query with its result, or without one if it has failed. */
+export type QueryOutcome = QueryResult | { readonly query: Query; readonly result?: undefined }
+
+/** The compiler does not narrow a union by a nested field such as `query.method`. */
+export const isResultOf = <Q extends QueryMethod>(
+  outcome: QueryOutcome,
+  method: Q,
+): outcome is Extract<QueryResult, { query: { method: Q } }> =>
+  outcome.query.method === method && outcome.result !== undefined
+
 /** The cached outcome of a query: its result, or an error message in `problem`. */
-export interface CachedResult {
-  readonly query: Query
-  readonly result?: unknown
+export type CachedResult = QueryOutcome & {
   readonly problem?: string
   /** Whether the failure may go away by itself, so that the query is retried automatically. */
   readonly isTransient?: boolean

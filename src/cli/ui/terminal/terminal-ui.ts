@@ -12,7 +12,13 @@ import type { Effect } from './actions.js'
 import { createInputDecoder } from './input-decoder.js'
 import { pendingQueries } from './queries.js'
 import type { ScreenDeps } from './screen-deps.js'
-import { initialState, type Query, type State, type TerminalSize } from './state.js'
+import {
+  initialState,
+  type Query,
+  type QueryResult,
+  type State,
+  type TerminalSize,
+} from './state.js'
 import { Terminal } from './terminal.js'
 import { type Event, update } from './update.js'
 import { renderFrame } from './view.js'
@@ -191,10 +197,11 @@ class TerminalUi {
     this.#methodsInFlight.add(query.method)
     let event: Event
     try {
-      // The cast is needed because the compiler cannot correlate the method name with its parameter
-      // type.
+      // The casts are needed because the compiler cannot correlate the method name with the types
+      // of its parameters and its result.
       const handler = session.methods[query.method] as (params: Query['params']) => Promise<unknown>
-      event = { what: 'answered', query, result: await handler(query.params) }
+      const outcome = { query, result: await handler(query.params) } as QueryResult
+      event = { what: 'answered', ...outcome }
     } catch (error) {
       const isTransient = !(error instanceof ScreenError) || error.isTransient
       event = { what: 'failed', query, problem: errorMessage(error), isTransient }

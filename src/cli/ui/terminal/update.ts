@@ -20,6 +20,7 @@ import {
   draftsWithout,
   initialState,
   type Query,
+  type QueryResult,
   resumeHint,
   type State,
   showsPanes,
@@ -51,7 +52,7 @@ export type Event =
   | { readonly what: 'wheel'; readonly column: number; readonly by: number }
   | { readonly what: 'resized'; readonly size: TerminalSize }
   | { readonly what: 'tick'; readonly now: number }
-  | { readonly what: 'answered'; readonly query: Query; readonly result: unknown }
+  | ({ readonly what: 'answered' } & QueryResult)
   | {
       readonly what: 'failed'
       readonly query: Query
@@ -93,7 +94,7 @@ export function update(state: State, event: Event): Transition {
     case 'tick':
       return withTick(state, event.now)
     case 'answered':
-      return withResult(state, event.query, event.result)
+      return withResult(state, event)
     case 'failed':
       return withFailure(state, event)
     case 'news':

@@ -104,40 +104,63 @@ export async function summarizePlan(
   }
   for await (const changes of effectiveChanges(plan, onSkipped)) {
     onProgress(changes.length)
-    for (const { key, before, lease } of changes) {
-      const staysOnLease = lease === before?.lease && plan.fetchLeaseTtl === undefined
-      if (before !== undefined && before.lease !== 0n && !staysOnLease) summary.losingLease.add(key)
-    }
-    for (const { key, before, value, lease } of changesByKey(changes)) {
-      if (lease !== 0n && !leases.has(lease)) leases.set(lease, key)
-      const deletion = value === undefined ? { key, range_end: Buffer.alloc(0) } : undefined
-      summary.guardError = guard?.refusal(deletion, summary.guardError)
-      if (belongsToKubernetes(key, value) || (before && belongsToKubernetes(key, before.value))) {
-        summary.kubernetesKeys ??= { firstKey: Buffer.from(key), count: 0 }
-        summary.kubernetesKeys.count++
-      }
-      if (value === undefined) {
-        summary.deleted.add(key)
-        continue
-      }
-      summary.written++
-      if (before !== undefined) summary.replaced.add(key)
-      if (key.length + value.length <= limit) continue
-      const size = `${key.length + value.length} bytes, but the request limit is ${limit}`
-      const hint = 'raise --max-request-bytes on the client and the server'
-      throw new SourceError(`nothing written: ${displayText(key)} has ${size} (${hint})`)
+    for (const change of changes) if (losesLease(change, plan)) summary.losingLease.add(change.key)
+    for (const change of changesByKey(changes)) {
+      requireWithinLimit(change, limit)
+      countChange(summary, change, guard)
+      if (change.lease !== 0n && !leases.has(change.lease)) leases.set(change.lease, change.key)
     }
   }
-  const ttls = plan.fetchLeaseTtl && (await fetchTtls(new Map(), leases.keys(), plan.fetchLeaseTtl))
+  await requireKnownTtls(leases, plan)
+  return summary
+}
+
+function losesLease({ before, lease }: PlannedChange, { fetchLeaseTtl }: PlannedChanges): boolean {
+  if (before === undefined || before.lease === 0n) return false
+  // With `fetchLeaseTtl`, the target grants new leases, so even the same ID is another lease.
+  return lease !== before.lease || fetchLeaseTtl !== undefined
+}
+
+function requireWithinLimit({ key, value }: PlannedChange, limit: number): void {
+  if (value === undefined || key.length + value.length <= limit) return
+  const size = `${key.length + value.length} bytes, but the request limit is ${limit}`
+  const hint = 'raise --max-request-bytes on the client and the server'
+  throw new SourceError(`nothing written: ${displayText(key)} has ${size} (${hint})`)
+}
+
+function countChange(
+  summary: PlanSummary,
+  { key, before, value }: PlannedChange,
+  guard: Guard | undefined,
+): void {
+  const deletion = value === undefined ? { key, range_end: Buffer.alloc(0) } : undefined
+  summary.guardError = guard?.refusal(deletion, summary.guardError)
+  if (belongsToKubernetes(key, value) || (before && belongsToKubernetes(key, before.value))) {
+    summary.kubernetesKeys ??= { firstKey: Buffer.from(key), count: 0 }
+    summary.kubernetesKeys.count++
+  }
+  if (value === undefined) summary.deleted.add(key)
+  else {
+    summary.written++
+    if (before !== undefined) summary.replaced.add(key)
+  }
+}
+
+/** `leases` has one key of each lease, for the message. */
+async function requireKnownTtls(
+  leases: ReadonlyMap<bigint, Buffer>,
+  { fetchLeaseTtl }: PlannedChanges,
+): Promise<void> {
+  if (fetchLeaseTtl === undefined) return
+  const ttls = await fetchTtls(new Map(), leases.keys(), fetchLeaseTtl)
   for (const [lease, key] of leases) {
-    if (ttls === undefined || ttls.get(lease) !== undefined) continue
+    if (ttls.get(lease) !== undefined) continue
     const message = `nothing written: the TTL of the lease on ${displayText(key)} is unknown`
     throw new SourceError(
       `${message}; use --leases skip to leave out leased keys, ` +
         'or --leases drop to write them without a lease',
     )
   }
-  return summary
 }
 
 /**

@@ -17,11 +17,9 @@ import type { MemberPeriod } from '../../../../health/metrics/member-period.js'
 import { formatNumber } from '../../../../platform/plural.js'
 import { formatRoughDuration } from '../../../../platform/time/durations.js'
 import { bytesToArg } from '../../../framework/command.js'
+import type { ClusterSettings } from '../../../framework/hints/cluster-args.js'
 import { readOnlyPrecondition } from '../../../framework/hints/maintenance-commands.js'
-import {
-  type ClusterSettings,
-  formatSuggestedCommand,
-} from '../../../framework/hints/suggested-command.js'
+import { formatSuggestedCommand } from '../../../framework/hints/suggested-command.js'
 import { displayText } from '../../../output/text/display-text.js'
 import { humanSize } from '../../../output/text/numbers.js'
 import type { Activity } from '../monitor.js'
