@@ -63,6 +63,11 @@ for (const program of ['tsctl', 'etcd'] as const) {
         expect(await liveTsctl(() => member)('get', 'k')).toBe('0 | k\nv')
       }
       expect(await tsctl('member', 'list', '--columns=isLearner')).toBe('0 | false\nfalse\nfalse')
+
+      // A member that is down does not keep another one from starting.
+      const [, second, third] = cluster.members
+      await third?.stop()
+      expect(second && (await runScript(steps, second, endpoint)).end).toBe(0)
     })
 
     test.each(['learner', 'voter'])('racing runs add one %s', options, async (role) => {
