@@ -2,6 +2,7 @@
 // concurrent run has added. A member has no name until it starts, so its peer URLs identify it.
 
 import { servesRead } from '../../../connection/diagnosis/read-check.js'
+import { isTransientFailure } from '../../../connection/failure-rules.js'
 import { hasStarted, nameOrId } from '../../../health/member-status.js'
 import type { Member, MemberAddResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
@@ -64,8 +65,14 @@ async function readMembers(ctx: CommandContext) {
   refuseProxyList(await list({ linearizable: false }))
   // etcd 3.4 ignores `linearizable` in a request for the list, but a read makes it catch up.
   const call = { ...ctx.commandTimeout(), signal: ctx.signal }
-  const isCurrent = (await servesRead(connection, call)) === true
-  return { ...(await list({ linearizable: isCurrent })), isCurrent }
+  try {
+    if (await servesRead(connection, call))
+      return { ...(await list({ linearizable: true })), isCurrent: true }
+  } catch (error) {
+    // A concurrent run may have cost the quorum between the two requests.
+    if (!isTransientFailure(error)) throw error
+  }
+  return { ...(await list({ linearizable: false })), isCurrent: false }
 }
 
 /**

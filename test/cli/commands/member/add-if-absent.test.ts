@@ -14,7 +14,7 @@ const member = (name: string, hosts: string, ID = '2') =>
   Member.fromPartial({ ID, name, peerURLs: urlsOf(hosts) })
 
 interface Setting extends RunOptions {
-  hasQuorum?: boolean
+  hasQuorum?: boolean | 'untilRead'
   /** The members that the endpoint learns of only through a linearizable read. */
   lagging?: Member[]
   failure?: { error: Error; concurrent: Member[] }
@@ -36,7 +36,11 @@ async function add(others: Member[], setting: Setting = {}) {
     if (failure) throw failure.error
     return { ...list(), member: members.at(-1) }
   }
-  const cluster = { memberList: async () => list(), memberAdd }
+  async function memberList({ linearizable }: { linearizable: boolean }) {
+    if (linearizable && hasQuorum !== true) throw new ContextError('deadlineExceeded')
+    return list()
+  }
+  const cluster = { memberList, memberAdd }
   const line = `member add m2 --learner --if-absent --peer-urls ${urlsOf('bc')}`
   const result = await run([...line.split(' '), '--endpoints=127.0.0.1:1'], {
     ...setting,
@@ -49,6 +53,7 @@ test.each([
   ['has not started', [member('', 'bc')], {}],
   ['has started and was promoted', [member('m2', 'bc')], {}],
   ['has not started, and has cost the quorum', [member('', 'bc')], { hasQuorum: false }],
+  ['costs the quorum meanwhile', [], { lagging: [member('', 'bc')], hasQuorum: 'untilRead' }],
   ['the endpoint has not applied yet', [], { lagging: [member('', 'bc')] }],
 ])('prints the settings of a member that %s', async (_name, members, setting) => {
   const first = await add([])
