@@ -78,9 +78,9 @@ describeWithEtcd('a real etcd', () => {
     const [first = ''] = (await readdir(walDir)).filter((name) => name.endsWith('.wal'))
     const { again, used, count } = await reencodeSegment(`${walDir}/${first}`)
     expect(count).toBeGreaterThan(25)
-    // etcd 3.7 leaves out the fields of an entry that are zero.
-    if (isEtcdSince('3.7')) expect(used.length).toBeLessThan(again.length)
-    else expect(again.equals(used)).toBe(true)
+    // etcd 3.7 leaves out the fields of an entry that are zero. Its file need not be shorter,
+    // because records are padded to eight bytes.
+    if (!isEtcdSince('3.7')) expect(again.equals(used)).toBe(true)
 
     const log = await readWal(walDir, origin, options)
     expect(log.entries.map(({ Index }) => Index)).toEqual(log.entries.map((_, at) => at + 1))
