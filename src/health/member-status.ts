@@ -39,3 +39,9 @@ export const alarmsIn = ({ errors }: StatusResponse): Alarm[] =>
 
 /** A member publishes its name when it starts for the first time. */
 export const hasStarted = ({ name }: Member): boolean => name !== ''
+
+/** Returns the member that has any of these peer URLs. etcd compares them exactly. */
+export const findByPeerUrls = (
+  members: readonly Member[],
+  urls: readonly string[],
+): Member | undefined => members.find(({ peerURLs }) => peerURLs.some((url) => urls.includes(url)))

@@ -3,7 +3,7 @@
 
 import { servesRead } from '../../../connection/diagnosis/read-check.js'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
-import { hasStarted, nameOrId } from '../../../health/member-status.js'
+import { findByPeerUrls, hasStarted, nameOrId } from '../../../health/member-status.js'
 import type { Member, MemberAddResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { showsRemedies } from '../../framework/hints/shows-hints.js'
@@ -62,6 +62,7 @@ async function readMembers(ctx: CommandContext) {
   const connection = await ctx.connect()
   const list = (options: { linearizable: boolean }) =>
     connection.cluster.memberList(options, ctx.commandTimeout())
+  // This request also fails for an unreachable endpoint, which the read would take for no quorum.
   refuseProxyList(await list({ linearizable: false }))
   // etcd 3.4 ignores `linearizable` in a request for the list, but a read makes it catch up.
   const call = { ...ctx.commandTimeout(), signal: ctx.signal }
@@ -83,11 +84,12 @@ function findMember(
   members: readonly Member[],
   { name, peerUrlList }: WantedMember,
 ): Member | undefined {
-  const isWanted = (url: string): boolean => peerUrlList.includes(url)
-  const owner = members.find(({ peerURLs }) => peerURLs.some(isWanted))
+  const owner = findByPeerUrls(members, peerUrlList)
   if (owner !== undefined) {
     const { peerURLs } = owner
-    const hasSameUrls = peerURLs.every(isWanted) && peerUrlList.every((it) => peerURLs.includes(it))
+    const hasSameUrls =
+      peerURLs.every((it) => peerUrlList.includes(it)) &&
+      peerUrlList.every((it) => peerURLs.includes(it))
     if (hasSameUrls && owner.name === name) return owner
     if (!hasSameUrls || hasStarted(owner)) throw conflictError(owner)
   }

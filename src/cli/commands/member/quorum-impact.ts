@@ -5,7 +5,7 @@
 
 import type { AssessedMember, ClusterHealth } from '../../../health/cluster-health.js'
 import { describeTolerance } from '../../../health/health-summary.js'
-import { isVoter, memberLabel } from '../../../health/member-status.js'
+import { findByPeerUrls, isVoter, memberLabel } from '../../../health/member-status.js'
 import { formatCount } from '../../../platform/plural.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { quorumSize } from '../../../protocol/etcd/quorum-size.js'
@@ -68,7 +68,7 @@ function findListedMember(
 ): { member: Member; shared: 'name' | 'peer URL' } | undefined {
   if (!('add' in change)) return undefined
   const members = health.members.map(({ member }) => member)
-  const owner = members.find(({ peerURLs }) => peerURLs.some((it) => change.peerUrls.includes(it)))
+  const owner = findByPeerUrls(members, change.peerUrls)
   if (owner !== undefined) return { member: owner, shared: 'peer URL' }
   const namesake = members.find(({ name }) => name === change.add)
   return namesake && { member: namesake, shared: 'name' }

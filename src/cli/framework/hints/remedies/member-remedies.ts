@@ -2,7 +2,13 @@
 
 import { routeAdvice } from '../../../../connection/reach-member.js'
 import { assessCluster, type ClusterHealth } from '../../../../health/cluster-health.js'
-import { hasStarted, isVoter, memberLabel, nameOrId } from '../../../../health/member-status.js'
+import {
+  findByPeerUrls,
+  hasStarted,
+  isVoter,
+  memberLabel,
+  nameOrId,
+} from '../../../../health/member-status.js'
 import { type Member, MemberAddRequest } from '../../../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../../../protocol/etcd/ids.js'
 import { surveyMembers } from '../../cluster/member-survey.js'
@@ -59,7 +65,7 @@ export const findLeader: Refinement = async (failure) => {
 export const findOwnerOfUrl: Refinement = async (failure) => {
   const urls = requestedUrls(failure)
   const members = await listMembers(failure)
-  const owner = members.find(({ peerURLs }) => peerURLs.some((url) => urls.includes(url)))
+  const owner = findByPeerUrls(members, urls)
   return owner && describeListedMember(owner, 'peer URL', failure)
 }
 
