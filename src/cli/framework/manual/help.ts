@@ -64,12 +64,12 @@ async function formatFields(resolved: ResolvedCommand): Promise<string> {
   const { formatFieldList, listFields } = await import('./fields.js')
   const hasFlag = (wanted: string): boolean => flags.some(({ name }) => name === wanted)
   const printed = hasFlag('columns') ? await listFields(resolved, 'printable') : []
-  const compared = hasFlag('where') ? await listFields(resolved, 'comparable') : []
   const section = (title: string, lines: readonly string[]): string =>
     lines.length === 0 ? '' : `\nFields for ${title}:\n${formatLines(lines.join('\n'), '  ')}`
   const lines = printed.map((list) => formatFieldList(list))
   const legend = lines.some((line) => line.includes('[')) ? ' ([...]: not printed by default)' : ''
   if (node.filtersRows && lines.length > 0) return section(`--columns and --where${legend}`, lines)
+  const compared = hasFlag('where') ? await listFields(resolved, 'comparable') : []
   const comparedLines = compared.map(({ columns }) => validNames(columns).join(' '))
   return section(`--columns${legend}`, lines) + section('--where', comparedLines)
 }

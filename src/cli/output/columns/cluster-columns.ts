@@ -1,11 +1,10 @@
 // This module defines the columns of etcdctl's tables for endpoints and snapshot files. The simple
 // format prints the same cells on one line, separated by commas.
-import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
+import type { ResponseHeader, StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import type { ResultOf } from '../result.js'
 import { humanSize, notInUsePercent } from '../text/numbers.js'
 import { booleanKind, type Column, idKind, listKind } from './column.js'
-import { clusterIdColumn } from './member-columns.js'
 import { parseInteger } from './value.js'
 
 type StatusRow = ResultOf<'endpointStatus'>['rows'][number]
@@ -26,6 +25,19 @@ export const endpointColumn: Column<{ endpoint: string }> = {
   fit: { narrowing: 'middle' },
   value: ({ endpoint }) => endpoint,
 }
+
+/** Returns the column for the cluster that has sent a response. A proxy may send no ID. */
+export const clusterIdColumn = <Row>(
+  headerOf: (row: Row) => ResponseHeader | undefined,
+): Column<Row> => ({
+  name: 'clusterId',
+  kind: idKind,
+  isNamedOnly: true,
+  value(row) {
+    const id = headerOf(row)?.cluster_id ?? '0'
+    return id === '0' ? undefined : hexId(id)
+  },
+})
 
 /** The columns of `endpoint status`. */
 const statusColumns: readonly Column<StatusRow>[] = [

@@ -1,5 +1,5 @@
 // This module defines the columns of `member list`. The default columns match those of etcdctl.
-import type { Member, ResponseHeader } from '../../../protocol/etcd/gen/rpc.js'
+import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import { booleanKind, type Column, idKind, listKind } from './column.js'
 
@@ -33,19 +33,6 @@ export const memberColumns: readonly Column<Member>[] = [
     value: ({ peerURLs, clientURLs }) => [...new Set([...peerURLs, ...clientURLs].map(hostOf))],
   },
 ]
-
-/** Returns the column for the cluster that has sent a response. A proxy may send no ID. */
-export const clusterIdColumn = <Row>(
-  headerOf: (row: Row) => ResponseHeader | undefined,
-): Column<Row> => ({
-  name: 'clusterId',
-  kind: idKind,
-  isNamedOnly: true,
-  value(row) {
-    const id = headerOf(row)?.cluster_id ?? '0'
-    return id === '0' ? undefined : hexId(id)
-  },
-})
 
 const hostOf = (url: string): string =>
   url.replace(/^\w+:\/\/|:\d+\/?$/g, '').replace(/^\[(.*)\]$/, '$1')

@@ -20,6 +20,7 @@ import { isSameName, selectRows } from '../selection/select-rows.js'
 import { displayText } from '../text/display-text.js'
 import { zeroPaddedId } from '../text/numbers.js'
 import {
+  clusterIdColumn,
   endpointColumn,
   fileColumn,
   hashKvColumns,
@@ -35,7 +36,7 @@ import {
   toKeyValueRow,
   watchColumns,
 } from './key-value-columns.js'
-import { clusterIdColumn, memberColumns } from './member-columns.js'
+import { memberColumns } from './member-columns.js'
 import { isSingleRowKind, type SingleRowKind, singleRowColumns } from './single-row-columns.js'
 import { parseInteger } from './value.js'
 
