@@ -1,12 +1,12 @@
 // This module retries a call. `decideRetry()` chooses the step after a failed attempt, and
 // `withRetry()` carries it out, until the deadline passes or a signal is aborted.
 //
-//   the attempt                                the call is sent again   limit
-//   was rejected for lack of a leader          yes, elsewhere           only the deadline
-//   had a token that can be renewed            yes                      `maxAttempts`
-//   failed for now, and had no effect          yes                      `maxAttempts`
-//   failed for now, and may have been applied  only if `isRepeatable`   `maxAttempts`
-//   failed for good                            no
+//   failure                              the call is sent again   limit
+//   rejected for lack of a leader        yes, elsewhere           only the deadline
+//   a token that can be renewed          yes                      `maxAttempts`
+//   transient, and without effect        yes                      `maxAttempts`
+//   transient, but perhaps applied       only if `isRepeatable`   `maxAttempts`
+//   permanent                            no
 //
 // An ordinary write is not repeatable. It is therefore sent twice only if the first attempt
 // certainly had no effect, and never after a timeout or a connection that broke during the call.

@@ -29,6 +29,7 @@ import { RpcError } from '../../protocol/grpc/status.js'
 import { isCertificateRefused } from '../auth/login.js'
 import type { KeepAliveOptions } from '../connection.js'
 import type { Calls } from '../contracts/calls.js'
+import { findProxyError } from './grpc-proxy-check.js'
 import {
   afterFailure,
   afterRenewal,
@@ -38,7 +39,6 @@ import {
   repeatAfterMs,
 } from './keep-alive-state.js'
 import { LeaseExpiry } from './lease-expiry.js'
-import { findProxyError } from './proxy-error.js'
 import { type Renewal, RenewalQueue } from './renewal-queue.js'
 
 /** The timeout of the first response if neither `ttlSeconds` nor `dialTimeoutMs` sets one. */

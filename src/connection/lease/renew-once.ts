@@ -6,8 +6,8 @@ import type { LeaseKeepAliveResponse } from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError, etcdErrorCode } from '../../protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../../protocol/grpc/status.js'
 import type { CallOptions, Calls } from '../contracts/calls.js'
+import { findProxyError } from './grpc-proxy-check.js'
 import { repeatAfterMs, retryDelayMs } from './keep-alive-state.js'
-import { findProxyError } from './proxy-error.js'
 import { RenewalQueue } from './renewal-queue.js'
 
 /** Renews a lease once. Throws an EtcdError with the code `leaseNotFound` if it does not exist. */

@@ -110,8 +110,8 @@ function mustClearSecret({ flag, value, origin }: Setting, route: Route): boolea
   if (origin === 'flag') return !hasValue(value)
   if (origin === 'variable') return false
   // A named context ignores the variables of another cluster, but only without --endpoints.
-  const hasBoth = route.settings.guardContext !== undefined && !route.usesContext
-  return hasBoth && parseEnvVariable(flag, route.env) !== undefined
+  const hasContextAndEndpoints = route.settings.guardContext !== undefined && !route.usesContext
+  return hasContextAndEndpoints && parseEnvVariable(flag, route.env) !== undefined
 }
 
 /** Returns the value to repeat as a flag, or undefined if the command needs none. */

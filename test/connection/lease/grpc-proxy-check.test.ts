@@ -1,7 +1,7 @@
 // Tests a keep-alive with a token whose renewals fail without an error of etcd.
 import { expect, test } from 'vitest'
 import { UnsupportedError } from '../../../src/connection/errors.js'
-import { findProxyError } from '../../../src/connection/lease/proxy-error.js'
+import { findProxyError } from '../../../src/connection/lease/grpc-proxy-check.js'
 import { Secret } from '../../../src/platform/secret.js'
 import { MemberListResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { failure, onManualClock } from '../connecting.js'
