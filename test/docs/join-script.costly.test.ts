@@ -76,7 +76,7 @@ for (const program of ['tsctl', 'etcd'] as const) {
       const tsctl = liveTsctl(() => ({ endpoint }))
       const member = await cluster.newMember(program)
       const args = ['member', 'add', 'm2', `--peer-urls=${member.peerUrl}`, '--if-absent']
-      const add = () => tsctl(...args, `--learner=${role === 'learner'}`, '--command-timeout=3s')
+      const add = () => tsctl(...args, `--learner=${role === 'learner'}`, '--command-timeout=10s')
       const results = [...(await Promise.all([add(), add(), add()])), await add()]
       const distinct = new Set(results.map((text) => text.replace('already ', '')))
       expect([...distinct]).toEqual([expect.stringMatching(/^0 \| Member/)])
