@@ -51,6 +51,7 @@ const maxLibraryCellLength = 200
 /**
  * A longer cell is yielded by itself, because joining it with its row would copy it. The executable
  * collects such copies late, and they raised the peak memory of a large table by nearly half.
+ * Forcing collections would save as much memory, but add two fifths to the processor time.
  */
 const maxJoinedCellLength = 100
 
