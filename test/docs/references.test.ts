@@ -35,7 +35,8 @@ const projectPaths = projectDirs.flatMap((folder) => [
 const pathExists = (name: string): boolean => {
   const pattern = name.replaceAll('.', '\\.').replaceAll('*', '[^/]*')
   const regex = new RegExp(`(^|/)${pattern}$`)
-  return name.startsWith('dist/') || projectPaths.some((one) => regex.test(one))
+  if (name.startsWith('dist/') || existsSync(path.join(root, name))) return true
+  return projectPaths.some((one) => regex.test(one))
 }
 
 describe.each(pages)('%s', (page) => {
