@@ -41,7 +41,7 @@ test('every scheduled job of the guides has a test', () => {
         }),
     )
   expect(jobs).toEqual([
-    'backup-to-s3.md: Save a snapshot',
+    'backup-to-s3.md: Save a snapshot every night',
     'backup.md: Save a snapshot every night',
     'backup.md: Run it as a service',
     'backup.md: Set up alerts',
@@ -204,6 +204,8 @@ function testBucketJobs(): void {
   const keys = { accessKey: 'backup', secretKey: 'secret-of-backup' }
   const env = parseAssignments(blocksOf('backup-to-s3', connect)(0))
   const save = blocksOf('backup-to-s3', 'Save a snapshot')
+  const nightly = blocksOf('backup-to-s3', 'Save a snapshot every night')(0)
+  const restore = blocksOf('backup-to-s3', 'Restore a nightly snapshot')
   let s3: S3Server
   beforeAll(async () => {
     s3 = await startS3Server('minio')
@@ -217,7 +219,7 @@ function testBucketJobs(): void {
     await using host = await startHost()
     await host.succeed({ script: save(0), env })
     await host.succeed({ script: save(1), env })
-    const job = parseCrontab(crontab + save(2))
+    const job = parseCrontab(nightly)
     expect(job.env).toMatchObject(env)
     // The policy must allow the removal, which the second run needs if it keeps only one file.
     await host.succeed(job)
@@ -230,26 +232,30 @@ function testBucketJobs(): void {
     await expectBackupToSurvive(host, job, { script, env })
   })
 
-  test('a restore after three nights needs only the prefix', async () => {
+  test('a restore after a mass deletion needs only the prefix', async () => {
     await using host = await startHost()
     // Every host has the same cluster ID, so this test needs a prefix of its own.
-    const block = (index: number) => save(index).replace('/nightly', '/nightly/three')
-    for (const change of ['put /app/name first', 'put /app/name second', 'del /app/name']) {
-      await host.succeed({ script: `tsctl --context prod ${change}` })
-      await host.succeed(parseCrontab(crontab + block(2)))
+    const relocate = (block: string) => block.replace('/nightly', '/nightly/three')
+    const job = parseCrontab(relocate(nightly))
+    for (const value of ['first', 'second', 'third']) {
+      await host.succeed({ script: `tsctl --context prod put /app/name ${value}` })
+      await host.succeed(job)
     }
+    await host.succeed({ script: 'tsctl --context prod del /app/name' })
+    expect((await host.run({ ...job, env: { ...longTimeoutEnv, ...job.env } })).code).toBe(7)
     await host.stopCluster()
-    const listed = (await host.succeed({ script: block(3), env })).match(/s3:\S+/g) ?? []
+    const listing = await host.succeed({ script: relocate(restore(0)), env })
+    const listed = listing.match(/s3:\S+/g) ?? []
     expect(listed).toHaveLength(3)
-    await host.succeed({ script: block(4), env: { ...env, snapshot: listed[1] } })
+    await host.succeed({ script: restore(1), env: { ...env, snapshot: listed[1] } })
     const read = { script: 'tsctl get /app/name --from new.etcd && rm -r new.etcd' }
     expect(await host.succeed(read)).toBe('/app/name\nsecond\n')
 
     const snapshot = 's3://backups/nightly/three'
-    const { code, output } = await host.run({ script: block(4), env: { ...env, snapshot } })
+    const { code, output } = await host.run({ script: restore(1), env: { ...env, snapshot } })
     expect([code, output]).toEqual([1, expect.stringContaining(listed.join('\n  '))])
     await host.succeed({ script: /: (tsctl .*)/.exec(output)?.[1] ?? 'false', env })
-    expect(await host.succeed(read)).toBe('')
+    expect(await host.succeed(read)).toBe('/app/name\nthird\n')
   })
 
   test('the checks of the service', async () => {
