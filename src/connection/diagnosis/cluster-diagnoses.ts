@@ -563,7 +563,7 @@ export const clusterDiagnoses = {
     startedEmpty: permanent(
       'the cluster has started without the data that the backup in {path} has',
       'save the earlier data, and restore every member from it with `snapshot restore --replace`:' +
-        formatCommandLines(['{tsctl} snapshot save restore.db --if-absent --from {lostData}']) +
+        formatCommandLines(['{tsctl} snapshot save {file} --if-absent --from {lostData}']) +
         '\nif the cluster has the right keys, give `backup follow` and the context a new location',
     ),
     backupStopped: warning(

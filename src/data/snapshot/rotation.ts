@@ -3,6 +3,7 @@
 // only if the cluster was wiped or restored, and the old files may then be the only good copies.
 //
 // Persisted format: etcd-cdf818194e3a8c32-20261225T023000Z-r131990.db
+import { formatTimestamp } from '../../platform/time/file-timestamp.js'
 
 export interface SnapshotOrigin {
   /** The cluster ID, in hexadecimal. */
@@ -23,7 +24,7 @@ export function chooseSnapshotName(
   takenNames: readonly string[],
 ): string {
   for (let ms = timeMs; ; ms += 1000) {
-    const time = new Date(ms).toISOString().replace(/[-:]|\.\d+/g, '')
+    const time = formatTimestamp(ms)
     const name = `etcd-${clusterId}-${time}-r${revision}.db`
     if (!takenNames.includes(name)) return name
   }

@@ -1,6 +1,7 @@
 // This module is the `doctor` check of the backup that the context names.
 import type { Symptom } from '../../../connection/diagnosis/diagnosis.js'
 import type { BackupState } from '../../../data/keyspace/backups/backup-health.js'
+import { formatTimestamp } from '../../../platform/time/file-timestamp.js'
 import type { CommandContext } from '../../framework/command.js'
 import { readContextBackupHealth } from '../../framework/sources/context-backup.js'
 import { type Finding, okFinding, problemFinding } from './finding.js'
@@ -22,6 +23,8 @@ export async function checkBackup(
   if (health === undefined) return []
   const { state, summary, lostData = '' } = health
   if (state === 'current') return [okFinding('backup', summary)]
-  const facts = { path: ctx.settings.context?.backupLocation ?? '', lostData }
+  // With a fixed name, the file of an earlier incident could be restored by mistake.
+  const file = `restore-${formatTimestamp(ctx.clock.wall())}.db`
+  const facts = { path: ctx.settings.context?.backupLocation ?? '', lostData, file }
   return [{ ...problemFinding({ symptom: symptoms[state], facts }), seen: summary }]
 }

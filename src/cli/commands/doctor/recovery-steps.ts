@@ -15,6 +15,7 @@ import { isExact } from '../../../data/salvage/report.js'
 import { absolutePath } from '../../../platform/files/absolute-path.js'
 import { isBucketPath } from '../../../platform/files/url-scheme.js'
 import { formatCount } from '../../../platform/plural.js'
+import { formatTimestamp } from '../../../platform/time/file-timestamp.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import type { MemberRecord } from '../../../storage/schema.js'
 import type { ClusterSettings } from '../../framework/hints/cluster-args.js'
@@ -122,9 +123,10 @@ function formatCollection(plan: PlanOf<'collectMembers'>, facts: PlanFacts): str
   const { others, missing, toStart, doubt } = plan
   const { paths, situation, ctx } = facts
   const { copies = [] } = paths
+  const time = formatTimestamp(situation.nowMs)
   const added = missing.map((member) => {
     const name = labelOf(member)
-    return { name, path: `${name.replace(/[^\w.-]/g, '_')}-${stampOf(situation)}.etcd` }
+    return { name, path: `${name.replace(/[^\w.-]/g, '_')}-${time}.etcd` }
   })
   const args = doctorArgs({ ...paths, copies: [...copies, ...added] })
   const hasCluster = facts.hasGivenEndpoint || ctx.settings.context !== undefined
@@ -172,7 +174,7 @@ function formatRestore(plan: PlanOf<'restoreCluster'>, facts: PlanFacts): string
   const { sources, cluster, doubt } = plan
   const { ctx, paths, situation, outputDir, problems, withoutWal } = facts
   const [best] = sources
-  const target = path.join(outputDir, `recovery-${stampOf(situation)}.db`)
+  const target = path.join(outputDir, `recovery-${formatTimestamp(situation.nowMs)}.db`)
   const file = best ? target : { variable: 'SNAPSHOT' }
   const local = { id: situation.local?.id, path: paths.path, walDir: paths.walDir }
   const { members, leftOut } = cluster
@@ -296,9 +298,6 @@ const numbered = (steps: readonly (readonly string[])[]): string[] =>
     `${index + 1}. ${first}`,
     ...rest.map((line) => `   ${line}`),
   ])
-
-const stampOf = ({ nowMs }: RecoverySituation): string =>
-  new Date(nowMs).toISOString().replace(/[-:]|\.\d+/g, '')
 
 export const labelOf = ({ id, name }: MemberRecord): string => name || hexId(id)
 

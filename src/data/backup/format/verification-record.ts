@@ -3,7 +3,7 @@
 //
 //     verified-20261223T140501Z.json
 
-import { formatTimestamp } from '../store/file-names.js'
+import { formatTimestamp } from '../../../platform/time/file-timestamp.js'
 import { removeIfAllowed, type Store } from '../store/store.js'
 
 export interface Verification {

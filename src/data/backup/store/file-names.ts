@@ -4,6 +4,7 @@
 //     00000012-20261223T140501Z.db           a snapshot, as written by `snapshot save`
 //     00000013-20261223T140503Z.changes      a segment: the changes from that time on
 //     00000012-20261223T140501Z.db.keys      a key index: the sorted keys of a finished file
+import { formatTimestamp } from '../../../platform/time/file-timestamp.js'
 
 /** A file in the listing of a backup. */
 export interface StoredFile {
@@ -22,9 +23,6 @@ export interface StoredFile {
 const fileNamePattern = /^(\d{8})-\d{8}T\d{6}Z\.(db|changes|(?:db|changes)\.(keys))$/
 
 export type FileKind = 'db' | 'changes' | 'keys'
-
-export const formatTimestamp = (timeMs: number): string =>
-  new Date(timeMs).toISOString().replace(/[-:]|\.\d+/g, '')
 
 export const formatFileName = (sequenceNumber: number, timeMs: number, kind: FileKind): string =>
   `${String(sequenceNumber).padStart(8, '0')}-${formatTimestamp(timeMs)}.${kind}`

@@ -11,6 +11,7 @@ import path from 'node:path'
 import { absolutePath } from '../../../platform/files/absolute-path.js'
 import type { FileOwner, Files } from '../../../platform/files/files.js'
 import { replaceFileWith } from '../../../platform/files/replace-file.js'
+import { formatTimestamp } from '../../../platform/time/file-timestamp.js'
 import {
   hasReplacementMarker,
   replacementMarkerName,
@@ -128,7 +129,7 @@ export class Replacement {
 
   async #begin(): Promise<JournalJson> {
     const files = this.#files
-    const time = new Date(this.#deps.clock.wall()).toISOString().replace(/[-:]|\.\d+/g, '')
+    const time = formatTimestamp(this.#deps.clock.wall())
     const keptDir = path.basename(await findUnusedPath(`${this.memberDir}.${time}`, files))
     // The WAL comes before `snap`, because `snap` alone means that the WAL is elsewhere.
     await this.#ensureDir(this.memberDir, keptDir)

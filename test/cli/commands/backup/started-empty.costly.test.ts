@@ -83,7 +83,7 @@ test('a cluster that started empty is reported until it is restored', async () =
     const file = path.join(dir, 'restore.db')
     const args = remedy
       .split(' ')
-      .map((arg) => (arg === 'restore.db' ? file : arg.replace(/['"]/g, '')))
+      .map((arg) => (arg.endsWith('.db') ? file : arg.replace(/['"]/g, '')))
     expect((await tsctl(...args)).code).toBe(0)
     await run(['snapshot', 'restore', file, '--data-dir', path.join(dir, 'restored')])
   }
@@ -104,4 +104,15 @@ test('the loss is reported after new keys have passed the backup, and were compa
   expect(await runAgent(server.endpoint)).toBe(true)
   expect(await checkLag()).toEqual(reported(1))
   expect((await tsctl('get', '/a/0', '--from', `${backup}@h1`)).text).toContain('/a/0\nreal\n')
+})
+
+test('the remedy does not name the file of an earlier incident', async () => {
+  const { startCluster, doctor, timing } = await backUpCluster()
+  await using _server = await startCluster('empty')
+  const suggestedFile = async () => /snapshot save (\S+)/.exec((await doctor()).text)?.[1]
+  const first = await suggestedFile()
+  timing.aheadMs = 60_000
+  const second = await suggestedFile()
+  expect(second).not.toBe(first)
+  expect(second).toMatch(/^restore-\d{8}T\d{6}Z\.db$/)
 })
