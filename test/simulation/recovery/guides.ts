@@ -56,6 +56,7 @@ async function runBlock(
   for (const member of on) {
     const { code, output } = await site.run(member, relocate(site, member, block), {
       ...{ NAME: member.name, PEER_URL: member.peerUrl, CLUSTER: site.initialCluster },
+      DATA_DIR: member.dataDir,
       ETCDCTL_ENDPOINTS: member.clientUrl,
       ...variables,
     })
@@ -82,10 +83,10 @@ const stopAll = (site: Site): Promise<unknown> =>
 const namesIn = (block = ''): string[] => block.match(/^\w+(?==)/gm) ?? []
 
 async function restoreFrom(site: Site, source: 'backup' | 'snapshot'): Promise<number> {
-  const [variables, save, stop, restore, start, check] = recoveryBlocks(
+  const [variables, save, stop, restore, start, check, read] = recoveryBlocks(
     'Restore the cluster from a backup',
   )
-  assert.deepEqual(namesIn(variables), ['NAME', 'PEER_URL', 'CLUSTER'])
+  assert.deepEqual(namesIn(variables), ['DATA_DIR', 'NAME', 'PEER_URL', 'CLUSTER'])
   const snapshot = `${site.dir}/backup.db`
   if (source === 'backup') await site.backUp()
   else await site.shell(`tsctl --endpoints ${site.named('m1').clientUrl} snapshot save ${snapshot}`)
@@ -94,6 +95,13 @@ async function restoreFrom(site: Site, source: 'backup' | 'snapshot'): Promise<n
   // Clients have seen revisions that the source lacks.
   await site.stopBackup()
   await site.writeKeys(10)
+  // A restore into the wrong directory leaves a healthy cluster, which the last step must reject.
+  const endpoints = site.members.map(({ clientUrl }) => clientUrl).join(',')
+  const unrestored = await site.run(site.named('m1'), read ?? '', {
+    ENDPOINTS: endpoints,
+    REVISION: `${Date.now()}000`,
+  })
+  assert.match(unrestored.output, /future revision/)
   await stopAll(site)
   damages.disk.apply(site.choices.pick(site.members))
 
@@ -103,10 +111,9 @@ async function restoreFrom(site: Site, source: 'backup' | 'snapshot'): Promise<n
   await runBlock(site, asOwner, { variables: saved })
   await runBlock(site, start, {})
   await site.startAll()
-  const endpoints = site.members.map(({ clientUrl }) => clientUrl).join(',')
-  await runBlock(site, check?.replace(/http:\S+/, endpoints), {
+  await runBlock(site, `${check?.replace(/http:\S+/, endpoints).trimEnd()} && ${read}`, {
     on: site.members.slice(0, 1),
-    variables: { ETCDCTL_ENDPOINTS: '' },
+    variables: { ...saved, ETCDCTL_ENDPOINTS: '' },
   })
   if (before) assert(before.equals(readFileSync(snapshot)), 'the snapshot is unchanged')
   return revision
