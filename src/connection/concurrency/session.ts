@@ -2,13 +2,13 @@
 // lease are deleted when the session is lost, so a lock or leadership that they represent passes to
 // the next client automatically.
 
-import { readClocks } from '../../platform/time/clock-jumps.js'
 import { waitAtMost } from '../../platform/time/pause.js'
 import { unsignedHexId } from '../../protocol/etcd/ids.js'
 import { EtcdError, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { Connection } from '../connection.js'
 import type { CallOptions } from '../contracts/calls.js'
 import { registerLeaseSignal } from '../contracts/lease-signal.js'
+import { grantFreshLease } from '../lease/fresh-lease.js'
 import { LeaseExpiry, withUpdateOnRead } from '../lease/lease-expiry.js'
 
 export interface Session {
@@ -75,12 +75,8 @@ export async function openSession(
   ttlSeconds: number,
   { onError, onLostAfterJump, onNotRenewed, ...grantOptions }: CallOptions & SessionListeners = {},
 ): Promise<TimedSession> {
-  const { lease, keepAlive, clock, abilities } = connection
-  const sentAt = readClocks(clock)
-  const { ID: leaseId, TTL } = await lease.leaseGrant({ TTL: String(ttlSeconds) }, grantOptions)
-  // The check comes second because etcd's response has then settled it. kine stores no leases.
-  await abilities.require('leases', grantOptions)
-  const ttlMs = Number(TTL) * 1000
+  const { keepAlive, clock } = connection
+  const { leaseId, ttlMs, sentAt } = await grantFreshLease(connection, ttlSeconds, grantOptions)
   const expiry = new LeaseExpiry(clock, ttlMs, { sentAt })
   const lostController = new AbortController()
   const publicController = new AbortController()
@@ -110,7 +106,7 @@ export async function openSession(
   const runKeepAlive = async (): Promise<void> => {
     const options = {
       signal: closeController.signal,
-      ttlSeconds: Number(TTL),
+      ttlSeconds: ttlMs / 1000,
       life: expiry,
       onError(error: unknown): void {
         renewalError = error
