@@ -10,24 +10,32 @@ export function hasAllMatchingEmptyAlternative(regex: string, keyPrefix: string)
   const root = parseRegex(toRegExp(regex))
   // The prefix `/app` usually stands for the keys below `/app/`.
   const directory = keyPrefix.replace(/[\p{L}\d]$/u, '$&/')
+  // `(^|/)tmp/` requires text after its `^`. `(^|/)$name/` requires at most a slash without a name.
+  const requiresText = !matchesAll(root, keyPrefix.startsWith('/') ? ['/'] : [], () => true)
   return [[], [...keyPrefix], [...directory]].some((prefix) => {
-    const starts = Array.from({ length: endOf(prefix) + 1 }, (_, start) => start)
-    const matchesAll = (mayBeEmpty: (at: number, start: number) => boolean): boolean =>
-      starts.some((start) => {
-        const key = { prefix, mayBeEmpty: (at: number) => mayBeEmpty(at, start) }
-        return advance(root, [start], key).length > 0
-      })
     // The optional end of a word, as in `job(s|)`, is meant even if the prefix has that word.
-    const endsWord = (at: number, start: number): boolean =>
-      at > start && /[\p{L}\d]/u.test(prefix[at - 1] ?? '')
-    return matchesAll(() => true) && !matchesAll(endsWord)
+    const isMeant: EmptyFilter = ({ at, start, isAnchor }) =>
+      isAnchor ? requiresText : at > start && /[\p{L}\d]/u.test(prefix[at - 1] ?? '')
+    return matchesAll(root, prefix, () => true) && !matchesAll(root, prefix, isMeant)
   })
+}
+
+/**
+ * Returns whether an alternative without characters may match at `at`, in a match that began at
+ * `start`. `isAnchor` is set if the alternative has a `^`.
+ */
+type EmptyFilter = (match: { at: number; start: number; isAnchor: boolean }) => boolean
+
+function matchesAll(root: AstNode, prefix: readonly string[], mayBeEmpty: EmptyFilter): boolean {
+  const starts = Array.from({ length: endOf(prefix) + 1 }, (_, start) => start)
+  return starts.some((start) => advance(root, [start], { prefix, start, mayBeEmpty }).length > 0)
 }
 
 interface UnknownKey {
   readonly prefix: readonly string[]
-  /** Returns whether an empty alternative matches at a position. */
-  mayBeEmpty(position: number): boolean
+  /** The position at which the match began. */
+  readonly start: number
+  readonly mayBeEmpty: EmptyFilter
 }
 
 type Positions = readonly number[]
@@ -36,7 +44,7 @@ const endOf = (prefix: readonly string[]): number => prefix.length + 2
 
 /** Returns the positions that `node` reaches from `from`, whatever the unknown characters are. */
 function advance(node: AstNode, from: Positions, key: UnknownKey): Positions {
-  const { prefix } = key
+  const { prefix, start, mayBeEmpty } = key
   switch (node.kind) {
     case 'single':
       return from.filter((at) => matchesAt(node.single, at, prefix)).map((at) => at + 1)
@@ -45,8 +53,11 @@ function advance(node: AstNode, from: Positions, key: UnknownKey): Positions {
       return node.edge === '$' ? from.filter((at) => at === endOf(prefix)) : []
     case 'sequence': {
       const isEmpty = node.parts.every(({ kind }) => kind === 'edge')
-      const start: Positions = isEmpty ? from.filter(key.mayBeEmpty) : from
-      return node.parts.reduce((reached, part) => advance(part, reached, key), start)
+      const isAnchor = node.parts.some((part) => part.kind === 'edge' && part.edge === '^')
+      const allowed: Positions = from.filter(
+        (at) => !isEmpty || mayBeEmpty({ at, start, isAnchor }),
+      )
+      return node.parts.reduce((reached, part) => advance(part, reached, key), allowed)
     }
     case 'choice':
       return [...new Set(node.parts.flatMap((part) => advance(part, from, key)))]

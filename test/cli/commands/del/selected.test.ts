@@ -187,6 +187,7 @@ const jobs = [{ state: 'done' }, { state: 'running' }, { state: 'Queued' }, { st
 test.each([
   ['--name [01]', '/j/2 /j/3'],
   ['--regex (|x)0$', '/j/1 /j/2 /j/3'],
+  ['--regex (^|/v1)/j/', ''],
   ['--name /j/3', '/j/0 /j/1 /j/2'],
   ['--regex [012]$ --where value.state!=running', '/j/1 /j/3'],
   ['--where value.state!=queued --where value.state!=Queued', '/j/2 /j/3'],
@@ -219,6 +220,7 @@ test.each([
     '--name=',
     '--regex=',
     '--regex ^',
+    '--regex (^|^old)',
     '--regex old|',
     '--regex (old|)',
     '--regex ^/j/(old|)',

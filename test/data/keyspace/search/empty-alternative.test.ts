@@ -22,3 +22,28 @@ test('a prefix may lack its last slash', () => {
   expect(hasAllMatchingEmptyAlternative('^/app/job/(old|)', '/app/job')).toBe(true)
   expect(hasAllMatchingEmptyAlternative('job(s|)', '/app/job')).toBe(false)
 })
+
+test.each([
+  ['(^|/)tmp/', 'tmp/'],
+  ['(^|/)tmp/', 'tmp'],
+  ['(^|/)tmp/', '/app/tmp/'],
+  ['(?:/|^)(tmp|cache)(/|$)', 'cache/'],
+  ['(^|-)tmp/.*', 'tmp/a/'],
+  ['(^|/)(?=tmp/)', 'tmp/'],
+  ['(^|/v1)/app/', '/app/'],
+])('the ^ of %s is followed by required text, which the prefix %s has', (regex, prefix) => {
+  expect(hasAllMatchingEmptyAlternative(regex, prefix)).toBe(false)
+})
+
+test.each([
+  ['(^|^old)', 'tmp/'],
+  ['(^|/)', 'tmp/'],
+  ['(^|/).+', 'tmp/'],
+  ['(^|/)(tmp|)', 'tmp/'],
+  ['(^|/)(tmp/)?', 'tmp/'],
+  ['(^|/)tmp/(old|)', 'tmp/'],
+  ['(|/)tmp/', 'tmp/'],
+  ['(^|/)/', '/app/'],
+])('%s matches every key below %s by mistake', (regex, prefix) => {
+  expect(hasAllMatchingEmptyAlternative(regex, prefix)).toBe(true)
+})
