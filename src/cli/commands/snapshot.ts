@@ -69,7 +69,9 @@ const offlineCommands = {
 
 export const snapshotCommand = defineGroup({
   save: subcommand('Saves a snapshot of the database of one endpoint to a file', saveCommand),
-  ...offlineCommands,
+  ...Object.fromEntries(
+    Object.entries(offlineCommands).map(([name, it]) => [name, { ...it, isFromEtcdutl: true }]),
+  ),
 })
 
 /** The subcommands that need no server, which make up `etcdutl snapshot`. */

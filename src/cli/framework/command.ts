@@ -390,6 +390,8 @@ export interface Subcommand {
   readonly summary: string
   /** Whether only tsctl has this subcommand, and etcdctl does not. */
   readonly isTsctlOnly?: boolean | undefined
+  /** Whether etcdctl 3.7 lacks this subcommand because it belongs to etcdutl. */
+  readonly isFromEtcdutl?: boolean
   readonly command: DefinedCommand
 }
 

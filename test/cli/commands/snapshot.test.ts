@@ -67,6 +67,27 @@ function fakeSnapshotConnection(responses: DeepPartial<SnapshotResponse>[], fail
   return { asked: callOptions, connection: () => ({ snapshot }) }
 }
 
+test('under the name etcdctl, `s` stands for save, and `st` still for status', async () => {
+  const options = { ...fakeSnapshotConnection(chunks), program: 'etcdctl' } as const
+  expect((await run(['snapshot', 's', file], options)).code).toBe(0)
+  expect(await readFile(file)).toEqual(Buffer.concat([database, digest]))
+  const status = await run(['snapshot', 'status', recordedFile], options)
+  expect(await run(['snapshot', 'st', recordedFile], options)).toMatchObject({
+    code: 0,
+    stdout: status.stdout,
+  })
+})
+
+test.each([
+  ['tsctl', 1],
+  ['etcdutl', 0],
+] as const)('under the name %s, `s` does not overwrite a snapshot', async (program, code) => {
+  await cp(recordedFile, file)
+  const result = await run(['snapshot', 's', file], { ...fakeSnapshotConnection(chunks), program })
+  expect(result.code).toBe(code)
+  expect((await readFile(file)).equals(await readFile(recordedFile))).toBe(true)
+})
+
 test('save does not replace a device or a pipe with a file', async () => {
   execFileSync('mkfifo', [file])
   const result = await run(['snapshot', 'save', file], fakeSnapshotConnection(chunks))

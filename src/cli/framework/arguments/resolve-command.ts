@@ -3,7 +3,7 @@
 // value. The name of a command that etcdctl also has may be abbreviated to an unambiguous prefix.
 import { type Argument, Command } from 'commander'
 import { OperatingError } from '../../../platform/operating-error.js'
-import type { CommandNode, DefinedCommand, DefinedGroup } from '../command.js'
+import type { CommandNode, DefinedCommand, DefinedGroup, Subcommand } from '../command.js'
 import { globalFlags } from '../flags/global-flags.js'
 import { declareProgramFlags } from '../flags/program-flags.js'
 import type { ProgramName } from '../process/program.js'
@@ -99,7 +99,7 @@ export async function resolveCommand(
     const flags = [...rootFlags, versionFlag]
     return { ...root, program, declaredFlags: programFlags, flags, remainingArgs: args }
   }
-  const entry = findByName(commandName, registry)
+  const entry = findByName(commandName, registry, program)
   if (entry === undefined) throw new UnknownCommandError(commandName)
   const node = await entry.load()
   const { options, registeredArguments: declaredArgs } = node.declareArgs(new Command())
@@ -131,7 +131,7 @@ function resolveSubcommand(resolvedGroup: ResolvedCommand, node: DefinedGroup): 
   const commandName = index === undefined ? undefined : resolvedGroup.remainingArgs[index]
   if (index === undefined || commandName === undefined) return resolvedGroup
   const entries = Object.entries(node.commands).map(([name, entry]) => ({ name, ...entry }))
-  const entry = findByName(commandName, entries)
+  const entry = findByName(commandName, entries, resolvedGroup.program)
   if (entry === undefined) return resolvedGroup
   const command: DefinedCommand = entry.command
   const { options, registeredArguments: declaredArgs } = command.declareArgs(new Command())
@@ -191,9 +191,10 @@ export function endsWithChildCommand(
 }
 
 /** Finds an entry by its exact name, or else by an unambiguous prefix. */
-function findByName<T extends { name: string; isTsctlOnly?: boolean | undefined }>(
+function findByName<T extends { name: string } & Pick<Subcommand, 'isTsctlOnly' | 'isFromEtcdutl'>>(
   commandName: string,
   entries: readonly T[],
+  program: ProgramName,
 ): T | undefined {
   const exact = entries.find(({ name }) => name === commandName)
   if (exact !== undefined) return exact
@@ -202,7 +203,13 @@ function findByName<T extends { name: string; isTsctlOnly?: boolean | undefined 
   const prefixMatches = entries.filter(
     ({ name, isTsctlOnly }) => !isTsctlOnly && name.startsWith(commandName),
   )
-  return prefixMatches.length === 1 ? prefixMatches[0] : undefined
+  // In etcdctl, `snapshot s` means `save`, because `status` has moved to etcdutl. Under the name
+  // tsctl it stays ambiguous, so that it cannot overwrite a file that the user meant to inspect.
+  const matches =
+    program === 'etcdctl' && prefixMatches.length > 1
+      ? prefixMatches.filter(({ isFromEtcdutl }) => !isFromEtcdutl)
+      : prefixMatches
+  return matches.length === 1 ? matches[0] : undefined
 }
 
 /** The headings under which help lists the commands, in display order. */
