@@ -134,6 +134,11 @@ async function importFrom(ctx: CommandContext, input: ImportInput, options: Impo
 }
 
 function reportNotableKeys(ctx: CommandContext, keys: NotableKeys): void {
+  // The input has had its warning, which fails strict mode only if the file is not rewritten.
+  if (keys.emptied.count > 0) {
+    const text = `the import would empty these keys: ${keys.emptied.format(displayText)}`
+    ctx.mistake(text, { acceptedBy: 'force', shown: 'ifRefused' })
+  }
   const messages = [
     [
       keys.keepingLease,

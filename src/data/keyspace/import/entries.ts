@@ -23,7 +23,13 @@ import {
 import { findTextMistakes } from '../../documents/text-mistakes.js'
 import type { KeyEntry } from './entry-source.js'
 import { formatOfFileName, type InputFormat } from './input-format.js'
-import { mayBeEmptyDump, parseConsulExport, parseGetDocument, parseGetOutput } from './key-lists.js'
+import {
+  mayBeEmptyDump,
+  parseConsulExport,
+  parseGetDocument,
+  parseGetOutput,
+  refuseLoneDumpItem,
+} from './key-lists.js'
 
 export interface ParsedEntries extends FlatSettings {
   readonly entries: KeyEntry[]
@@ -159,6 +165,7 @@ async function findAmbiguousEntry(
 function fromDocument(root: DocumentNode, text: string, options: ParseOptions): ParsedEntries {
   if (root.kind === 'list') return keyList('consul', parseConsulExport(root))
   if (root.kind === 'text') throw new WrittenProblem(root.line, notAMappingMessage)
+  if (options.format === undefined) refuseLoneDumpItem(root)
   const listedKeys = parseGetDocument(root, options.onMistake)
   if (listedKeys !== undefined) return { ...keyList('get', listedKeys), isRewritten: true }
   if (text.length > nestedCharactersMax) throw new WrittenProblem(1, tooLargeMessage)

@@ -11,7 +11,7 @@
 import { hasUnpairedSurrogate, surrogateMessage } from '../../documents/document.js'
 import { InputError } from '../../documents/file-text.js'
 import { parseJson } from '../../documents/json.js'
-import { parseJsonLine, rowBytes, rowTtl } from '../export/export-file.js'
+import { parseJsonLine, type RowFields, rowBytes, rowTtl } from '../export/export-file.js'
 import { compareToRange, createExportSource, type ExportSource } from '../export/export-source.js'
 import { invalidLeaseMessage, parseLeaseField } from '../export/lease-field.js'
 import type { LeaseTtls } from '../export/lease-ttls.js'
@@ -24,7 +24,7 @@ import { type DumpRows, examineDumpRows, renameEncodedFields } from './dump-rows
 import { collectTtls, createEntrySource, type KeyEntry } from './entry-source.js'
 import { formatOfFileName, type InputFormat } from './input-format.js'
 import { KeyBloomFilter } from './key-bloom-filter.js'
-import { getOutputStartPattern, hasRevisionFields } from './key-lists.js'
+import { getOutputStartPattern, hasRevisionFields, isLoneDumpItem } from './key-lists.js'
 
 /** A JSON Lines file, with the directory that its keys are imported into. */
 type JsonLinesInput = TextInput & {
@@ -107,10 +107,14 @@ async function isJsonLines(text: TextInput, chosen: InputFormat | undefined): Pr
       .filter((line) => line.replace(commentPattern, '').trim() !== '')
     if (firstLine === undefined) continue
     if (chosen === 'jsonl') return true
-    const fields = readFieldNames(firstLine)
+    const row = readFields(firstLine)
+    const fields = Object.keys(row)
     const has = (...names: string[]): boolean => names.some((name) => fields.includes(name))
     if (!has('key', 'keyBase64')) return false
-    if (has('modRevision') || hasRevisionFields(fields)) return true
+    if (has('modRevision')) return true
+    if (secondLine !== undefined && hasRevisionFields(fields)) return true
+    // An item without a value cannot be imported as a key, so --format may make it settings.
+    if (isLoneDumpItem(row) && (chosen === undefined || has('value'))) return true
     if (chosen !== undefined) return false
     if (secondLine !== undefined) return true
     // A single line is also a JSON document. If the extension says so, further fields are settings.
@@ -122,12 +126,12 @@ async function isJsonLines(text: TextInput, chosen: InputFormat | undefined): Pr
   return false
 }
 
-/** Returns no names if the line is not a JSON object. */
-function readFieldNames(line: string): string[] {
+/** Returns no fields if the line is not a JSON object. */
+function readFields(line: string): RowFields {
   try {
-    return Object.keys(parseJsonLine(line, { name: '', line: 1 }))
+    return parseJsonLine(line, { name: '', line: 1 })
   } catch {
-    return []
+    return {}
   }
 }
 

@@ -68,7 +68,7 @@ function isRangeResponse(response: JsonObject, kvs: readonly JsonObject[]): bool
   const { header } = response
   if (!isObject(header)) {
     if (kvs.length === 0) return response.kvs === null && !header && !response.count
-    return kvs.some((kv) => hasRevisionFields(Object.keys(kv)))
+    return kvs.some(isDumpItem)
   }
   const isEmptyList = 'kvs' in response && Object.keys(header).length === 0
   return 'cluster_id' in header || 'revision' in header || isEmptyList || kvs.length > 0
@@ -80,8 +80,32 @@ const isEtcdHeader = (names: readonly string[]): boolean =>
 export const hasRevisionFields = (names: readonly string[]): boolean =>
   names.includes('mod_revision') || names.includes('create_revision')
 
-const isDumpItem = (node: DocumentNode): boolean =>
-  node.kind === 'names' && node.values.has('key') && hasRevisionFields([...node.values.keys()])
+/** Recognizes an item of `get -w json`, to which a script may have added fields. */
+const isDumpItem = (item: JsonObject): boolean =>
+  hasRevisionFields(Object.keys(item)) &&
+  typeof item.key === 'string' &&
+  Boolean(decodeBase64(item.key)?.length)
+
+const keyValueFields = ['key', 'create_revision', 'mod_revision', 'version', 'value', 'lease']
+
+/** Tells a single item of `get -w json` from settings that have some of its field names. */
+export const isLoneDumpItem = (item: JsonObject): boolean =>
+  isDumpItem(item) && Object.keys(item).every((name) => keyValueFields.includes(name))
+
+/** Returns the fields of a mapping, with the text of each scalar. Others have no value. */
+function scalarFields(node: DocumentNode): JsonObject {
+  const fields = node.kind === 'names' ? [...node.values] : []
+  return Object.fromEntries(
+    fields.map(([name, value]) => [name, value.kind === 'text' ? value.text : undefined]),
+  )
+}
+
+/** @throws WrittenProblem if the document is one item of `get -w json`, as from `jq '.kvs[0]'` */
+export function refuseLoneDumpItem(root: MappingNode): void {
+  if (!root.values.has('key') || !isLoneDumpItem(scalarFields(root))) return
+  const advice = 'write it on one line, as `jq -c` does, or pass --format to import it as settings'
+  throw new WrittenProblem(root.line, `this is one item of \`get -w json\`; ${advice}`)
+}
 
 /**
  * Like `parseGetOutput`, for output that a script has converted to YAML, or given further fields.
@@ -91,17 +115,14 @@ export function parseGetDocument(
   root: MappingNode,
   onMistake?: MistakeListener,
 ): KeyEntry[] | undefined {
-  if (isDumpItem(root)) {
-    const problem = 'this is one item of `get -w json`; write it on one line, as `jq -c` does'
-    throw new WrittenProblem(root.line, problem)
-  }
   const kvs = root.values.get('kvs')
   const header = root.values.get('header')
   const hasHeader =
     [...root.values.keys()].every((name) => rangeResponseFields.includes(name)) &&
     header?.kind === 'names' &&
     isEtcdHeader([...header.values.keys()])
-  if (!hasHeader && (kvs?.kind !== 'list' || !kvs.items.some(isDumpItem))) return undefined
+  const hasItems = kvs?.kind === 'list' && kvs.items.some((it) => isDumpItem(scalarFields(it)))
+  if (!hasHeader && !hasItems) return undefined
   const values = new Map([...root.values].filter(([name]) => rangeResponseFields.includes(name)))
   return parseGetOutput(toJson({ ...root, values }), onMistake)
 }

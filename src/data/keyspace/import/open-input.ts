@@ -67,6 +67,8 @@ export interface ImportInput {
    */
   readonly isIgnoredKey?: (key: Buffer) => boolean
   readonly ambiguousKeys?: readonly AmbiguousKey[]
+  /** Whether the input is the output of `get` without any value, as after --keys-only. */
+  readonly lacksValues?: boolean
 }
 
 /** Receives the messages about an input, each of which starts with the name of the file. */
@@ -211,13 +213,13 @@ async function parseInMemory(
   if (origin === 'get') {
     const unused = format === 'json' ? { lists } : options
     warnOfUnusedOptions(`${file} is the output of \`get\``, unused, findings)
-    // `get -w json` omits an empty value, so it looks the same as one that --keys-only left out.
-    // This is only a warning, because such a file may be correct and has no other spelling.
-    if (entries.length > 0 && entries.every(({ value }) => value.length === 0))
-      findings.warn(
-        `${file}: all values are empty, as after \`get --keys-only\` (continuing anyway)`,
-      )
   }
+  // `get -w json` omits an empty value, so it looks the same as one that --keys-only left out.
+  // This is only a warning, because such a file may be correct and has no other spelling.
+  const lacksValues =
+    origin === 'get' && entries.length > 0 && entries.every(({ value }) => value.length === 0)
+  if (lacksValues)
+    findings.warn(`${file}: all values are empty, as after \`get --keys-only\` (continuing anyway)`)
   if (origin === 'consul') warnOfUnusedOptions(`${file} is a Consul export`, { lists }, findings)
   const relocated = entries.map((entry) => ({ ...entry, key: keyBelow(directory, entry.key) }))
   const mistypedFields = possibleFields.map((field) => ({
@@ -232,5 +234,6 @@ async function parseInMemory(
     kind: origin === 'settings' ? 'settings' : 'keyList',
     untouchedKeys: emptyNames.map(toKey),
     ambiguousKeys: [...mistypedFields, ...repeatedPrefixes],
+    lacksValues,
   }
 }

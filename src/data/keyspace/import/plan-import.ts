@@ -31,12 +31,14 @@ export function relocateInput({ source }: ImportInput, toPrefix: Buffer | undefi
   return { directory: { prefix: to, separator }, desired }
 }
 
-/** The keys whose treatment the changes of a plan do not show. */
+/** The keys of an import that its user should know about. */
 export interface NotableKeys {
   /** Keys of the file that have a lease in the cluster and need no write, so they expire. */
   readonly keepingLease: KeySample
   /** Keys that are not pruned, because they belong to an ignored file. */
   readonly ignored: KeySample
+  /** Keys whose value the plan erases, if the input has no values at all. */
+  readonly emptied: KeySample
 }
 
 interface ImportSides {
@@ -77,6 +79,7 @@ function createKeyPlanner(input: ImportInput, importRules: PlanRules) {
   const notableKeys: NotableKeys = {
     keepingLease: new KeySample(),
     ignored: new KeySample(),
+    emptied: new KeySample(),
   }
   function planKey(pair: Difference): PlanItem | undefined {
     const { key, before, after } = pair
@@ -90,6 +93,8 @@ function createKeyPlanner(input: ImportInput, importRules: PlanRules) {
     const needsNoWrite = item === undefined || (isSkipped(item) && item.skipReason === 'there')
     if (needsNoWrite && after.lease === 0n && before?.lease !== 0n)
       notableKeys.keepingLease.add(key)
+    const isOverwritten = before !== undefined && item !== undefined && !isSkipped(item)
+    if (input.lacksValues && isOverwritten) notableKeys.emptied.add(key)
     return item
   }
   return { planKey, notableKeys }

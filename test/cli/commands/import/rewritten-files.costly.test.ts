@@ -107,6 +107,49 @@ test('items without any value do not empty their keys', async () => {
   expect(await importText(toLines(items))).toEqual(refused(/--keys-only/))
 })
 
+describe.each([
+  ['JSON', (kvs: object[]) => toLines([{ kvs }])],
+  ['JSON with null values', (kvs) => toLines([{ kvs: kvs.map((it) => ({ ...it, value: null })) }])],
+  ['JSON with another field', (kvs) => toLines([{ at: 'noon', kvs }])],
+  ['YAML with its header', (kvs) => yaml.stringify({ ...saved.get[0], kvs })],
+])('a dump of --keys-only as %s', (_, write) => {
+  const dump = () => write(saved.items.map(({ value: _, ...item }) => item))
+  const readValue = () => output('get /app/a --print-value-only')
+
+  test.each(['--strict', '--strict=all', '--strict --dry-run'])(
+    'does not empty a live value with %s',
+    async (flags) => {
+      await importText(toLines(saved.jsonl))
+      const { code, stderr } = await tsctl(`import - ${flags}`, dump())
+      expect([code, await readValue()]).toEqual([1, '1\n'])
+      expect(stderr).toMatch(/would empty these keys: \/app\/a, \/app\/名前\n.*--force accepts it/)
+    },
+  )
+
+  test.each([
+    ['--strict=false', '\n'],
+    ['--strict=all --force', '\n'],
+    ['--strict=all --if-absent', '1\n'],
+    ['--strict=all --to-prefix /copy', '1\n'],
+  ])('gets one warning with %s', async (flags, value) => {
+    await importText(toLines(saved.jsonl))
+    const { code, stderr } = await tsctl(`import - ${flags}`, dump())
+    expect([code, await readValue()]).toEqual([0, value])
+    expect(stderr.match(/^Warning: .*/gm)).toEqual([expect.stringContaining('--keys-only')])
+  })
+
+  test('passes strict mode if the live values are empty too', async () => {
+    expect((await importText(dump())).code).toBe(0)
+    expect((await tsctl('import - --strict=all', dump())).code).toBe(0)
+  })
+})
+
+test('a dump that has other values may empty a live value in strict mode', async () => {
+  await tsctl('put /app/empty full')
+  const { code } = await tsctl('import - --strict=all', toLines([{ kvs: saved.items }]))
+  expect([code, await output('get /app/empty --print-value-only')]).toEqual([0, '\n'])
+})
+
 test('the warnings about a rewritten file do not fail strict mode', async () => {
   const warned = { ...imported(), stderr: expect.stringMatching(/^Warning: /) }
   expect(await importText(toLines([{ kvs: saved.items, more: true }]))).toEqual(warned)
@@ -137,6 +180,58 @@ test.each([
   const keys = Object.entries(settings).map(([name, value]) => [name, JSON.stringify(value)])
   for (const text of [JSON.stringify(settings), yaml.stringify(settings)])
     expect(await importText(text)).toEqual(imported(Object.fromEntries(keys)))
+})
+
+describe('an object with `key` and a revision field', () => {
+  const asSettings = (settings: object) =>
+    imported(
+      Object.fromEntries(
+        Object.entries(settings).map(([name, it]) => [name, it.at ? it : JSON.stringify(it)]),
+      ),
+    )
+
+  test.each([
+    { key: 'license-1', mod_revision: 3 },
+    { key: 'name', create_revision: 3, port: 80 },
+    { key: 'YQ==', value: 'MQ==', mod_revision: 3, owner: 'me' },
+    { key: '/app/mode', value: 'live', create_revision: 3 },
+  ])('holds settings if it is %j', async (settings) => {
+    const expected = asSettings(settings)
+    for (const text of [layouts.indented([settings]), yaml.stringify(settings)])
+      for (const flags of ['', ' --format yaml'])
+        expect(await importText(text, flags)).toEqual(expected)
+    expect(await importText(toLines([settings]), ' --format json')).toEqual(expected)
+    // A single line with `key` and `value` is JSON Lines, unless its format is named.
+    if (!('value' in settings)) expect(await importText(toLines([settings]))).toEqual(expected)
+  })
+
+  test('holds settings in a list `kvs` if the key is not base64', async () => {
+    const kvs = [{ key: 'license-1', mod_revision: 3 }]
+    for (const text of [toLines([{ kvs }]), yaml.stringify({ kvs })])
+      expect(await importText(text)).toEqual(imported({ kvs: JSON.stringify(kvs) }))
+  })
+
+  test('is refused if it is an item of a dump, unless --format names its format', async () => {
+    const [item] = saved.items
+    const { value: _, ...keyOnly } = item
+    for (const [text, format, settings, cause] of [
+      [layouts.indented([item]), 'json', item, /one item .*--format/],
+      [yaml.stringify({ ...item, lease: 7 }), 'yaml', { ...item, lease: 7 }, /one item/],
+      [toLines([keyOnly]), 'json', keyOnly, /--keys-only/],
+    ]) {
+      expect(await importText(text)).toEqual(refused(cause))
+      expect(await importText(text, ` --format ${format}`)).toEqual(asSettings(settings))
+    }
+  })
+
+  test.each([1, 3])('is a key if it is one of %i lines of a dump', async (count) => {
+    const keys = Object.fromEntries(Object.entries(original).slice(0, count))
+    for (const flags of ['', ' --format json'])
+      expect(await importText(toLines(saved.items.slice(0, count)), flags)).toMatchObject({
+        code: 0,
+        keys,
+      })
+  })
 })
 
 test('--prune does not replace keys with a list of them that has lost its origin', async () => {
