@@ -36,6 +36,7 @@ import {
   requireOneArg,
   UsageError,
 } from '../../framework/command.js'
+import { shellQuote } from '../../framework/hints/shell-quote.js'
 import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
 import { withSpinner } from '../../framework/terminal/progress-line.js'
 import { yesFlag } from './confirm-users.js'
@@ -48,6 +49,8 @@ interface RestoreCommandOptions extends Pick<CommandLine, 'argv'> {
   startsAtClock: boolean
   /** Whether to replace the member in an existing data directory. */
   replaces: boolean
+  /** Whether to restore beside a running member in a subfolder of the data directory. */
+  force: boolean
   /** Whether to accept other users and roles than the moment of a backup had. */
   yes: boolean
 }
@@ -103,16 +106,18 @@ const declareFlags = (command: ArgsDeclaration) =>
       parseStartRevision,
     )
     .option('--replace', 'restore into an existing --data-dir, and keep its old files', false)
+    .option('--force', 'with --replace: continue even if a member runs in a subfolder', false)
     .option(...yesFlag)
     .option('--initial-memory-map-size <uint>', 'accepted and ignored', parseUint64, memoryMapBytes)
 
 export const restoreCommand = defineCommand({
   declareArgs: declareFlags,
   options: parseRestoreOptions,
-  async run(ctx, { file, restore: given, startsAtClock, replaces, yes, argv }) {
+  async run(ctx, { file, restore: given, startsAtClock, replaces, force, yes, argv }) {
     const { refuseRotatedFolder } = await import('./keep/find-snapshots.js')
     await refuseRotatedFolder(ctx, file, argv)
     const restore = startsAtClock ? withClockRevision(given, ctx.clock.wall()) : given
+    if (replaces) await checkNestedMembers(ctx, dataDirOf(restore), { force })
     // Catch Ctrl-C, so that the partly restored directory is removed before the command exits.
     ctx.catchInterrupts()
     const job = { file, restore, yes, title: `Restoring ${file}` }
@@ -135,6 +140,7 @@ function parseRestoreOptions(
   const file = requireOneArg(args, 'snapshot restore requires exactly one argument')
   // etcdutl reads an empty directory as NAME.etcd, but never replaces what is there.
   if (flags.replace && values.dataDir === '') throw emptyValueError('data-dir')
+  if (flags.force && !flags.replace) throw new UsageError('--force needs --replace')
   const { dataDir, walDir, name, initialCluster, initialClusterToken } = flags
   const { initialAdvertisePeerUrls, skipHashCheck, markCompacted } = flags
   const restore = {
@@ -159,6 +165,7 @@ function parseRestoreOptions(
     restore,
     startsAtClock: flags.startRevision === 'clock',
     replaces: flags.replace,
+    force: flags.force,
     yes: flags.yes,
     argv,
   }
@@ -176,6 +183,33 @@ function withClockRevision(restore: RestoreOptions, nowMs: number): RestoreOptio
   throw new UsageError(
     '--start-revision clock would give each member a different revision; ' +
       adviseStartRevision(0, { nowMs, memberCount }),
+  )
+}
+
+/**
+ * Warns if `dataDir` seems to be the parent of the real data directory. A stopped member there may
+ * be a stale one, which must not stop a recovery, so the warning is no mistake for --strict.
+ */
+async function checkNestedMembers(
+  ctx: CommandContext,
+  dataDir: string,
+  { force }: { force: boolean },
+): Promise<void> {
+  const { findNestedMembers } = await import('../../../data/snapshot/replace/nested-members.js')
+  const members = await findNestedMembers(dataDir, { files: ctx.files, clock: ctx.clock })
+  const running = members.find(({ isInUse }) => isInUse)?.dataDir
+  if (running !== undefined && !force) {
+    throw new CommandError(
+      `data-dir "${dataDir}" has no member, but its subfolder ${running} has one that is in use; ` +
+        `to replace that member, stop it and specify --data-dir ${shellQuote(running)}; ` +
+        'to create a second member beside it, add --force',
+    )
+  }
+  if (members.length === 0) return
+  const subfolders = members.map((member) => member.dataDir).join(' and in ')
+  ctx.warning(
+    `Warning: data-dir "${dataDir}" has no member, but there is one in ${subfolders}, which is ` +
+      'not replaced; if etcd uses such a subfolder, repeat the restore with it as --data-dir',
   )
 }
 

@@ -1,0 +1,54 @@
+// This module finds the members in the subfolders of a directory that has none itself. Such a
+// directory is probably named by mistake: Debian's etcd uses /var/lib/etcd/default, and most guides
+// name /var/lib/etcd.
+import path from 'node:path'
+import type { Files } from '../../../platform/files/files.js'
+import { formatFileError, originalError } from '../../../platform/system-error.js'
+import { DataDirError } from '../../../storage/errors.js'
+import { segmentPaths } from '../../../storage/wal/segment.js'
+import { lockDataDir, type StoppedMemberDeps } from '../member/stopped-member.js'
+
+export interface NestedMember {
+  readonly dataDir: string
+  /** It is false if the system cannot tell. */
+  readonly isInUse: boolean
+}
+
+/** Returns no members if `dir` has its own. A folder that cannot be read is left out. */
+export async function findNestedMembers(
+  dir: string,
+  deps: StoppedMemberDeps,
+): Promise<NestedMember[]> {
+  const { files } = deps
+  if (await hasMember(dir, files)) return []
+  const members: NestedMember[] = []
+  for (const name of ((await files.list(dir).catch(ignoreFileError)) ?? []).toSorted()) {
+    const dataDir = path.join(dir, name)
+    if (await hasMember(dataDir, files))
+      members.push({ dataDir, isInUse: await isInUse(dataDir, deps) })
+  }
+  return members
+}
+
+async function hasMember(dataDir: string, files: Files): Promise<boolean> {
+  const memberDir = path.join(dataDir, 'member')
+  if (await files.exists(path.join(memberDir, 'snap', 'db')).catch(ignoreFileError)) return true
+  const segments = await segmentPaths(path.join(memberDir, 'wal'), files).catch(ignoreFileError)
+  return Boolean(segments?.length)
+}
+
+/** Only an attempt to take the lock also finds a server in another container. */
+async function isInUse(dataDir: string, deps: StoppedMemberDeps): Promise<boolean> {
+  try {
+    const unlock = await lockDataDir(dataDir, { ...deps, assumesStopped: true })
+    await unlock()
+  } catch (error) {
+    if (error instanceof DataDirError) return true
+    ignoreFileError(error)
+  }
+  return false
+}
+
+function ignoreFileError(error: unknown): undefined {
+  if (formatFileError(originalError(error)) === undefined) throw error
+}
