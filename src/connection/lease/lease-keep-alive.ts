@@ -164,7 +164,7 @@ class RenewalLoop {
         const ttlMs = Number(response.TTL) * 1000
         if (ttlMs <= 0) return
         expiry.renew(ttlMs, sentAt)
-        if (expiry.isOver) return
+        if (expiry.isOver) break
         this.#state = afterRenewal(this.#state, { ttlMs, sentAtMs: sentAt.now })
         if (!expiry.isUnconfirmed) yield response
       } catch (error) {

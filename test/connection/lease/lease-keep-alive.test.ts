@@ -129,6 +129,28 @@ test('considers the lease lost after a full TTL without a response', async () =>
   expect({ renewals, now: clock.now() }).toEqual({ renewals: 1, now: 60_000 })
 })
 
+test('a response that is handled after the expiry does not confirm the end', async () => {
+  const manual = createManualClock()
+  let stoppedMs = 0
+  const clock = {
+    ...manual,
+    now: () => manual.now() + stoppedMs,
+    wall: () => manual.wall() + stoppedMs,
+  }
+  // The client is stopped for the whole TTL, and then handles the response before any timer.
+  await using server = await startLeaseServer(async (stream, renewals) => {
+    await renewals.next()
+    stoppedMs = 60_000
+    await stream.write(encodeResponse('60'))
+    await untilAborted(stream)
+  })
+  await using connection = await connected(server.endpoint, {}, { clock })
+  const events: string[] = []
+  const options = { ttlSeconds: 60, onUnconfirmedEnd: () => events.push('unconfirmed end') }
+  for await (const _response of connection.keepAlive('5', options)) events.push('renewal')
+  expect(events).toEqual(['unconfirmed end'])
+})
+
 test('waits the dial timeout plus one second for the first response', async () => {
   await using server = await startLeaseServer(untilAborted)
   const { connection, clock } = await onManualClock(server.endpoint)
