@@ -36,6 +36,8 @@ export interface BackupAgentDeps
  * sessions make no progress.
  */
 const retryBackoff = { minMs: 100, maxMs: 5000 }
+/** A session that has lasted this long had a valid token, even if the cluster was idle. */
+const steadySessionMs = 60_000
 const clockCheckIntervalMs = 500
 
 /**
@@ -96,8 +98,10 @@ async function runSessions(deps: BackupAgentDeps, journal: Journal): Promise<voi
   const leases = new LeaseRecorder({ ...deps, journal })
   let failureCount = 0
   let isFragmented = false
+  let wasTokenRejected = false
   while (!signal.aborted) {
     const startPosition = journal.position
+    const startMs = clock.now()
     try {
       await deps.connection.abilities.require('snapshots', { signal, deadlineMs: requestTimeoutMs })
       await new BackupSession({ ...deps, journal, verifier, leases, isFragmented }).run()
@@ -105,8 +109,12 @@ async function runSessions(deps: BackupAgentDeps, journal: Journal): Promise<voi
       if (signal.aborted) return
       await throwIfFatal(error, deps)
       isFragmented = error instanceof LargeAnswerError
-      if (journal.position?.lastRevision !== startPosition?.lastRevision) failureCount = 0
-      const isRenewal = isRenewable(error) && failureCount === 0
+      const hasProgressed = journal.position?.lastRevision !== startPosition?.lastRevision
+      if (hasProgressed) failureCount = 0
+      // A rejected token is routine, unless the token that replaces it does not work either.
+      const hasWorked = hasProgressed || clock.now() - startMs >= steadySessionMs
+      const isRenewal = isRenewable(error) && (hasWorked || !wasTokenRejected)
+      wasTokenRejected = isRenewable(error)
       const isPlanned = isFragmented || isRenewal || error instanceof RestartSession
       if (isAwaitingPassword(error)) log.warn(awaitingPasswordMessage)
       else if (!isPlanned) log.warn('backup interrupted; retrying', { error: errorMessage(error) })
