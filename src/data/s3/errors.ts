@@ -51,6 +51,15 @@ export function ignoreDenial(error: unknown): undefined {
 }
 
 /**
+ * An error handler for a lookup that precedes a read, which would report the same failure. A
+ * transient failure of a bucket is thrown, because the read would repeat all of its attempts.
+ */
+export function ignoreUnlessTransient(error: unknown): undefined {
+  if (error instanceof BucketError && error.isTransient) throw error
+  return undefined
+}
+
+/**
  * Returns whether S3 is overloaded, or the service that issues its credentials is down. An S3
  * server that does not respond at all does not count, because its address may be wrong.
  */

@@ -49,8 +49,13 @@ async function inspectFiles<Row>(
   { read, print }: Inspection<Row>,
 ): Promise<void> {
   const paths: string[] = []
+  /** A location that cannot be looked up fails like an unreadable file, without being read. */
+  const lookupErrors = new Map<string, unknown>()
   for (const location of locations) {
-    const rotated = await findRotatedSnapshots(ctx, location)
+    const rotated = await findRotatedSnapshots(ctx, location).catch((error: unknown) => {
+      lookupErrors.set(location, error)
+      return []
+    })
     paths.push(...(rotated.length > 0 ? rotated : [location]))
   }
   const isOneFile = paths.length === 1 && paths[0] === locations[0]
@@ -58,6 +63,7 @@ async function inspectFiles<Row>(
   const failures: { file: string; problem: string }[] = []
   for (const file of paths) {
     try {
+      if (lookupErrors.has(file)) throw lookupErrors.get(file)
       const { row, problem } = await read(file)
       rows.push(row)
       if (problem !== undefined) failures.push({ file, problem })

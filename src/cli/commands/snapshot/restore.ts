@@ -114,13 +114,18 @@ export const restoreCommand = defineCommand({
   declareArgs: declareFlags,
   options: parseRestoreOptions,
   async run(ctx, { file, restore: given, startsAtClock, replaces, force, yes, argv }) {
-    const { refuseRotatedFolder } = await import('./keep/find-snapshots.js')
-    await refuseRotatedFolder(ctx, file, argv)
+    const { parseBackupSpec } = await import('../../../data/keyspace/sources/save-source.js')
+    const backupSpec = await parseBackupSpec(file, ctx)
+    // The folder of a continuous backup can be restored, whatever else it holds.
+    if (backupSpec === undefined) {
+      const { refuseRotatedFolder } = await import('./keep/find-snapshots.js')
+      await refuseRotatedFolder(ctx, file, argv)
+    }
     const restore = startsAtClock ? withClockRevision(given, ctx.clock.wall()) : given
     if (replaces) await checkNestedMembers(ctx, dataDirOf(restore), { force })
     // Catch Ctrl-C, so that the partly restored directory is removed before the command exits.
     ctx.catchInterrupts()
-    const job = { file, restore, yes, title: `Restoring ${file}` }
+    const job = { file, backupSpec, restore, yes, title: `Restoring ${file}` }
     try {
       const report = await (replaces ? restoreInPlace(ctx, job) : restoreNewMember(ctx, job))
       if (report !== undefined) printReport(ctx, report)
@@ -216,6 +221,8 @@ async function checkNestedMembers(
 interface RestoreJob extends Pick<RestoreCommandOptions, 'file' | 'restore' | 'yes'> {
   /** The title of the progress bar. It names the user's argument, even if `file` is another. */
   title: string
+  /** The moment of a continuous backup that the user's argument names, if it names one. */
+  backupSpec: MomentSpec | undefined
 }
 
 /** Restores into an existing data directory, whose old files are kept. */
@@ -243,8 +250,7 @@ async function restoreNewMember(
   ctx: CommandContext,
   job: RestoreJob,
 ): Promise<RestoreReport | undefined> {
-  const { parseBackupSpec } = await import('../../../data/keyspace/sources/save-source.js')
-  const backupSpec = await parseBackupSpec(job.file, ctx)
+  const { backupSpec } = job
   const existingEntries = await ctx.files.list(absolutePath(dataDirOf(job.restore))).catch(() => [])
   // The restore will reject a non-empty data directory, so do not write a temporary file first.
   if (!existingEntries.every(isClaimEntry)) await restoreFile(ctx, job)

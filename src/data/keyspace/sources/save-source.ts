@@ -9,6 +9,7 @@ import { checkSnapshot } from '../../backup/format/snapshot-checks.js'
 import { compactRevisionAt, openMomentRecords } from '../../backup/read/moment.js'
 import { defaultTtlSeconds, saveRecords } from '../../backup/read/save-records.js'
 import { rejectHiddenBackup } from '../../backup/store/open-store.js'
+import { ignoreUnlessTransient } from '../../s3/errors.js'
 import { withUnpackedSnapshot } from '../../snapshot/file/compressed.js'
 import { findDigestProblem } from '../../snapshot/file/digest.js'
 import { openSnapshot } from '../../snapshot/keys/key-bucket.js'
@@ -43,7 +44,9 @@ export async function parseBackupSpec(
   const spec = tryParseSpec(text)
   if (spec?.kind !== 'path') return undefined
   // Treat a failed stat as a file: the caller then opens it and reports the error.
-  const stats = await files.stat(text).catch(() => ({ isFile: true }))
+  const stats = await files
+    .stat(text)
+    .catch((error) => ignoreUnlessTransient(error) ?? { isFile: true })
   if (!stats?.isFile) return (await isBackup(spec.path, files)) ? spec : undefined
   await rejectHiddenBackup(text, files)
   return undefined

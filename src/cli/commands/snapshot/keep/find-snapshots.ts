@@ -1,6 +1,7 @@
 // This module serves the commands that read a snapshot, if they are given a folder or a prefix that
 // `snapshot save --keep` fills. On the day of a restore, that is all that the user knows.
 
+import { ignoreUnlessTransient } from '../../../../data/s3/errors.js'
 import { sortByTime } from '../../../../data/snapshot/rotation.js'
 import { isBucketPath } from '../../../../platform/files/url-scheme.js'
 import { formatCount } from '../../../../platform/plural.js'
@@ -19,7 +20,7 @@ export async function findRotatedSnapshots(
   // Scripts for etcdctl and etcdutl rely on their failure for a folder.
   if (ctx.program !== 'tsctl') return []
   // The command reports why a file cannot be read.
-  const stat = await ctx.files.stat(location).catch(() => undefined)
+  const stat = await ctx.files.stat(location).catch(ignoreUnlessTransient)
   if (!stat?.isDirectory) return []
   const folder = await openSnapshotFolder(ctx, location)
   return sortByTime(await folder.list()).map(({ name }) => folder.pathOf(name))
@@ -33,14 +34,9 @@ export async function refuseRotatedFolder(
   location: string,
   argv: readonly string[],
 ): Promise<void> {
-  // This is a moment of a backup, for which a listing would only cost requests.
-  if (isBucketPath(location) && /@[^/]+$/.test(location)) return
   const paths = await findRotatedSnapshots(ctx, location)
   const newest = paths.at(-1)
   if (newest === undefined) return
-  // The folder of a continuous backup can be restored, whatever else it holds.
-  const { parseBackupSpec } = await import('../../../../data/keyspace/sources/save-source.js')
-  if ((await parseBackupSpec(location, ctx)) !== undefined) return
   const lines = paths.slice(-shownCountMax).map((file) => `\n  ${file}`)
   ctx.hint(`the newest snapshots are these, with their times in UTC:${lines.join('')}`)
   const args = withoutClusterFlags(argv, ctx)

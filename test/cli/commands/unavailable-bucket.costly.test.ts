@@ -1,0 +1,71 @@
+// Tests that a command tries an unavailable bucket in one round of attempts, and then reports it.
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { type Clock, systemClock } from '../../../src/platform/time/clock.js'
+import { madeUpKeys } from '../../data/s3/test-settings.js'
+import { recordedFile } from '../../data/snapshot/snapshot-files.js'
+import { type ScriptedS3, s3Error, startScriptedS3 } from '../../support/s3/scripted-s3.js'
+import { lastLine, run } from '../framework/run.js'
+
+const attemptsPerRound = 6
+
+let s3: ScriptedS3
+let home: string
+
+beforeAll(async () => {
+  s3 = await startScriptedS3()
+  s3.script = () => s3Error(503, 'SlowDown')
+  home = await mkdtemp(path.join(tmpdir(), 'unavailable-bucket-'))
+  await cli('snapshot restore FILE --data-dir OLD')
+})
+
+afterAll(async () => {
+  await s3[Symbol.asyncDispose]()
+  await rm(home, { recursive: true })
+})
+
+/** Only the delays between attempts are shortened, so that no request times out. */
+const clock: Clock = {
+  ...systemClock,
+  after: (delayMs, callback) => systemClock.after(delayMs < 15_000 ? 0 : delayMs, callback),
+}
+
+function cli(line: string) {
+  const paths = { FILE: recordedFile, NEW: path.join(home, 'new'), OLD: path.join(home, 'old') }
+  const argv = line.split(' ').map((arg) => paths[arg] ?? arg.replace('URL', 's3://backups/prod'))
+  s3.requests.length = 0
+  return run(argv, { env: { ...madeUpKeys, AWS_ENDPOINT_URL: s3.endpoint, HOME: home }, clock })
+}
+
+test.each([
+  'snapshot restore URL --data-dir NEW',
+  'snapshot restore URL/ --data-dir NEW',
+  'snapshot restore URL@20m --data-dir NEW',
+  'snapshot restore URL --data-dir OLD --replace',
+  'snapshot restore URL@20m --data-dir OLD --replace',
+  'snapshot status URL',
+  'snapshot verify URL',
+  'snapshot hashkv URL',
+  'snapshot save NEW --from URL',
+  'backup status URL',
+  'backup verify URL',
+  'get k --snapshot URL',
+  'get k --from URL',
+  'ls --from URL@20m',
+  'diff / --from URL --to FILE',
+  'doctor --from URL',
+])('%s', async (line) => {
+  const result = await cli(line)
+  expect(`${result.stdout}${result.stderr}`).toContain('is unavailable for s3://backups: 503')
+  expect([result.code, s3.requests.length]).toEqual([1, attemptsPerRound])
+})
+
+test('the other files of snapshot status still get their rows', async () => {
+  const result = await cli('snapshot status URL FILE')
+  expect(result.stdout.toString()).toContain(recordedFile)
+  expect(result.stderr).toContain('is unavailable for s3://backups: 503')
+  expect(lastLine(result)).toBe('Error: damaged or unreadable: 1 of 2 files')
+  expect(s3.requests).toHaveLength(attemptsPerRound)
+})
