@@ -26,6 +26,10 @@ export class ModelServer {
     this.#time = time
   }
 
+  get newestLeaseId(): string {
+    return String(this.#leaseCount)
+  }
+
   hasLease(ID: string): boolean {
     return this.#leases.has(ID)
   }

@@ -3,6 +3,24 @@ import type { SourceMutation } from '../source-mutation.js'
 
 export const leaseMutations: readonly SourceMutation[] = [
   {
+    name: 'a grant that has outlasted its TTL is used as it is',
+    file: '../connection/lease/fresh-lease.ts',
+    original: 'maxRefreshes = 3',
+    replacement: 'maxRefreshes = 0',
+  },
+  {
+    name: 'a lease that expired before its grant arrived is not replaced',
+    file: '../connection/lease/fresh-lease.ts',
+    original: '(await grant(remainingMs()))',
+    replacement: '{ ...lease, sentAt: readClocks(clock) }',
+  },
+  {
+    name: 'a sleep during the grant is ignored',
+    file: '../connection/lease/fresh-lease.ts',
+    original: ' + (jumpedMs - sentAt.jumpedMs)',
+    replacement: '',
+  },
+  {
     name: 'the wall clock ends a lease at once',
     file: '../connection/lease/lease-expiry.ts',
     original: 'defaultConfirmationTimeoutMs = 1000',

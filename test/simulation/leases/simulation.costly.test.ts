@@ -15,15 +15,18 @@ test('a seed repeats exactly', async () => {
 test('no healthy lease is lost, and no expired one is reported as held', async () => {
   let survivedEpisodes = 0
   let losses = 0
+  let delayedGrants = 0
   const seeds = firstSeeds(repetitions({ always: 80, all: 200 }))
   for (const seed of seeds) {
     const { failure, statistics } = await simulateLeases(seed)
     expect(failure, `seed ${seed}`).toBeUndefined()
     survivedEpisodes += statistics.survivedEpisodes ?? 0
     losses += statistics.losses ?? 0
+    delayedGrants += statistics.delayedGrants ?? 0
   }
   expect(survivedEpisodes).toBeGreaterThan(seeds.length / 2)
   expect(losses).toBeGreaterThan(seeds.length / 4)
+  expect(delayedGrants).toBeGreaterThan(seeds.length / 8)
 })
 
 test('a step back does not cancel the renewal that is about to confirm a lease', async () => {

@@ -1,5 +1,6 @@
 // This module runs one holder of a lease on a machine whose clock is set and which is suspended.
-// The faults come in episodes that are a TTL apart. A seed ends at the first loss, and fails if:
+// The faults come in episodes that are a TTL apart. In some seeds, an outage or a sleep also delays
+// the grant, which must not cause a loss. A seed ends at the first loss, and fails if:
 //
 // - the holder reports the lease as held while the server does not have it;
 // - the holder does not report in time that the server no longer has it;
@@ -18,7 +19,6 @@ import { connectToModel, Network } from './model-connection.js'
 import { ModelServer } from './model-server.js'
 
 const episodeCount = 5
-const leaseId = '1'
 
 /** The time in which a holder detects a jump of the clock, with a margin. */
 const detectionMs = 300
@@ -33,16 +33,20 @@ interface Fault {
 
 class LeaseSimulation {
   readonly trace: string[] = []
-  readonly statistics = { claims: 0, survivedEpisodes: 0, losses: 0 }
+  readonly statistics = { delayedGrants: 0, claims: 0, survivedEpisodes: 0, losses: 0 }
   failure: string | undefined
   readonly #time = new VirtualTime()
   readonly #server = new ModelServer(this.#time)
   readonly #choices: Choices
+  /** The start has its own choices, so that a seed's later faults do not depend on it. */
+  readonly #startChoices: Choices
   readonly #holder: Holder
   readonly #machine: Machine
   readonly #network: Network
   readonly #ttlMs: number
   #poll: Parameters<HolderDeps['offerPoll']>[0] | undefined
+  /** Undefined while the holder starts, because it may still replace its lease. */
+  #leaseId: string | undefined
   #isPolling = false
   #hasEnded = false
   #expiredAtMs: number | undefined
@@ -51,6 +55,7 @@ class LeaseSimulation {
 
   constructor(seed: number) {
     this.#choices = new Choices(seed)
+    this.#startChoices = new Choices(seed + 100_000)
     this.#holder = holders[seed % holders.length] ?? this.#choices.pick(holders)
     this.#machine = new Machine(this.#time, this.#choices.below)
     this.#network = new Network(this.#time, this.#machine, this.#choices.pick([1, 20, 150, 400]))
@@ -64,9 +69,7 @@ class LeaseSimulation {
     const blocker = Buffer.from(`${queueName}/other`)
     if (this.#holder.waits) this.#server.put({ key: blocker })
     if (this.#holder.onlyRenews) this.#server.grant(String(this.#ttlMs / 1000))
-    await this.#startHolder()
-    await new Promise(setImmediate)
-    await this.#wait(5000)
+    await this.#start()
     this.#time.onEvent = () => this.#checkExpiry()
     const turnEpisode = choices.below(2)
     for (let episode = 0; episode < episodeCount && !this.#hasEnded; episode++) {
@@ -82,6 +85,26 @@ class LeaseSimulation {
     }
     if (!this.#hasEnded && this.#holder.waits && this.statistics.claims === 0)
       this.#fail('the waiter never got its turn')
+  }
+
+  /** If the response to the grant is delayed, rather than the request, the lease may expire. */
+  async #start(): Promise<void> {
+    const choices = this.#startChoices
+    const network = this.#network
+    const isDelayed = !this.#holder.onlyRenews && choices.oneIn(3)
+    const delay = isDelayed && choices.pick(['outage', 'outage in flight', 'sleep in flight'])
+    const ms = choices.between(this.#ttlMs / 4, 3 * this.#ttlMs)
+    if (delay) {
+      this.#log(`${delay} of ${ms} ms delays the grant`)
+      this.statistics.delayedGrants++
+    }
+    if (delay === 'outage') network.outageEndsAtMs = ms
+    await this.#startHolder()
+    await new Promise(setImmediate)
+    if (delay === 'outage in flight') network.outageEndsAtMs = ms
+    if (delay === 'sleep in flight') this.#machine.sleep(ms)
+    await this.#wait((delay ? ms : 0) + 5000)
+    this.#leaseId = this.#server.newestLeaseId
   }
 
   async #startHolder(): Promise<void> {
@@ -183,7 +206,7 @@ class LeaseSimulation {
     if (this.#hasEnded) return
     if (how !== undefined) this.#log(`held: ${JSON.stringify(how)}`)
     this.statistics.claims++
-    if (!this.#server.hasLease(leaseId)) this.#fail('an expired lease was reported as held')
+    if (!this.#hasLease()) this.#fail('an expired lease was reported as held')
   }
 
   #onLost(how: string): void {
@@ -201,7 +224,7 @@ class LeaseSimulation {
   }
 
   #checkExpiry(): void {
-    if (this.#hasEnded || this.#server.hasLease(leaseId)) return
+    if (this.#hasEnded || this.#hasLease()) return
     this.#expiredAtMs ??= this.#time.now
     const { outageEndsAtMs, latencyMs } = this.#network
     const sinceMs = Math.max(this.#expiredAtMs, this.#machine.resumesAtMs, this.#lastFaultAtMs)
@@ -210,6 +233,10 @@ class LeaseSimulation {
       ? Math.max(sinceMs, outageEndsAtMs) + reportWithinMs + 4 * latencyMs
       : sinceMs + reportWithinMs
     if (this.#time.now > deadlineMs) this.#fail('an expired lease was not reported in time')
+  }
+
+  #hasLease(): boolean {
+    return this.#server.hasLease(this.#leaseId ?? this.#server.newestLeaseId)
   }
 
   #wait(ms: number): Promise<void> {
