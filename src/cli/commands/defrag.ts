@@ -168,7 +168,7 @@ async function defragmentEach(
       failureCount++
       const { explainEndpointError } = await import('../framework/hints/explain-error.js')
       const reason = errorMessage(failure.error)
-      ctx.writeStderr(explainEndpointError(failure.error, ctx))
+      ctx.writeStderr(await explainEndpointError(failure.error, ctx))
       ctx.writeStderr(`Failed to defragment etcd member[${endpoint}]. ${took}. (${reason})\n`)
     }
   }

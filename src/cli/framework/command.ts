@@ -174,7 +174,7 @@ export interface CommandContext extends HostDeps {
    * Whether a user was named, but the command connected without logging in because the password was
    * empty. etcdctl does the same, and it works while authentication is off.
    */
-  isPasswordMissing(): boolean
+  isPasswordMissing(cluster?: SecondCluster): boolean
   /**
    * Whether standard input, output and error are all terminals, so that the user can be prompted.
    */

@@ -125,7 +125,9 @@ function convertError(error: unknown, call: CallContext): unknown {
   const inner = unwrapError(error)
   if (inner instanceof ContextError) return timeoutError(inner.cause, call)
   if (inner instanceof EtcdError) {
-    const lacksPassword = inner.code === 'userEmpty' && call.isPasswordMissing
+    // Without a login, a request is denied as the user of the client certificate.
+    const isRefusal = inner.code === 'userEmpty' || inner.code === 'permissionDenied'
+    const lacksPassword = isRefusal && call.isPasswordMissing
     const hint = lacksPassword ? missingPasswordAdvice : undefined
     return etcdErrorWithAdvice(inner.code, inner.message, { label, cause: inner, hint })
   }

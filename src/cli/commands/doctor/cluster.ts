@@ -18,7 +18,8 @@ import {
   type MemberQuotas,
   spacesOf,
 } from '../../../health/database-space.js'
-import { transportFromFlags, userNameOf } from '../../framework/cluster/connect-options.js'
+import { findDiagnosedUser } from '../../framework/cluster/caller.js'
+import { transportFromFlags } from '../../framework/cluster/connect-options.js'
 import type { CommandContext } from '../../framework/command.js'
 import { DatabaseRemedies } from '../../framework/hints/database-remedies.js'
 import type { EndpointReport } from './endpoint.js'
@@ -61,7 +62,7 @@ export async function checkCluster(
   const transport = transportFromFlags(ctx.globals)
   const healthDeps = { ...probeDeps, signal: ctx.signal, ...transport, env: ctx.env }
   let health = await checkHealth(views, healthDeps)
-  const user = userNameOf(ctx.globals)
+  const user = await findDiagnosedUser(ctx)
   const facts = { where: reports.map(({ endpoint }) => endpoint).join(', '), user }
   const unformed = health.members.length === 0 ? diagnoseUnformedCluster(views) : []
   if (unformed.length > 0)

@@ -38,7 +38,7 @@ const loginRoundTrips = 4
 
 /** `loginMs` is the time that the login of `doctor` took. */
 export async function checkLogin(deps: ClusterCheckDeps, loginMs: number): Promise<Finding[]> {
-  const { connection, facts } = deps
+  const { ctx, connection, facts } = deps
   const { user: name = '' } = facts
   const isEnabled = await isAuthEnabled(connection.auth, { deadlineMs: requestTimeoutMs })
   const slowness = assessLoginTime(deps, loginMs)
@@ -49,11 +49,11 @@ export async function checkLogin(deps: ClusterCheckDeps, loginMs: number): Promi
     ]
   }
   if (!isEnabled) {
-    return name === ''
+    return ctx.globals.user.isEmpty
       ? [okFinding('login', 'not needed')]
       : [problemFinding({ symptom: 'authOff', facts })]
   }
-  if (name === '') return checkCertificateUser(deps)
+  if (name === '' || ctx.isPasswordMissing()) return checkCertificateUser(deps)
   const permissions = await runCheck('permissions', facts, () => checkPermissions(deps, name))
   return [slowness ?? okFinding('login', `accepted as ${name}`), ...permissions]
 }

@@ -2,15 +2,26 @@
 
 import type { X509Certificate } from 'node:crypto'
 import type { CommandContext } from '../command.js'
-import { loginNameOf } from './connect-options.js'
+import { loginNameOf, userNameOf } from './connect-options.js'
 
 /** Returns the name of the user who runs the command, if the global flags show it. */
 export function findCaller(
-  { globals }: CommandContext,
+  ctx: CommandContext,
   certificateUser: string | undefined,
 ): string | undefined {
+  const { globals } = ctx
   if (!globals.authJwtToken.isEmpty) return undefined
-  return globals.user.isEmpty ? certificateUser : loginNameOf(globals)
+  return globals.user.isEmpty || ctx.isPasswordMissing() ? certificateUser : loginNameOf(globals)
+}
+
+/**
+ * Returns the user's name for the diagnosis of a request, or '' if there is none. A command whose
+ * password is empty does not log in, so it runs as the user of its certificate.
+ */
+export async function findDiagnosedUser(ctx: CommandContext): Promise<string> {
+  return ctx.isPasswordMissing()
+    ? ((await readCertificateUser(ctx)) ?? '')
+    : userNameOf(ctx.globals)
 }
 
 /** Returns the common name in the client certificate, which etcd takes as the user's name. */

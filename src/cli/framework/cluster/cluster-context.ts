@@ -13,15 +13,11 @@ export async function contextForCluster(
   target: SecondCluster,
 ): Promise<CommandContext> {
   const settings = await ctx.settingsOf(target)
-  const { user, password } = settings.options
   const overrides = {
     connect: (changes) => ctx.connectTo(target, changes),
     endpoints: (cluster = target) => ctx.endpoints(cluster),
     roundTripMs: (cluster = target) => ctx.roundTripMs(cluster),
-    isPasswordMissing: () =>
-      'context' in target || 'access' in target
-        ? !user.isEmpty && (user.password ?? password).isEmpty
-        : ctx.isPasswordMissing(),
+    isPasswordMissing: (cluster = target) => ctx.isPasswordMissing(cluster),
     settings,
     globals: settings.options,
   } satisfies Partial<CommandContext>

@@ -29,7 +29,7 @@ export function createClusterOptions(
 ): ClusterOptions {
   const connectDeps = { password: promptPassword, resolveSrv, warning, mistake, wouldRefuse }
   const loadContextSupport = () => import('../cluster/other-cluster.js')
-  let isPasswordMissing = false
+  const loginOf = onceForEach((_cluster: SecondCluster | undefined) => ({ lacksPassword: false }))
 
   const warnOfVariables = once(async (): Promise<void> => {
     const empty = findEmptySelector({ ...parsed, env }, settings())
@@ -45,11 +45,9 @@ export function createClusterOptions(
   const resolveCurrent = once(async (): Promise<ConnectOptions> => {
     const { guardContext, options: globals } = settings()
     await warnOfVariables()
-    const options = await (guardContext === undefined
+    return guardContext === undefined
       ? resolveConnectOptions(globals, connectDeps)
-      : (await loadContextSupport()).contextConnectOptions(settings(), { ...connectDeps, env }))
-    isPasswordMissing = !globals.user.isEmpty && (options.user ?? options.token) === undefined
-    return options
+      : (await loadContextSupport()).contextConnectOptions(settings(), { ...connectDeps, env })
   })
 
   const settingsOf = async (cluster: SecondCluster) =>
@@ -74,9 +72,13 @@ export function createClusterOptions(
     return contextConnectOptions(other, { ...connectDeps, password, env })
   }
 
-  const resolve = onceForEach((cluster: SecondCluster | undefined) =>
-    cluster === undefined ? resolveCurrent() : resolveOther(cluster),
-  )
+  const resolve = onceForEach(async (cluster: SecondCluster | undefined) => {
+    const options = await (cluster === undefined ? resolveCurrent() : resolveOther(cluster))
+    const { user } = (cluster ? await settingsOf(cluster) : settings()).options
+    const logsIn = options.token !== undefined || options.user?.password.isEmpty === false
+    loginOf(cluster).lacksPassword = !user.isEmpty && !logsIn
+    return options
+  })
 
   return {
     resolve,
@@ -87,7 +89,7 @@ export function createClusterOptions(
     },
     settingsOf,
     hasContext: async (name) => (await loadContextSupport()).hasContext(name, env),
-    isPasswordMissing: () => isPasswordMissing,
+    isPasswordMissing: (cluster) => loginOf(cluster).lacksPassword,
   }
 }
 

@@ -26,6 +26,7 @@ import { causeChain, clusterOf, hasErrorCode } from '../../../platform/operating
 import { MoveLeaderRequest } from '../../../protocol/etcd/gen/rpc.js'
 import { CorruptionError } from '../../../storage/errors.js'
 import { hideSecretArguments } from '../arguments/secret-arguments.js'
+import { findDiagnosedUser } from '../cluster/caller.js'
 import { contextForCluster } from '../cluster/cluster-context.js'
 import { hasTwoPasswords, transportFromFlags, userNameOf } from '../cluster/connect-options.js'
 import { readMemberMetrics } from '../cluster/member-metrics.js'
@@ -103,7 +104,7 @@ function explainDamage(error: CorruptionError, { program }: CommandContext): str
 async function findSymptoms(error: unknown, ctx: CommandContext): Promise<Observation[]> {
   const { commandTimeoutMs } = ctx.globals
   const endpoints = await ctx.endpoints().catch(() => [])
-  const facts = { where: endpoints.join(', '), user: userNameOf(ctx.globals) }
+  const facts = { where: endpoints.join(', '), user: await findDiagnosedUser(ctx) }
   const errorSymptoms = diagnoseError(error, facts).map((symptom) => withLoginCause(symptom, ctx))
   // If the only symptom is that the server had not responded by the deadline, it may just have
   // needed more time. Probe the members to find out.
@@ -141,8 +142,8 @@ async function diagnoseToken(ctx: CommandContext, facts: Observation['facts']) {
  * Returns the line that explains the failure of one of several endpoints, if the error's own text
  * would mislead: the user lacks the role root, a proxy has failed, or a setting was not used.
  */
-export function explainEndpointError(error: unknown, ctx: CommandContext): string {
-  const symptoms = diagnoseError(error, { user: userNameOf(ctx.globals) })
+export async function explainEndpointError(error: unknown, ctx: CommandContext): Promise<string> {
+  const symptoms = diagnoseError(error, { user: await findDiagnosedUser(ctx) })
     .map((symptom) => withRouteNotes(symptom, ctx))
     .filter(
       ({ symptom, facts }) => symptom === 'rootNeeded' || (facts.note ?? facts.proxy) !== undefined,
@@ -165,8 +166,9 @@ export function withLoginCause(observation: Observation, ctx: CommandContext): O
   const { symptom, facts } = observation
   if (symptom === 'userEmpty' && ctx.isPasswordMissing()) {
     const variables = variablesHidingPassword(ctx).join(' and ')
-    if (variables === '') return { symptom: 'passwordMissing', facts }
-    return { symptom: 'passwordIgnored', facts: { ...facts, variables } }
+    const loginFacts = { ...facts, user: userNameOf(ctx.globals) }
+    if (variables === '') return { symptom: 'passwordMissing', facts: loginFacts }
+    return { symptom: 'passwordIgnored', facts: { ...loginFacts, variables } }
   }
   const { user, password } = ctx.globals
   if (symptom === 'invalidAuthToken' && !user.isEmpty && !hasToken(ctx))

@@ -1,18 +1,20 @@
 // This module adds to an observation what the command's settings contribute to it: a proxy that is
-// used or ignored, the settings of a context that --endpoints has turned off, or a token that has
-// replaced --user.
+// used or ignored, the settings of a context that --endpoints has turned off, or a token or an
+// empty password because of which --user had no effect.
 
 import type { DiagnosisStep, Observation } from '../../../connection/diagnosis/diagnosis.js'
 import { diagnosisTable } from '../../../connection/diagnosis/diagnosis.js'
 import { withProxyNote } from '../../../connection/diagnosis/etcdctl-proxy.js'
 import { parseProxyUrl } from '../../../connection/proxy/proxy-url.js'
+import { userNameOf } from '../cluster/connect-options.js'
+import type { CommandContext } from '../command.js'
 import type { Settings } from '../flags/global-flags.js'
 import { describeOrigin, loginKeys, tlsKeys } from '../flags/settings.js'
 import type { ClusterSettings } from './cluster-args.js'
 
 export function withRouteNotes(
   observation: Observation,
-  { settings, env }: ClusterSettings,
+  { settings, env, isPasswordMissing }: ClusterSettings & Pick<CommandContext, 'isPasswordMissing'>,
 ): Observation {
   const { symptom, facts } = observation
   const { step } = diagnosisTable[symptom]
@@ -24,12 +26,25 @@ export function withRouteNotes(
     const note = `--user was ignored, because ${token} takes precedence; remove the token to log in`
     if (isIgnored) return { ...observation, facts: { ...facts, user: '', note } }
   }
-  const note = describeUnusedContext(step, settings)
+  const isUserRefused = step === 'permissions' || symptom === 'certificateWithoutUser'
+  const note =
+    isUserRefused && isPasswordMissing()
+      ? describeMissingPassword(settings)
+      : describeUnusedContext(step, settings)
   if (note !== undefined) return { ...observation, facts: { ...facts, note } }
   const proxy = parseProxyUrl(settings.options.proxyUrl)
   if (proxy === undefined) return withProxyNote(observation, env)
   if (symptom !== 'noAnswer') return observation
   return { ...observation, symptom: 'noAnswerThroughProxy', facts: { ...facts, proxy: proxy.name } }
+}
+
+function describeMissingPassword({ options }: Settings): string {
+  const user = userNameOf(options)
+  const how = options.cert ? 'as the user of the client certificate' : 'without a login'
+  return (
+    `the password of user ${user} is missing or empty, so the request ran ${how}; ` +
+    `give the password to run it as ${user}`
+  )
 }
 
 /** The groups of settings that a context supplies, with the steps that may fail without them. */

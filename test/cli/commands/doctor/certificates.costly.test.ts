@@ -7,11 +7,13 @@ import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { httpGet } from '../../../../src/health/http-get.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
+import { Etcd } from '../../../../src/sdk/client/etcd.js'
 import { startSocksProxy } from '../../../support/network/forward-proxies.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { createIssuer, type Template } from '../../../support/network/issue-certificates.js'
 import { needsLinux } from '../../../support/runner/skipping.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { withContexts } from '../../framework/contexts/with-contexts.js'
 import { run } from '../../framework/run.js'
 
 const folder = mkdtempSync(path.join(tmpdir(), 'doctor-certificates-'))
@@ -117,6 +119,61 @@ describe('with client certificates', () => {
     await paste(output)
     expect(output).toContain(`role grant-permission user-${name} read`)
     expect((await tsctl(cert, line)).output).not.toMatch(/permission denied|has no/)
+  })
+
+  describe('and --user with an empty password', () => {
+    const note =
+      'the password of user bob is missing or empty, ' +
+      'so the request ran as the user of the client certificate'
+
+    beforeAll(async () => {
+      for (const line of ['user add bob:pw', 'user add kiosk --no-password'])
+        await tsctl(admin, line)
+    })
+
+    test.each([
+      ['kiosk', 'put /app/k v', 'user kiosk has no role'],
+      ['kiosk', 'user list', 'the role root, which user kiosk does not have'],
+      ['kiosk', 'defrag', 'the role root, which user kiosk does not have'],
+      ['kiosk', 'doctor', 'user kiosk has no permission'],
+      ['ghost', 'put /app/k v', 'is for user ghost, who does not exist'],
+      ['ghost', 'doctor', 'is for user ghost, who does not exist'],
+    ])('the certificate of %s is blamed for the denial of %s', async (name, line, cause) => {
+      const { code, output } = await tsctl(issueClient({ name }), `${line} --user=bob:`)
+      expect(code).toBe(1)
+      expect(output).toContain(cause)
+      expect(output.replace(/\s+/g, ' ')).toContain(note)
+      expect(output).not.toMatch(/user bob (has|does)|user-bob|accepted as bob/)
+    })
+
+    test('bob is blamed once he has a password', async () => {
+      const { output } = await tsctl(issueClient({ name: 'kiosk' }), 'put /app/k v --user=bob:pw')
+      expect(output).toContain('user bob has no role')
+      expect(output).not.toContain('missing or empty')
+    })
+
+    test.each([
+      ['empty', /user kiosk has no role.*password of user bob is missing or empty/s],
+      ['command', /user bob has no role(?!.*missing or empty)/s],
+    ])('the second cluster of the context %s is explained alike', async (name, cause) => {
+      const cert = issueClient({ name: 'kiosk' })
+      const access = `endpoints: ['${url}'], cacert: '${root}', cert: '${cert}', key: '${cert}.key'`
+      using contexts = await withContexts(`contexts:
+  empty: { ${access}, user: 'bob:' }
+  command: { ${access}, user: bob, passwordCommand: echo pw }
+`)
+      const { stderr } = await contexts.run(['get', '/app/k', `--from=${name}`], {
+        connection: 'real',
+      })
+      expect(stderr).toMatch(cause)
+    })
+
+    test('the library names the password', async () => {
+      const cert = issueClient({ name: 'kiosk' })
+      const tls = { ca: root, cert, key: `${cert}.key` }
+      await using etcd = new Etcd({ endpoints: url, tls, timeout: '1m', user: 'bob', password: '' })
+      await expect(etcd.put('/app/k', 'v')).rejects.toThrow('`password` option is missing or empty')
+    })
   })
 
   test('doctor does not accept a certificate without a name, or a rejected token', async () => {
