@@ -31,14 +31,20 @@ async function writeUntilKilled(
 ): Promise<Acknowledged[]> {
   const acknowledged: Acknowledged[] = []
   let killing: Promise<unknown> | undefined
+  // A put that was not sent before the kill would wait for the server forever.
+  const afterKill = new AbortController()
   await asRoot(endpoint, async ({ kv }) => {
     const writer = async (writerId: number): Promise<void> => {
       for (let round = 0; killing === undefined; round++) {
         const key = `writer/${writerId}/${round}`
         const value = Buffer.alloc(valueBytes, `${key} `)
-        const { header } = await kv.put({ key: Buffer.from(key), value })
+        const { header } = await kv.put(
+          { key: Buffer.from(key), value },
+          { signal: afterKill.signal },
+        )
         acknowledged.push({ key, revision: header?.revision ?? '', digest: digestOf(value) })
-        if (acknowledged.length * valueBytes >= writtenBytes) killing ??= kill()
+        if (acknowledged.length * valueBytes >= writtenBytes)
+          killing ??= kill().finally(() => afterKill.abort())
       }
     }
     // Writes in flight are expected to fail, but may also succeed.
