@@ -5,12 +5,12 @@ import { once } from 'node:events'
 import http from 'node:http'
 import http2 from 'node:http2'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
+import { type GatewayServer, startGateway } from './gateway-server.js'
 
-let ours: EmbeddedServer
+let ours: GatewayServer
 beforeAll(async () => {
-  ours = await startEmbedded({ storage: 'memory' })
+  ours = await startGateway()
 })
 afterAll(async () => {
   await ours?.[Symbol.asyncDispose]()
@@ -142,10 +142,10 @@ function parseMasked(body: string): unknown {
 
 describeWithEtcd('the gateway responds like the gateway of etcd', () => {
   let etcd: RealEtcd
-  let fresh: EmbeddedServer
+  let fresh: GatewayServer
   beforeAll(async () => {
     etcd = await startRealEtcd()
-    fresh = await startEmbedded({ storage: 'memory' })
+    fresh = await startGateway()
   })
   afterAll(async () => {
     await etcd?.[Symbol.asyncDispose]()
@@ -241,7 +241,7 @@ describe('requests', () => {
 })
 
 test('the gateway accepts an auth token in the Authorization and Grpc-Metadata headers', async () => {
-  await using authServer = await startEmbedded({ storage: 'memory' })
+  await using authServer = await startGateway()
   const send = async (path: string, message: object, token?: string) => {
     const response = await fetch(`http://${authServer.endpoint}/v3/${path}`, {
       method: 'POST',
@@ -369,10 +369,10 @@ test('many concurrent requests cause no process warning', async ({ onTestFinishe
   const recordWarning = ({ name }: Error) => void warnings.push(name)
   process.on('warning', recordWarning)
   onTestFinished(() => void process.off('warning', recordWarning))
-  await using server = await startEmbedded({ storage: 'memory' })
+  await using server = await startGateway()
   const body = JSON.stringify({ create_request: { key: b64('a') } })
   const openWatch = () => fetch(`http://${server.endpoint}/v3/watch`, { method: 'POST', body })
   const watches = await Promise.all(Array.from({ length: 12 }, openWatch))
   await Promise.all(watches.map((watch) => watch.body?.cancel()))
-  expect(warnings).toEqual([])
+  expect([...warnings, ...server.log.filter((line) => line.includes('Warning'))]).toEqual([])
 })

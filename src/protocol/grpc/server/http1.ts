@@ -5,6 +5,7 @@ import {
   type RequestListener,
   type Server,
   type ServerOptions,
+  type ServerResponse,
 } from 'node:http'
 import type { Duplex } from 'node:stream'
 import { type Clock, systemClock } from '../../../platform/time/clock.js'
@@ -35,6 +36,8 @@ export class Http1Server {
   readonly #server: Server
   readonly #limits: HeadersLimits
   readonly #deadlines = new WeakMap<Duplex, HeadersDeadline>()
+  /** The last response of each connection, until that response has closed. */
+  readonly #openResponses = new WeakMap<Duplex, ServerResponse>()
   #isDraining = false
 
   constructor(
@@ -51,9 +54,12 @@ export class Http1Server {
     this.#server = createServer(
       { maxHeaderSize: maxHeaderBytes, ...options, keepAliveTimeout, headersTimeout: 0 },
       (request, response) => {
-        const deadline = this.#deadlines.get(request.socket)
+        const { socket } = request
+        const deadline = this.#deadlines.get(socket)
         deadline?.beginRequest()
+        this.#openResponses.set(socket, response)
         response.once('close', () => {
+          if (this.#openResponses.get(socket) === response) this.#openResponses.delete(socket)
           deadline?.endRequest(request)
           // A keep-alive connection becomes idle after its response, and must not delay shutdown.
           if (this.#isDraining) setImmediate(() => this.#server.closeIdleConnections())
@@ -62,12 +68,11 @@ export class Http1Server {
       },
     )
     if (onUpgrade !== undefined) {
-      // If the upgrade is declined, `accept` starts a new deadline.
-      this.#server.on('upgrade', ({ socket }) => this.#deadlines.get(socket)?.cancel())
-      this.#server.on(
-        'upgrade',
-        upgradeOrFallBack(onUpgrade, (socket) => this.accept(socket)),
-      )
+      this.#server.on('upgrade', (request, socket, head) => {
+        // If the upgrade is declined, `accept` starts a new deadline.
+        this.#deadlines.get(socket)?.cancel()
+        if (!onUpgrade(request, socket, head)) this.#declineUpgrade(request, socket, head)
+      })
     }
     if (onClientError !== undefined) this.#server.on('clientError', onClientError)
     // This server never listens, so emit the event manually: Node starts its checks for idle and
@@ -77,6 +82,7 @@ export class Http1Server {
 
   accept(socket: Duplex): void {
     this.#server.emit('connection', socket)
+    leaveUpgradeBodiesUnparsed(socket)
     this.#deadlines.set(socket, new HeadersDeadline(socket, this.#limits))
   }
 
@@ -85,13 +91,54 @@ export class Http1Server {
     this.#isDraining = true
     this.#server.close()
   }
+
+  /**
+   * Gives a normal response to a client that offers an unsupported upgrade, as curl and Java do for
+   * HTTP/2. Node has already detached the socket from its HTTP parser, so the request is pushed
+   * back onto the socket, which is then served as a new connection.
+   */
+  #declineUpgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
+    socket.unshift(serializeWithoutUpgrade(request, head))
+    const serveAgain = (): void => {
+      if (socket.writable) this.accept(socket)
+    }
+    // The new connection cannot queue its response behind one of the old connection.
+    const earlierResponse = this.#openResponses.get(socket)
+    if (earlierResponse === undefined) serveAgain()
+    else earlierResponse.once('close', serveAgain)
+  }
+}
+
+/** The parser that Node's HTTP server attaches to a socket. It is not a documented interface. */
+interface SocketParser {
+  /** Is called after the headers of a request. The result tells llhttp how to continue. */
+  onIncoming(request: { upgrade?: boolean }, keepsAlive: boolean): number
+}
+
+/** With this result, llhttp ends the request after its headers, and parses no further bytes. */
+const skipBodyAndUpgrade = 2
+
+/**
+ * Makes the `upgrade` event deliver the socket itself, with all bytes after the headers unparsed,
+ * as Node 20 does. Node 26 and Bun would move the body into the request, and wrap the socket.
+ *
+ * Their documented alternative, `shouldUpgradeCallback`, is missing in Node 20. After it has
+ * declined an upgrade, they also drop a pipelined request, and never report an invalid chunk.
+ */
+function leaveUpgradeBodiesUnparsed(socket: Duplex & { parser?: SocketParser | null }): void {
+  const { parser } = socket
+  if (typeof parser?.onIncoming !== 'function') return
+  const onIncoming = parser.onIncoming.bind(parser)
+  parser.onIncoming = (request, keepsAlive) => {
+    const result = onIncoming(request, keepsAlive)
+    // `onIncoming` has cleared `upgrade` if the server has no listener for that event.
+    return request.upgrade ? skipBodyAndUpgrade : result
+  }
 }
 
 /**
  * Serializes a request again without its Upgrade header, followed by `head`, the bytes that came
- * after the headers. A client that requests an unsupported upgrade, as curl does for HTTP/2, should
- * get a normal response, but Node has already detached the socket from its HTTP parser. The caller
- * therefore pushes the result back onto the socket and serves it as a new connection.
+ * after the headers.
  */
 function serializeWithoutUpgrade(
   { method = 'GET', url = '/', httpVersion, rawHeaders }: IncomingMessage,
@@ -107,18 +154,6 @@ function serializeWithoutUpgrade(
 
 /** Handles a request with an Upgrade header, and returns whether it took over the connection. */
 export type UpgradeHandler = (request: IncomingMessage, socket: Duplex, head: Buffer) => boolean
-
-/**
- * Returns a listener for the `upgrade` event. A request that `onUpgrade` declines is served again
- * as an ordinary request.
- */
-const upgradeOrFallBack =
-  (onUpgrade: UpgradeHandler, serveAgain: (socket: Duplex) => void) =>
-  (request: IncomingMessage, socket: Duplex, head: Buffer): void => {
-    if (onUpgrade(request, socket, head)) return
-    socket.unshift(serializeWithoutUpgrade(request, head))
-    serveAgain(socket)
-  }
 
 export interface HttpListener {
   /** Destroys all connections. The port stays open, so clients can reconnect immediately. */

@@ -7,7 +7,6 @@ import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { repetitions } from '../../support/runner/repetitions.js'
-import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { isEtcdSince, needsEtcdBefore } from '../../support/servers/etcd-version.js'
 import {
   describeWithEtcd,
@@ -16,12 +15,18 @@ import {
   startRealEtcd,
 } from '../../support/servers/real-etcd.js'
 import { TokenClient } from '../token-client.js'
+import {
+  countWatchers,
+  type GatewayServer,
+  startGateway,
+  waitForNoWatchers,
+} from './gateway-server.js'
 import { sendRawRequest } from './raw-response.js'
 import { clientFrame, openWebSocket, type WebSocketClient } from './websocket-client.js'
 
-let ours: EmbeddedServer
+let ours: GatewayServer
 beforeAll(async () => {
-  ours = await startEmbedded({ storage: 'memory' })
+  ours = await startGateway()
 })
 afterAll(async () => {
   await ours?.[Symbol.asyncDispose]()
@@ -63,10 +68,10 @@ const put = (key: string, value: string) => ({ key: b64(key), value: b64(value) 
 
 describeWithEtcd('the same messages get the same responses from etcd', () => {
   let etcd: RealEtcd
-  let fresh: EmbeddedServer
+  let fresh: GatewayServer
   beforeAll(async () => {
     etcd = await startRealEtcd()
-    fresh = await startEmbedded({ storage: 'memory' })
+    fresh = await startGateway()
     for (const { endpoint } of [etcd, fresh]) {
       await post(endpoint, 'kv/put', put('a', '1'))
       await post(endpoint, 'kv/put', put('a', '2'))
@@ -205,7 +210,7 @@ describeWithEtcd('the same messages get the same responses from etcd', () => {
 })
 
 test('an auth token is accepted as a subprotocol or as a cookie', async () => {
-  await using authServer = await startEmbedded({ storage: 'memory' })
+  await using authServer = await startGateway()
   const { endpoint } = authServer
   await post(endpoint, 'auth/user/add', { name: 'root', password: 'pw' })
   await post(endpoint, 'auth/role/add', { name: 'root' })
@@ -267,13 +272,6 @@ describe('closing a connection', () => {
   })
 
   test('cancels the watch, with or without a close frame', async () => {
-    const watchers = () => ours.server.service.hub.watcherCount
-    const waitForNoWatchers = async () => {
-      // Each request lets the server's event loop run. If the watcher is never removed, the test
-      // times out.
-      while (watchers() > 0) await post(ours.endpoint, 'kv/range', { key: b64('a') })
-      return watchers()
-    }
     for (const disconnect of [
       (client: WebSocketClient) => client.write(clientFrame(8, Buffer.alloc(0))),
       (client: WebSocketClient) => client.socket.destroy(),
@@ -281,15 +279,15 @@ describe('closing a connection', () => {
     ]) {
       const client = await watch()
       await expectWatchCreated(client)
-      expect(watchers()).toBe(1)
+      expect(await countWatchers(ours)).toBe(1)
       disconnect(client)
       await once(client.socket, 'close')
-      expect(await waitForNoWatchers()).toBe(0)
+      await waitForNoWatchers(ours)
     }
   })
 
   test('sends a close frame when the server stops', async () => {
-    const server = await startEmbedded({ storage: 'memory' })
+    const server = await startGateway()
     const client = await openWebSocket(server.endpoint, '/v3/watch')
     await server.stop()
     expect(await client.closed()).toEqual({ code: 1001, reason: 'server is stopping' })
@@ -377,7 +375,7 @@ describe('WebSockets on other ports', () => {
   test('work on an HTTP-only port', async () => {
     const [port] = await freePorts(1)
     const config = { listenClientHttpUrls: [`http://127.0.0.1:${port}`] }
-    await using server = await startEmbedded({ storage: 'memory', config })
+    await using server = await startGateway(config)
     await sendRange(`127.0.0.1:${port}`)
     expect(await requestOtherUpgrade(`127.0.0.1:${port}`)).toMatchObject({
       status: '200 OK',
@@ -391,18 +389,16 @@ describe('WebSockets on other ports', () => {
     const listenClientHttpUrls = [`https://127.0.0.1:${port}`]
     for (const more of [{}, { listenClientHttpUrls }]) {
       const config = { ...certAndKey, listenClientUrls: ['https://127.0.0.1:0'], ...more }
-      await using server = await startEmbedded({ storage: 'memory', config })
-      const clientAddress = server.endpoint.replace('https://', '')
-      await sendRange('listenClientHttpUrls' in more ? `127.0.0.1:${port}` : clientAddress, {
-        isTls: true,
-      })
+      await using server = await startGateway(config)
+      const tlsPort = 'listenClientHttpUrls' in more ? port : server.port
+      await sendRange(`127.0.0.1:${tlsPort}`, { isTls: true })
     }
   })
 
   test('are not served on a metrics port', async () => {
     const [port] = await freePorts(1)
     const config = { listenMetricsUrls: [`http://127.0.0.1:${port}`] }
-    await using _server = await startEmbedded({ storage: 'memory', config })
+    await using _server = await startGateway(config)
     await expect(openWebSocket(`127.0.0.1:${port}`, '/v3/watch')).rejects.toThrow('404 Not Found')
     expect(await requestOtherUpgrade(`127.0.0.1:${port}`)).toMatchObject({
       status: '200 OK',
