@@ -1,7 +1,7 @@
 // This script builds the single executable in a dry run of the release, and tests it in place of
 // the Node CLI. It runs the executable in an otherwise empty root file system, under its aliases
 // and as a user without a home directory, and in the root file system of the Docker image. It then
-// runs the tutorial, golden, crash, lock, mixed-cluster and HTTP tests with it.
+// runs the tutorial, golden, crash, lock, failover, mixed-cluster and HTTP tests with it.
 //
 // It is part of `npm run check:install`, and needs a package registry, root privileges, and
 // Debian's busybox-static, which the image contains.
@@ -114,6 +114,9 @@ export function checkBinary() {
   const args = ['vitest', 'run', '--mode=scheduled', '--reporter=dot', ...titles, ...files]
   execFileSync('npx', args, { ...options, env })
   execFileSync('npm', ['run', '--silent', 'check:http'], { ...options, env })
+  // The scheduled run freezes the member at the remaining frames.
+  const frozenFrames = ['vitest', 'run', '--mode=all', 'test/conformance/frozen-frames.']
+  execFileSync('npx', frozenFrames, { ...options, env })
 }
 
 if (process.argv[1] === import.meta.filename) checkBinary()

@@ -224,3 +224,26 @@ test('a member that is cut off is left although it serves serializable reads', a
   expect((await run(read())).value).toBe('1')
   timer.cancel()
 })
+
+describe('a large response on a narrow link', () => {
+  async function startLargeRead() {
+    const cluster = await start({ bytesPerSecond: 1e6 })
+    const large = cluster.connection.kv.range({ key: Buffer.from('large') }, call)
+    await passTime(cluster.clock, 1000)
+    return { ...cluster, large }
+  }
+
+  test('is read from another member if its own freezes', async () => {
+    const { states, run, large, requests } = await startLargeRead()
+    states[0] = 'frozen'
+    expect((await run(large)).value.kvs).toHaveLength(1)
+    expect(requests).toContain('1 Range large')
+  })
+
+  test('is not repeated while it arrives, although its member is left', async () => {
+    const { states, run, large, read, count } = await startLargeRead()
+    states[0] = 'cutOff'
+    await run(Promise.all([large, read()]))
+    expect(count('Range large')).toBe(1)
+  })
+})

@@ -1,4 +1,4 @@
-// This module decides whether the fast path leaves a member that has not yet responded to a read.
+// This module decides whether the fast path leaves a member that is silent during a read.
 // It sends the same cheap probe to that member and to others, each on a new connection. A slow or
 // distant cluster ties, and the read is waited for. A frozen or cut-off member loses. The module is
 // loaded lazily, because a read on a healthy cluster does not need it.
@@ -28,6 +28,8 @@ const marginMs = 100
 interface MemberRaceDeps {
   readonly clock: Clock
   sendProbe(address: Address, signal: AbortSignal): Promise<FastPathResult>
+  /** Reports that the first member has served the probe, so that it cannot lose this race. */
+  onServed(): void
   /** Receives the member that has done better than the first one. */
   onLost(winner: Address): void
 }
@@ -35,7 +37,7 @@ interface MemberRaceDeps {
 /** Starts the race, and returns a function that ends it. */
 export function raceMembers(
   { address: own, otherAddresses }: Target,
-  { clock, sendProbe, onLost }: MemberRaceDeps,
+  { clock, sendProbe, onServed, onLost }: MemberRaceDeps,
 ): () => void {
   const controller = new AbortController()
   const timers: Timer[] = []
@@ -43,8 +45,10 @@ export function raceMembers(
   let best: { address: Address; rank: number } = { address: own, rank: rank.silent }
   const runProbe = async (address: Address): Promise<void> => {
     const result = rankOf(await sendProbe(address, controller.signal))
+    if (controller.signal.aborted) return
     if (address === own) ownRank = result
-    if (address === own || result <= best.rank || controller.signal.aborted) return
+    if (ownRank === rank.served) return onServed()
+    if (address === own || result <= best.rank) return
     best = { address, rank: result }
     timers.push(clock.after(marginMs, () => result > ownRank && onLost(best.address)))
   }

@@ -4,7 +4,7 @@
 //
 // A read is sent as soon as the socket is connected, and is abandoned after any transport problem,
 // because the full CLI can repeat it in the time that is left. A slow read is waited for, unless
-// another member does better (see `member-race.ts`).
+// another member does better while it is silent (see `member-race.ts`).
 //
 // A write is sent only after the server's SETTINGS have shown that it speaks HTTP/2. After that,
 // the write is abandoned only if the server guarantees that it has not processed it (GOAWAY or
@@ -62,8 +62,11 @@ export interface SingleRequest extends Target {
  */
 const fallbackAfterMs = 300
 
-/** A read without a response starts a member race after this time, or after three round trips. */
+/** A read that receives nothing starts a member race after this time, or three round trips. */
 const raceAfterMs = 200
+
+/** Each race multiplies that time by this, so a slow read or a narrow link causes few probes. */
+const raceBackoffFactor = 4
 
 /** The server's timer for the deadline of a call may fire this much earlier than ours. */
 const deadlineToleranceMs = 500
@@ -150,6 +153,8 @@ class SingleCall {
   #timer: Timer | undefined
   /** Cancels the member race, or the timer that starts it. */
   #stopRace: (() => void) | undefined
+  /** How long the read may receive nothing, or undefined if the call never starts a race. */
+  #raceDelayMs: number | undefined
   #state: 'connecting' | 'connected' | 'probing' | 'sent' | 'ended' = 'connecting'
   /**
    * The data that arrived before the TLS certificate was verified, such as the server's SETTINGS.
@@ -267,20 +272,33 @@ class SingleCall {
     this.#restartTimer(isRead ? timeoutMs / 2 : timeoutMs)
     this.#write(frames)
     if (!isRead || this.#request.otherAddresses.length === 0) return
-    const delayMs = Math.max(raceAfterMs, 3 * (this.#sentAtMs - this.#handshakeAtMs))
-    const timer = this.#deps.clock.after(delayMs, () => void this.#startRace())
-    this.#stopRace = () => timer.cancel()
+    this.#raceDelayMs = Math.max(raceAfterMs, 3 * (this.#sentAtMs - this.#handshakeAtMs))
+    this.#postponeRace()
   }
 
-  async #startRace(): Promise<void> {
-    const { probe, raceMembers } = await import('./member-race.js')
-    if (this.#state === 'ended' || this.#headerBlocks.length > 0) return
+  /** Ends any race, because the member has shown that it is alive, and waits for new silence. */
+  #postponeRace(): void {
+    const delayMs = this.#raceDelayMs
+    if (delayMs === undefined || this.#state === 'ended') return
+    this.#stopRace?.()
+    const timer = this.#deps.clock.after(delayMs, async () => {
+      const memberRace = await import('./member-race.js')
+      if (this.#stopRace !== stop || this.#state === 'ended') return
+      this.#raceDelayMs = raceBackoffFactor * delayMs
+      this.#stopRace = this.#startRace(memberRace)
+    })
+    const stop = (): void => timer.cancel()
+    this.#stopRace = stop
+  }
+
+  #startRace({ probe, raceMembers }: typeof import('./member-race.js')): () => void {
     const { clock } = this.#deps
     const probeRequest = { ...this.#request, ...probe, otherAddresses: [] }
-    this.#stopRace = raceMembers(this.#request, {
+    return raceMembers(this.#request, {
       clock,
       sendProbe: (address, probeSignal) =>
         callOnce({ ...probeRequest, address, probeSignal }, clock),
+      onServed: () => this.#postponeRace(),
       onLost: (winner) => this.#end({ kind: 'lostRace', winner }),
     })
   }
@@ -296,6 +314,8 @@ class SingleCall {
     } catch (error) {
       this.#onLost(errorMessage(error))
     }
+    // A member without a quorum sends other frames too, but it does not begin a response.
+    if (this.#headerBlocks.length > 0) this.#postponeRace()
   }
 
   #onFrame({ type, flags, streamId: stream }: FrameHeader, payload: Buffer): void {
@@ -355,7 +375,6 @@ class SingleCall {
       if (type === frameType.data) {
         this.#bodyChunks.push(payload.subarray(from, end))
       } else {
-        this.#stopRace?.()
         const priorityBytes = (flags & flag.priority) === 0 ? 0 : 5
         this.#headerBlocks.push(payload.subarray(from + priorityBytes, end))
       }

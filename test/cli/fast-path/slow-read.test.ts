@@ -3,6 +3,7 @@
 import type { ServerHttp2Stream } from 'node:http2'
 import { expect, test } from 'vitest'
 import { tryFastPath } from '../../../src/cli/fast-path/start.js'
+import { frameMessage } from '../../../src/protocol/grpc/message-framing.js'
 import { gate, rawServer } from '../../protocol/grpc/harness.js'
 import { bareServer, sendResponse } from '../../protocol/grpc/http2-server.js'
 import { createManualClock, type ManualClock } from '../../support/clocks/manual-clock.js'
@@ -106,13 +107,14 @@ test.each([
   await waitForTimer(clock, deadlineMs)
   clock.advance(200)
   await until(() => expect([own.probes.length, other.probes.length]).toEqual([1, 1]))
-  if (otherProbe !== hang) {
+  if (otherProbe === respond) await waitForTimer(clock, 800)
+  else if (otherProbe !== hang) {
     // The timer of a probe is canceled when its response has arrived.
     await until(() => expect(clock.pending().filter((ms) => ms !== 4800)).toEqual([5000]))
     other.probes.forEach(otherProbe)
     await waitForTimer(clock, 100)
   }
-  clock.advance(2000)
+  clock.advance(700)
   own.reads.forEach(respond)
   expect(await result).toMatchObject(completed)
   expect([own.reads.length, other.reads.length]).toEqual([1, 0])
@@ -128,6 +130,70 @@ test.each([
   const result = runWithFastPath(getFrom(await startFirst(), other.port), { clock })
   await waitForTimer(clock, 200)
   clock.advance(200)
+  await waitForTimer(clock, 100)
+  clock.advance(100)
+  expect(await result).toMatchObject(completed)
+  expect(other.reads.length).toBe(1)
+})
+
+/** This is a response with an empty header. */
+const message = frameMessage(Buffer.of(0x0a, 0))
+
+/** Sends the headers and the first bytes of a response. */
+const begin =
+  (byteCount: number): Handler =>
+  (stream) => {
+    stream.respond({ 'content-type': 'application/grpc' }, { waitForTrailers: true })
+    stream.on('wantTrailers', () => stream.sendTrailers({ 'grpc-status': '0' }))
+    stream.write(message.subarray(0, byteCount))
+  }
+
+/** Starts a read whose response begins after 100 ms, and returns when a race is due in 200 ms. */
+async function startPartialRead(byteCount: number, onProbe: Handler) {
+  const clock = createManualClock()
+  const own = await startMember({ onRead: hang, onProbe })
+  const other = await startMember({ onRead: respond, onProbe: respond })
+  const result = runWithFastPath(getFrom(own.port, other.port), { clock })
+  await waitForTimer(clock, deadlineMs)
+  await until(() => expect(own.reads.length).toBe(1))
+  clock.advance(100)
+  own.reads.forEach(begin(byteCount))
+  // The client has the bytes once the race has been postponed, because they share one TCP segment.
+  await waitForTimer(clock, 200)
+  return { clock, own, other, result }
+}
+
+test.each([
+  ['within the message', 3],
+  ['between the message and the status', message.length],
+])('moves a read if the first member freezes %s', async (_, byteCount) => {
+  const { clock, other, result } = await startPartialRead(byteCount, hang)
+  clock.advance(200)
+  await waitForTimer(clock, 100)
+  clock.advance(100)
+  expect(await result).toMatchObject(completed)
+  expect(other.reads.length).toBe(1)
+})
+
+test('keeps a response that resumes, even if its member is about to lose the race', async () => {
+  const { clock, own, other, result } = await startPartialRead(3, hang)
+  clock.advance(200)
+  await waitForTimer(clock, 100)
+  own.reads[0].write(message.subarray(3))
+  await waitForTimer(clock, 800)
+  clock.advance(700)
+  own.reads[0].end()
+  expect(await result).toMatchObject(completed)
+  expect(other.reads.length).toBe(0)
+})
+
+test('moves a read if the first member freezes after it has served a probe', async () => {
+  const probeHandlers = [respond, hang]
+  const onProbe: Handler = (stream) => probeHandlers.shift()?.(stream)
+  const { clock, other, result } = await startPartialRead(3, onProbe)
+  clock.advance(200)
+  await waitForTimer(clock, 800)
+  clock.advance(800)
   await waitForTimer(clock, 100)
   clock.advance(100)
   expect(await result).toMatchObject(completed)

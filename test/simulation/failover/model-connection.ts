@@ -14,10 +14,9 @@ export interface MemberSetting {
   readonly roundTripMs: number
   /** How long a healthy member takes to consult a quorum. */
   readonly quorumMs: number
+  /** The time for which one chunk of a large response occupies the link. */
+  readonly chunkMs: number
 }
-
-/** The time for which one chunk of a large response occupies the link. */
-const chunkMs = 20
 
 export class ModelConnection {
   readonly acceptsCalls = true
@@ -27,23 +26,29 @@ export class ModelConnection {
   readonly roundTripMs: number
   readonly #clock: Clock
   readonly #setting: MemberSetting
+  readonly #isFrozen: () => boolean
   #linkFreeAtMs = 0
 
-  constructor(host: string, clock: Clock, setting: MemberSetting) {
+  constructor(host: string, clock: Clock, setting: MemberSetting, isFrozen = () => false) {
     this.address = { host, port: 2379 }
     this.roundTripMs = setting.roundTripMs
     this.#clock = clock
     this.#setting = setting
+    this.#isFrozen = isFrozen
   }
 
   /** Sends a request that takes the member `workMs`, and reports each chunk of its response. */
   request({ workMs = 0, chunkCount = 1 }, onChunk: (index: number) => void): void {
     const clock = this.#clock
+    const { chunkMs } = this.#setting
     const latencyMs = this.roundTripMs / 2
     clock.after(latencyMs + workMs, () => {
       for (let index = 0; index < chunkCount; index++) {
         this.#linkFreeAtMs = Math.max(this.#linkFreeAtMs, clock.now()) + (index > 0 ? chunkMs : 0)
-        clock.after(this.#linkFreeAtMs - clock.now() + latencyMs, () => onChunk(index))
+        clock.after(
+          this.#linkFreeAtMs - clock.now() + latencyMs,
+          () => this.#isFrozen() || onChunk(index),
+        )
       }
     })
   }

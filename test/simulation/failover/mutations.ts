@@ -32,6 +32,36 @@ const mutations: readonly SourceMutation[] = [
     original: 'this.#queueCheck = undefined',
     replacement: '',
   },
+  {
+    name: 'a call is not observed once its response has begun',
+    file: '../protocol/grpc/client/silence-monitor.ts',
+    original: 'if (isObserved) this.#receivingCalls.add(call)',
+    replacement: '',
+  },
+  {
+    name: 'a probe waits behind the rest of a response',
+    file: '../protocol/grpc/client/probe-race.ts',
+    original: ' && !(isOwn && this.isWithinResponse)',
+    replacement: '',
+  },
+  {
+    name: 'a lost race repeats a response that keeps arriving',
+    file: '../protocol/grpc/client/silence-monitor.ts',
+    original: 'isWithinResponse ? this.#receivingCalls : []',
+    replacement: 'this.#receivingCalls',
+  },
+  {
+    name: 'a race continues although the response has resumed',
+    file: '../protocol/grpc/client/silence-monitor.ts',
+    original: 'if (this.#race?.isWithinResponse) this.#race.end()',
+    replacement: '',
+  },
+  {
+    name: 'every pause on a narrow link starts a race',
+    file: '../protocol/grpc/client/silence-monitor.ts',
+    original: 'pauseFactor * this.#arrival.longestPauseMs',
+    replacement: '0',
+  },
 ]
 
 export const failoverSimulation = {

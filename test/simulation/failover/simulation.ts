@@ -6,6 +6,8 @@
 // - Traffic does not delay that if the member rejects the probe. If the member holds the probe,
 //   traffic delays it by a few round trips.
 // - A healthy member is kept, however long other responses delay that to the probe.
+//
+// Each seed also runs a call whose response has begun: see `partial-response.ts`.
 import { probes } from '../../../src/connection/channel/probes.js'
 import type { Clock } from '../../../src/platform/time/clock.js'
 import {
@@ -16,6 +18,7 @@ import { seededRandom } from '../../support/disks/fake-files.js'
 import type { Simulate } from '../seed-runner.js'
 import { createTickingClock, tickMs } from '../ticking-clock.js'
 import { type MemberSetting, ModelConnection, memberStates } from './model-connection.js'
+import { checkPartialResponse, responseChunkCount } from './partial-response.js'
 
 interface Setting extends MemberSetting {
   readonly rivalStates: readonly MemberSetting['state'][]
@@ -35,6 +38,7 @@ export const simulateFailover: Simulate = async (seed) => {
     rivalStates: [pick(memberStates), random(5) > 0 ? 'healthy' : 'leaderless'],
     roundTripMs: pick([2, 40, 200]),
     quorumMs: pick([2, 100, 1500]),
+    chunkMs: 20,
     traffic: pick(['reads', 'events'] as const),
     intervalMs: 10 + random(100),
     largeResponseAtMs: random(1800),
@@ -43,9 +47,19 @@ export const simulateFailover: Simulate = async (seed) => {
   const busyMs = await measureFailover(setting)
   const describe = (ms?: number) => (ms === undefined ? 'kept' : `left after ${ms} ms`)
   const result = `${describe(quietMs)} alone, and ${describe(busyMs)} beside ${setting.traffic}`
+  const responseSetting = {
+    state: setting.state,
+    roundTripMs: setting.roundTripMs,
+    quorumMs: pick([2, 100]),
+    chunkMs: pick([20, 400, 1500]),
+    freezesAfter: pick([undefined, undefined, undefined, 1, 4, responseChunkCount]),
+    hasWaitingCall: random(2) === 0,
+  }
   return {
-    failure: isCorrect(setting, { quietMs, busyMs }) ? undefined : `${setting.state}: ${result}`,
-    trace: [JSON.stringify(setting), result],
+    failure: isCorrect(setting, { quietMs, busyMs })
+      ? await checkPartialResponse(responseSetting)
+      : `${setting.state}: ${result}`,
+    trace: [JSON.stringify(setting), result, JSON.stringify(responseSetting)],
     statistics: { [busyMs === undefined ? 'kept' : 'left']: 1 },
   }
 }
@@ -62,6 +76,7 @@ function isCorrect(
 
 const createCall = (repeat = () => {}): PendingCall => ({
   isForwarded: false,
+  isUnary: true,
   repeat,
   onOverdue() {},
 })
@@ -96,11 +111,12 @@ function startTraffic(
   function read(chunkCount: number): void {
     const call = createCall()
     monitor.add(call)
-    connection.request({ chunkCount }, (index) =>
-      monitor.recordData(call, { isFirst: index === 0 }),
-    )
+    connection.request({ chunkCount }, (index) => {
+      monitor.recordData(call, { isFirst: index === 0 })
+      if (index === chunkCount - 1) monitor.delete(call)
+    })
   }
-  const watch = createCall()
+  const watch = { ...createCall(), isUnary: false }
   clock.every(intervalMs, () => {
     if (traffic === 'reads') read(1)
     else connection.request({}, () => monitor.recordData(watch, { isFirst: false }))

@@ -104,6 +104,7 @@ export interface CallDeps {
  * and receives the call's events.
  */
 export interface CallDelegate {
+  readonly isUnary: boolean
   /** Provides the stream to write the request messages to. It is called again for each retry. */
   onStream(stream: Stream): void
   /** Reports that the stream was abandoned for a retry. `onStream()` follows with a new stream. */
@@ -125,6 +126,7 @@ export interface CallDelegate {
 export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner {
   readonly isEager: boolean
   readonly isForwarded: boolean
+  readonly isUnary: boolean
   readonly #deps: CallDeps
   readonly #path: string
   readonly #options: CallOptions
@@ -146,6 +148,7 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
     this.#delegate = delegate
     this.isEager = options.idempotent === true
     this.isForwarded = options.isForwarded === true
+    this.isUnary = delegate.isUnary
     const { deadlineMs } = options
     this.#deadline = deadlineMs === undefined ? undefined : deps.clock.now() + deadlineMs
   }
@@ -200,7 +203,7 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
     return { ...this.#options, deadlineMs: this.#deadline - this.#deps.clock.now() }
   }
 
-  /** Lets the connection observe this call until response data arrives, if that can help it. */
+  /** Lets the connection observe this call while it waits for a response, if that can help it. */
   expectResponse(): void {
     const connection = this.#connection
     if (this.#isDone || connection === undefined) return

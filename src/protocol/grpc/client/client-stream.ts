@@ -41,6 +41,7 @@ interface BlockedWriter {
 
 /** The implementation of `ClientStream`. */
 export class StreamingCall implements ClientStream, CallDelegate {
+  readonly isUnary = false
   readonly #call: Call
   readonly #sendMaxBytes: number
   readonly #onRepeat: (() => void) | undefined

@@ -11,6 +11,9 @@
 // While other responses arrive, that to the probe may be queued behind them on a slow link, so the
 // race pauses. But a server without a quorum serves some calls too. The race therefore continues if
 // the server has rejected the probe, or has responded to a later one that needs no quorum.
+//
+// If a response has stopped halfway, a probe on its connection would be queued behind the rest of
+// it. The silent server then gets the probe on a new connection.
 import { backoffMs } from '../../../platform/time/backoff.js'
 import type { Clock, Timer } from '../../../platform/time/clock.js'
 import type { Address } from '../address.js'
@@ -49,6 +52,8 @@ interface RaceDeps<Connection> {
   readonly clock: Clock
   readonly probes: Probes
   readonly rivals: Rivals<Connection>
+  /** Whether the server has fallen silent after the beginning of a response. */
+  readonly isWithinResponse: boolean
   hasWaitingCalls(): boolean
   /** Returns a number that grows while response data arrives, behind which a probe may queue. */
   getProgress(): number
@@ -84,6 +89,10 @@ export class Race<Connection extends Contestant> {
     this.#untried = [...addresses.slice(index + 1), ...addresses.slice(0, index)]
     this.#scheduleStep()
     void this.#probe(own.address)
+  }
+
+  get isWithinResponse(): boolean {
+    return this.#deps.isWithinResponse
   }
 
   end(): void {
@@ -122,8 +131,9 @@ export class Race<Connection extends Contestant> {
   /** A silent connection that is full says nothing about its server, so it is not used. */
   #connectionTo(address: Address): Connection {
     const { rivals } = this.#deps
-    const existing = address === this.#own.address ? this.#own : rivals.find(address)
-    if (existing?.hasCapacity) return existing
+    const isOwn = address === this.#own.address
+    const existing = isOwn ? this.#own : rivals.find(address)
+    if (existing?.hasCapacity && !(isOwn && this.isWithinResponse)) return existing
     const opened = this.#opened.get(address)
     if (opened?.acceptsCalls) return opened
     const connection = rivals.open(address)

@@ -6,7 +6,10 @@
 //   the server has lost the race      every repeatable call     another server
 //   the server is in a new term       every forwarded call      the same server
 //
-// One timer serves all calls, and it runs only while a call is waiting.
+// A unary call is observed until its status arrives. Once its response has begun, it needs no
+// quorum and may be large, so it is silent only while its connection receives no response data.
+//
+// One timer serves all calls, and it runs only while a call is observed.
 import type { Clock, Timer } from '../../../platform/time/clock.js'
 import { type Contestant, Race, type Rivals } from './probe-race.js'
 import type { Probes } from './server-probe.js'
@@ -18,6 +21,9 @@ const { setImmediate } = globalThis
 /** A race starts when a call has waited for both of these. */
 const silence = { minMs: 300, roundTrips: 3 }
 
+/** Chunks arrive far apart on a narrow link, so a pause must be this many times the longest one. */
+const pauseFactor = 2
+
 /** The time between two races, which limits the load that probes add to a slow cluster. */
 const raceIntervalMs = 1000
 
@@ -25,6 +31,8 @@ const raceIntervalMs = 1000
 export interface PendingCall {
   /** Whether the server passes the call on to its leader, which may lose it. */
   readonly isForwarded: boolean
+  /** Whether its status follows its response at once. A stream may pause for any time. */
+  readonly isUnary: boolean
   /** Sends the call again, if that is allowed. */
   repeat(): void
   /** Reports that the server serves other calls, but not this one. */
@@ -49,6 +57,10 @@ export class SilenceMonitor<Connection extends MonitoredConnection> {
   readonly #deps: SilenceMonitorDeps<Connection>
   /** The waiting calls, oldest first, with the `clock.now()` since which each has waited. */
   readonly #waitingCalls = new Map<PendingCall, number>()
+  /** The unary calls whose response has begun. Only another server can help them. */
+  readonly #receivingCalls = new Set<PendingCall>()
+  /** When data last arrived while calls were receiving, and the longest pause in that data. */
+  #arrival = { atMs: 0, longestPauseMs: 0 }
   #timer: Timer | undefined
   #race: Race<Connection> | undefined
   #nextRaceAtMs = Number.NEGATIVE_INFINITY
@@ -64,11 +76,12 @@ export class SilenceMonitor<Connection extends MonitoredConnection> {
   add(call: PendingCall): void {
     if (this.#waitingCalls.has(call)) return
     this.#waitingCalls.set(call, this.#deps.clock.now())
-    if (this.#timer === undefined && this.#race === undefined) this.#startTimer(silence.minMs)
+    this.#ensureTimer()
   }
 
   delete(call: PendingCall): void {
     this.#waitingCalls.delete(call)
+    this.#receivingCalls.delete(call)
   }
 
   /** Reports that a part of a response message has arrived for `call`. */
@@ -78,6 +91,19 @@ export class SilenceMonitor<Connection extends MonitoredConnection> {
     const sinceMs = isFirst ? this.#waitingCalls.get(call) : undefined
     if (sinceMs !== undefined) this.#connection.recordRoundTrip(sinceMs)
     this.#waitingCalls.delete(call)
+    const isObserved = call.isUnary && this.#deps.rivals.addresses.length > 1
+    if (isObserved || this.#receivingCalls.size > 0) this.#recordArrival()
+    if (isObserved) this.#receivingCalls.add(call)
+  }
+
+  #recordArrival(): void {
+    const atMs = this.#deps.clock.now()
+    const last = this.#arrival
+    const longestPauseMs =
+      this.#receivingCalls.size === 0 ? 0 : Math.max(last.longestPauseMs, atMs - last.atMs)
+    this.#arrival = { atMs, longestPauseMs }
+    if (this.#race?.isWithinResponse) this.#race.end()
+    this.#ensureTimer()
   }
 
   /** Takes the term from a unary response. */
@@ -89,8 +115,13 @@ export class SilenceMonitor<Connection extends MonitoredConnection> {
 
   stop(): void {
     this.#waitingCalls.clear()
+    this.#receivingCalls.clear()
     this.#race?.end()
     this.#timer?.cancel()
+  }
+
+  #ensureTimer(): void {
+    if (this.#timer === undefined && this.#race === undefined) this.#startTimer(silence.minMs)
   }
 
   #startTimer(delayMs: number): void {
@@ -101,30 +132,41 @@ export class SilenceMonitor<Connection extends MonitoredConnection> {
 
   #check(): void {
     this.#timer = undefined
-    const [sinceMs] = this.#waitingCalls.values()
-    if (sinceMs === undefined) return
+    if (this.#waitingCalls.size === 0 && this.#receivingCalls.size === 0) return
     const { roundTripMs = 0, wasReady } = this.#connection
-    const dueAtMs = sinceMs + Math.max(silence.minMs, silence.roundTrips * roundTripMs)
+    const silenceMs = Math.max(silence.minMs, silence.roundTrips * roundTripMs)
+    const [waitingSinceMs] = this.#waitingCalls.values()
+    const isWithinResponse = waitingSinceMs === undefined
+    const dueAtMs = isWithinResponse
+      ? this.#arrival.atMs + Math.max(silenceMs, pauseFactor * this.#arrival.longestPauseMs)
+      : waitingSinceMs + silenceMs
     const remainingMs = Math.max(dueAtMs, this.#nextRaceAtMs) - this.#deps.clock.now()
     // Until the connection is ready, the dialer tries the other addresses.
     if (!wasReady) this.#startTimer(silence.minMs)
-    else if (remainingMs > 0) this.#startTimer(remainingMs)
-    else this.#race = this.#startRace()
+    // A call that is added in the meantime may be due earlier.
+    else if (remainingMs > 0) this.#startTimer(Math.min(remainingMs, silenceMs))
+    else this.#race = this.#startRace({ isWithinResponse })
   }
 
-  #startRace(): Race<Connection> {
+  #startRace({ isWithinResponse }: { isWithinResponse: boolean }): Race<Connection> {
     const { clock, probes, rivals, onLostRace } = this.#deps
+    // The loser of any other race may still be sending its responses, so those are not repeated.
+    const getSilentCalls = (): PendingCall[] => [
+      ...this.#waitingCalls.keys(),
+      ...(isWithinResponse ? this.#receivingCalls : []),
+    ]
     return new Race(this.#connection, {
       clock,
       probes,
       rivals,
-      hasWaitingCalls: () => this.#waitingCalls.size > 0,
+      isWithinResponse,
+      hasWaitingCalls: () => getSilentCalls().length > 0,
       getProgress: () => this.#progress,
       onServed: (result) => void this.#onServed(result),
       onLost: (winner) => {
         const isKept = onLostRace(winner)
-        const calls = [...this.#waitingCalls.keys()]
-        this.#waitingCalls.clear()
+        const calls = getSilentCalls()
+        for (const call of calls) this.delete(call)
         for (const call of calls) call.repeat()
         return isKept
       },

@@ -52,6 +52,7 @@ const maxAttempts = 3
  * server. Only the unavailability of a server that was already left is ignored.
  */
 class UnaryAttempt implements CallDelegate {
+  readonly isUnary = true
   readonly #state: UnaryCallState
   readonly #call: Call
   #isCanceled = false
