@@ -9,6 +9,7 @@ import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import net from 'node:net'
 import path from 'node:path'
+import { fallbackAfterMs } from '../../src/cli/fast-path/single-call.js'
 import { startDelayingProxy } from '../../test/support/network/delaying-proxy.js'
 import { checkout } from '../../test/support/programs/program.js'
 import { budgets } from '../budgets.js'
@@ -30,8 +31,11 @@ import { bundledServer, startServer, tlsFlags, withTls } from '../harness/server
 
 const latencyMs = 30
 
-/** Round trips are counted at a latency that dwarfs the work between them, even a login. */
-const countingLatencyMs = 300
+/**
+ * Round trips are counted at a latency that exceeds the work between them, even a login. It stays
+ * well below the time after which the fast path gives up, because the full CLI then connects again.
+ */
+const countingLatencyMs = (2 * fallbackAfterMs) / 3
 
 /** At that latency, some commands take longer than the default timeouts. */
 const longTimeouts = ['--dial-timeout=30s', '--command-timeout=30s']

@@ -60,7 +60,7 @@ export interface SingleRequest extends Target {
  * can try other endpoints. A limit for the whole call would run every command twice on a slow
  * network.
  */
-const fallbackAfterMs = 300
+export const fallbackAfterMs = 300
 
 /** A read that receives nothing starts a member race after this time, or three round trips. */
 const raceAfterMs = 200
