@@ -87,6 +87,7 @@ export class BunSocket implements ClientSocket {
     }
     if (tls !== undefined) {
       socket.handshake = (native, isVerified, verifyError) => {
+        if (this.destroyed) return
         // The handshake itself has failed, which no option can override.
         if (verifyError?.code === 'EPROTO') return this.#close(verifyError)
         const fallbackError = isVerified
@@ -152,7 +153,7 @@ export class BunSocket implements ClientSocket {
     this.#native?.terminate()
     // Emit `close` asynchronously, as Node's sockets do, even if Bun has not created the socket
     // yet.
-    queueMicrotask(() => this.#close())
+    queueMicrotask(() => this.#emitClose())
   }
 
   #onOpen(native: NativeSocket): void {
@@ -189,8 +190,14 @@ export class BunSocket implements ClientSocket {
     return first
   }
 
+  /** Handles a close that Bun reports. It also does so within the `terminate()` of `destroy()`. */
   #close(error?: Error): void {
+    if (this.destroyed) return
     this.destroyed = true
+    this.#emitClose(error)
+  }
+
+  #emitClose(error?: Error): void {
     if (error !== undefined) this.#emit('error', toNodeTlsError(error))
     this.#emit('close')
     this.#listeners.clear()
