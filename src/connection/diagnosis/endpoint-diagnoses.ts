@@ -219,8 +219,10 @@ export const endpointDiagnoses = {
     ),
     hungUp: transient(
       '{where} closes the connection without a response',
-      "check the port (etcd's default is 2379) and the server's log; a server that is out of " +
-        'file descriptors (ulimit -n) or memory closes new connections',
+      'if the port is forwarded (docker run -p, ssh -L, kubectl port-forward), check that a ' +
+        'server listens behind it, which in a container needs --listen-client-urls with 0.0.0.0; ' +
+        "otherwise check the port (etcd's default is 2379), and the server's log for a lack of " +
+        'file descriptors or memory',
     ),
     otherService: permanent(
       '{where} speaks {protocol}: it is not etcd',

@@ -3,9 +3,10 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { diagnoseDialError } from '../../../src/connection/diagnosis/diagnose-failure.js'
+import { formatExplanation } from '../../../src/connection/diagnosis/diagnosis.js'
 import { systemClock } from '../../../src/platform/time/clock.js'
 import { toDialError } from '../../../src/protocol/grpc/client/dial-error.js'
-import { serve } from '../../protocol/grpc/harness.js'
+import { rawServer, serve } from '../../protocol/grpc/harness.js'
 import { tlsFixture } from '../../support/network/tls-fixture.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 
@@ -40,4 +41,11 @@ test.each([
     usesTls: true,
   })
   expect(await diagnoseDialError(failure, { clock, tls })).toMatchObject({ symptom })
+})
+
+test('a port that closes every connection is first explained as a forwarded one', async () => {
+  const address = { host: '127.0.0.1', port: await rawServer((socket) => socket.destroy()) }
+  const failure = toDialError(address, undefined, { usesTls: false })
+  const observation = await diagnoseDialError(failure, { clock: systemClock, tls: undefined })
+  expect(formatExplanation(observation)).toMatch(/forwarded.*--listen-client-urls.*descriptors/)
 })
