@@ -89,6 +89,7 @@ export function checkBinary() {
     'conformance/golden',
     'conformance/mixed-cluster',
     'conformance/runtimes/environment',
+    'conformance/runtimes/name-server',
     'conformance/runtimes/passwords',
     'conformance/runtimes/streams',
     'server/recovery/crash',

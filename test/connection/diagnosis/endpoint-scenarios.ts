@@ -175,6 +175,16 @@ export const endpointScenarios: readonly Scenario[] = [
     }),
   },
   {
+    name: 'a name server that does not respond',
+    get: 'noNameServer',
+    waits: true,
+    doctor: 'noNameServer',
+    setUp: async (resources) => ({
+      ...(await withCorrectEndpoint(resources, endpointFlags('etcd.example:2379'))),
+      lookup: () => {},
+    }),
+  },
+  {
     name: 'no name server',
     get: 'noNameServer',
     waits: true,

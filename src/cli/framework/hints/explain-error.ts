@@ -109,7 +109,8 @@ async function findSymptoms(error: unknown, ctx: CommandContext): Promise<Observ
   // If the only symptom is that the server had not responded by the deadline, it may just have
   // needed more time. Probe the members to find out.
   const mayBeSlow = ({ symptom }: Observation): boolean =>
-    symptom === 'noAnswer' || (symptom === 'silent' && commandTimeoutMs < hangsAfterMs)
+    symptom === 'noAnswer' ||
+    ((symptom === 'silent' || symptom === 'noNameServer') && commandTimeoutMs < hangsAfterMs)
   const isTimeout = hasCode(error, timeoutCodes) || transfereeOf(error) !== undefined
   const needsProbe = errorSymptoms.every(mayBeSlow) && isTimeout
   const tokenSymptoms = needsProbe ? await diagnoseToken(ctx, facts) : []

@@ -7,6 +7,7 @@
 // that connects promptly thus needs one socket, and the error of the first socket covers them all.
 import net, { type LookupFunction, type Socket } from 'node:net'
 import { type Clock, systemClock, type Timer } from '../../../platform/time/clock.js'
+import { sharedLookup } from './shared-lookup.js'
 
 /** The delay between the starts of two attempts, as RFC 8305 recommends. */
 const attemptDelayMs = 250
@@ -29,11 +30,11 @@ export type OpenSocket<S> = (target: { host: string; port: number }) => S
  * rival connects earlier, `onReplace` receives the rival, and the first socket is destroyed.
  */
 export function raceAddresses<S extends Socket>(
-  { host, port, lookup, clock = systemClock }: RaceOptions,
+  { host, port, lookup = sharedLookup, clock = systemClock }: RaceOptions,
   { open, onReplace }: { open: OpenSocket<S>; onReplace(winner: S): void },
 ): S {
-  const options = { autoSelectFamilyAttemptTimeout: unlimitedAttemptMs }
-  const first = open({ host, port, ...options, ...(lookup && { lookup: deferred(lookup) }) })
+  const options = { autoSelectFamilyAttemptTimeout: unlimitedAttemptMs, lookup: deferred(lookup) }
+  const first = open({ host, port, ...options })
   const rivals = new Set<S>()
   const untried: string[] = []
   let firstIp: string | undefined

@@ -163,6 +163,10 @@ export class ClientSession {
     return this.#state
   }
 
+  get isResolving(): boolean {
+    return this.#socket.isResolving === true
+  }
+
   /** Whether the peer accepted the TCP connection, even if the TLS handshake never finished. */
   get wasAccepted(): boolean {
     return this.#wasAccepted

@@ -5,6 +5,8 @@ import type { ZeroCopyReads } from './read-buffer.js'
 /** The subset of Node's socket API that a client connection needs. */
 export interface ClientSocket extends Partial<ZeroCopyReads> {
   readonly destroyed: boolean
+  /** Whether the socket is known to be waiting for the DNS lookup of its host name. */
+  readonly isResolving?: boolean
   readonly bytesRead: number
   readonly writableLength: number
   readonly writableHighWaterMark: number

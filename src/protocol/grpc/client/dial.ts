@@ -7,6 +7,7 @@ import type { ClientSocket } from './client-socket.js'
 import { dialNatively } from './native-dial.js'
 import { RacingSocket } from './racing-socket.js'
 import { openWithReadBuffer, type ZeroCopyReads } from './read-buffer.js'
+import { sharedLookup } from './shared-lookup.js'
 
 /** How an address is reached. By default, the system resolves it and a socket connects to it. */
 export interface Route {
@@ -46,10 +47,10 @@ export function openSocket<S extends net.Socket & ZeroCopyReads>(
 }
 
 /** Returns the options with which `node:net` and `node:tls` connect to `address`. */
-export function socketOptions(address: Address, { lookup }: Route) {
+export function socketOptions(address: Address, { lookup = sharedLookup }: Route) {
   if ('path' in address) return { path: address.path }
   const { host, port } = address
-  return { host, port, ...(lookup !== undefined && { lookup }) }
+  return { host, port, lookup }
 }
 
 function asClientSocket(stream: Duplex): ClientSocket {

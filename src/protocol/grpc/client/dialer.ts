@@ -425,9 +425,13 @@ export class Dialer {
     if (!this.#everConnected) void this.#diagnoseFailures()
   }
 
-  #noResponseError({ address, wasAccepted }: ClientSession): DialError {
-    const fault = wasAccepted ? 'silent' : 'noAnswer'
+  #noResponseError({ address, isResolving, wasAccepted }: ClientSession): DialError {
     const usesTls = this.#options.tls !== undefined
+    if (isResolving) {
+      const reason = 'the DNS lookup timed out'
+      return new DialError(address, { fault: 'noNameServer', reason, usesTls })
+    }
+    const fault = wasAccepted ? 'silent' : 'noAnswer'
     return new DialError(address, { fault, reason: 'does not respond', usesTls })
   }
 

@@ -3,6 +3,7 @@
 // loading.
 
 import { GeneralError } from '../../../platform/operating-error.js'
+import { systemClock, type Timer } from '../../../platform/time/clock.js'
 import type { Address } from '../address.js'
 import type { ClientSocket } from './client-socket.js'
 
@@ -38,7 +39,14 @@ declare const Bun: {
       tls?: object
     },
   ): Promise<unknown>
+  dns: { lookup(host: string, options: { backend: 'system' }): Promise<unknown> }
 }
+
+/**
+ * Bun does not report when it has resolved the name of a socket. If a socket has not connected
+ * after this time, a second lookup shows whether the DNS server is the cause.
+ */
+const lookupCheckAfterMs = 200
 
 /** Queued chunks up to this total size are concatenated into one write, like Node's writev. */
 const maxCoalescedBytes = 64 * 1024
@@ -68,6 +76,8 @@ export class BunSocket implements ClientSocket {
   #isCorked = false
   #isPaused = false
   #isEnding = false
+  #lookupCheckTimer: Timer | undefined
+  #isLookupPending = false
 
   /** `tls` holds Bun's own TLS options. Throws if they refer to files that do not exist. */
   constructor(address: Address, tls?: object) {
@@ -102,6 +112,22 @@ export class BunSocket implements ClientSocket {
     }
     const options = tls === undefined ? { ...target, socket } : { ...target, socket, tls }
     Bun.connect(options).catch((error: Error) => this.#close(error))
+    if ('host' in address && !/^[0-9.]+$|:/.test(address.host))
+      this.#lookupCheckTimer = systemClock.after(lookupCheckAfterMs, () =>
+        this.#checkLookup(address.host),
+      )
+  }
+
+  get isResolving(): boolean {
+    return this.#isLookupPending && this.#native === undefined
+  }
+
+  #checkLookup(host: string): void {
+    const onSettled = (): void => {
+      this.#isLookupPending = false
+    }
+    this.#isLookupPending = true
+    Bun.dns.lookup(host, { backend: 'system' }).then(onSettled, onSettled)
   }
 
   on(event: string, listener: Listener): void {
@@ -158,6 +184,7 @@ export class BunSocket implements ClientSocket {
 
   #onOpen(native: NativeSocket): void {
     this.#native = native
+    this.#lookupCheckTimer?.cancel()
     if (this.destroyed) {
       native.terminate()
       return
@@ -198,6 +225,7 @@ export class BunSocket implements ClientSocket {
   }
 
   #emitClose(error?: Error): void {
+    this.#lookupCheckTimer?.cancel()
     if (error !== undefined) this.#emit('error', toNodeTlsError(error))
     this.#emit('close')
     this.#listeners.clear()

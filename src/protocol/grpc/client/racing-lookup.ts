@@ -1,17 +1,17 @@
 // This module races the addresses of a host name for `node:http`, which needs its socket before the
 // winner is known. The race therefore runs as part of the DNS lookup, at the price of one more TCP
 // connection if the name has several addresses.
-import dns from 'node:dns'
 import type { EventEmitter } from 'node:events'
 import type { LookupFunction, Socket } from 'node:net'
 import type { Address } from '../address.js'
 import { connectToFastest } from './address-race.js'
 import type { Route } from './dial.js'
+import { sharedLookup } from './shared-lookup.js'
 
 /** Calls `start` with a lookup that returns only the fastest address. `close` ends the race. */
 export function withRacingLookup<T extends EventEmitter>(
   address: Address,
-  { lookup = dns.lookup, clock }: Route,
+  { lookup = sharedLookup, clock }: Route,
   start: (options: { lookup?: LookupFunction }) => T,
 ): T {
   if ('path' in address) return start({})

@@ -9,12 +9,16 @@ type Listener = Parameters<Socket['off']>[1]
 
 /** Before `connect`, a client may only add listeners, call `setNoDelay()` and destroy it. */
 export class RacingSocket<S extends Socket & ZeroCopyReads> implements ClientSocket {
+  isResolving = true
   #current: S
   #noDelay = false
   readonly #listeners: [event: string, Listener][] = []
 
   constructor(options: RaceOptions, open: OpenSocket<S>) {
     this.#current = raceAddresses(options, { open, onReplace: (winner) => this.#replace(winner) })
+    this.#current.once('lookup', () => {
+      this.isResolving = false
+    })
   }
 
   #replace(winner: S): void {
