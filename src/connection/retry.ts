@@ -49,6 +49,12 @@ const retryDelayMs = 25
 const maxLeaderBackoffMs = 400
 
 /**
+ * Timers may fire slightly early, so a timeout this close to the deadline is the deadline itself.
+ * Another attempt could not succeed, but the server would execute it.
+ */
+const deadlineToleranceMs = 25
+
+/**
  * Returns the timeout of an attempt, counted from 1, of a request whose caller has no suitable
  * deadline. It doubles from 2 s to 64 s, so that a slow server succeeds eventually.
  */
@@ -85,7 +91,9 @@ export async function withRetry<T>(
   options: RetryOptions,
 ): Promise<T> {
   const { deadline, signals = [] } = options
-  const isPastDeadline = () => deadline !== undefined && deps.clock.now() >= deadline
+  const isPastDeadline = (error: unknown): boolean =>
+    deadline !== undefined &&
+    deps.clock.now() >= deadline - (hasTimedOut(error) ? deadlineToleranceMs : 0)
   let state = firstAttempt
   for (;;) {
     try {
@@ -96,8 +104,8 @@ export async function withRetry<T>(
       const step = decideRetry(state, failure, { ...options, endpointCount: deps.endpointCount })
       if (step.endpoint === 'other') deps.switchAddress(error)
       if (step.action === 'giveUp') throw step.error
-      if (step.delayMs > 0 && !isPastDeadline()) await waitToRetry(step.delayMs, deps, options)
-      if (isPastDeadline()) throw deadlineError(error, state)
+      if (step.delayMs > 0 && !isPastDeadline(error)) await waitToRetry(step.delayMs, deps, options)
+      if (isPastDeadline(error)) throw deadlineError(error, state)
       state = step.state
     }
   }

@@ -201,3 +201,19 @@ test.each([
   const delay = step.action === 'retry' ? ` ${step.delayMs}` : ''
   expect(`${step.action} ${step.endpoint}${delay}`).toBe(expected)
 })
+
+test.each([
+  [1, 1],
+  [1000, 2],
+])('a read that times out %i ms before its deadline has %i attempts', async (earlyMs, expected) => {
+  const clock = createManualClock()
+  let attemptCount = 0
+  const call = async () => {
+    clock.advance(++attemptCount === 1 ? 5000 - earlyMs : earlyMs)
+    throw timedOut
+  }
+  const deps = { clock, random: midpointRandom, endpointCount: 5, switchAddress() {} }
+  const error = await failure(withRetry(call, deps, { isRepeatable: true, deadline: 5000 }))
+  expect(error.message).toContain('context deadline exceeded')
+  expect(attemptCount).toBe(expected)
+})
