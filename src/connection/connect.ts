@@ -110,7 +110,7 @@ function createConnection(
   const getDisconnectCount = () => channel?.disconnectCount ?? 0
   let pool: StreamPool | undefined
   let keeper: LeaseKeeper | undefined
-  return {
+  const connection: Connection = {
     tls,
     guard,
     userName,
@@ -158,11 +158,11 @@ function createConnection(
       yield* streamRange(calls, { range, endpointCount }, options)
     },
     watch(create, options) {
-      const disconnectCount = getDisconnectCount()
+      const disconnectCount = options?.disconnectCount ?? getDisconnectCount()
       return createLazyWatch(async () => {
         const { StreamPool, WatchSession } = await import('./watch/watch-session.js')
         pool ??= new StreamPool({ calls, getDisconnectCount })
-        return new WatchSession({ pool, kv: client(KVClient), disconnectCount }, create, options)
+        return new WatchSession({ pool, connection, disconnectCount }, create, options)
       })
     },
     async *pastEvents(span, options) {
@@ -192,6 +192,9 @@ function createConnection(
       yield* streamSnapshot(calls, endpointCount, options)
     },
     clock: calls.clock,
+    get disconnectCount() {
+      return getDisconnectCount()
+    },
     get lastConnectError() {
       return channel?.lastConnectError
     },
@@ -206,6 +209,7 @@ function createConnection(
       await channel?.close()
     },
   }
+  return connection
 }
 
 /** Returns a watch whose implementation is loaded on first use. */

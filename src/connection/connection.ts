@@ -162,6 +162,10 @@ export interface WatchOptions {
    * of etcd a compaction at the start revision. Set it whenever the watch follows a read.
    */
   baseline?: Baseline | undefined
+  /** @internal The connection's `disconnectCount` when `baseline` was valid. Default: now. */
+  disconnectCount?: number | undefined
+  /** @internal Adds the events of the revision before the start to a baseline without any keys. */
+  samplesStart?: boolean
   /**
    * Called when the watch resumes on a new stream and has found no sign of a restore, with the
    * revision up to which it has delivered all events.
@@ -201,6 +205,8 @@ export interface Connection {
    * @internal
    */
   readonly abilities: Abilities
+  /** @internal The number of network connections that were lost, as all are in a restore. */
+  readonly disconnectCount: number
   /**
    * Logs in now, unless there is no user or already a token. Calls do this by themselves. Throws a
    * ConnectionError if it fails.

@@ -5,7 +5,9 @@
 
 import type { Connection, ConnectOptions } from '../../connection/connect.js'
 import { cancelReason } from '../../connection/errors.js'
+import { followRange } from '../../connection/watch/follow-range.js'
 import { isCausedBySlowReader } from '../../connection/watch/slow-reader.js'
+import { startOfListing } from '../../connection/watch/watch-checkpoint.js'
 import { splitIntoTransactions } from '../../data/keyspace/plans/apply.js'
 import { createClusterSource } from '../../data/keyspace/sources/cluster-source.js'
 import { formatMoment } from '../../data/keyspace/sources/source-spec.js'
@@ -209,26 +211,30 @@ async function runMirror(
     await destination.kv.txn({ success }, { signal })
     report(success.length)
   }
-  let startRevision = options.fromRevision
-  if (startRevision === 0n) {
-    const deps = { connection: source, clock, call: { signal } }
-    const keyspace = createClusterSource(deps, { name: 'the source' })
-    const kvs = keyspace.keyValues(prefixRange(prefix), { detail: 'values' })
-    for await (const batch of splitIntoTransactions(kvs, opsMax || undefined)) {
-      await write(batch.map((kv) => toPutOperation(kv, options)))
+  const { fromRevision } = options
+  const deps = { connection: source, clock, call: { signal } }
+  const updates = followRange(source, {
+    request: { ...prefixRange(prefix), start_revision: String(fromRevision) },
+    checkpoint: fromRevision === 0n ? startOfListing() : undefined,
+    openReader: (revision) => createClusterSource(deps, { name: 'the source', revision }),
+    signal,
+    waitsForLeader: true,
+  })
+  for await (const update of updates) {
+    if (update.kind === 'keys') {
+      for await (const batch of splitIntoTransactions([update.keys], opsMax || undefined))
+        await write(batch.map((kv) => toPutOperation(kv, options)))
+    } else if (update.kind === 'response') {
+      const { response } = update
+      for (const success of groupIntoTransactions(response.events, options)) await write(success)
+      if (response.canceled) throw new CommandError(cancelReason(response))
+    } else if (update.kind === 'lost') {
+      if (update.response && isCausedBySlowReader(update.response))
+        warning(
+          'the destination was too slow, and the source compacted changes that were not yet copied',
+        )
+      throw new CommandError(update.error.message)
     }
-    startRevision = BigInt(await keyspace.revision()) + 1n
-  }
-  const watchRequest = { ...prefixRange(prefix), start_revision: String(startRevision) }
-  const baseline = options.fromRevision === 0n ? { revision: startRevision - 1n } : undefined
-  const watchOptions = { signal, waitsForLeader: true, baseline }
-  for await (const response of source.watch(watchRequest, watchOptions)) {
-    for (const success of groupIntoTransactions(response.events, options)) await write(success)
-    if (isCausedBySlowReader(response))
-      warning(
-        'the destination was too slow, and the source compacted changes that were not yet copied',
-      )
-    if (response.canceled) throw new CommandError(cancelReason(response))
   }
 }
 

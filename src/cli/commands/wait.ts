@@ -3,12 +3,14 @@
 
 import { waitForLogin } from '../../connection/auth/login.js'
 import type { Connection } from '../../connection/connection.js'
-import { ConnectionError, needsReread } from '../../connection/errors.js'
+import { ConnectionError } from '../../connection/errors.js'
+import { followRange, type KeyReader } from '../../connection/watch/follow-range.js'
+import { startOfListing } from '../../connection/watch/watch-checkpoint.js'
 import { ContextError } from '../../platform/abort/context-error.js'
 import { LinkedAbortController } from '../../platform/abort/linked-abort.js'
 import type { Timer } from '../../platform/time/clock.js'
-import { Event_EventType } from '../../protocol/etcd/gen/kv.js'
-import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
+import { Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
+import type { RangeResponse, WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import { prefixRange } from '../../protocol/etcd/key-range.js'
 import {
   anyText,
@@ -148,34 +150,40 @@ async function waitForGoal(
     return isFinal
   }
   const key = argToBytes(goal.key)
-  const range = goal.isPrefix ? prefixRange(key) : { key }
+  const request = goal.isPrefix ? prefixRange(key) : { key }
   const keys_only = goal.isPrefix && goal.value === undefined && !goal.hasConditions
-  for (;;) {
-    const { kvs, header } = await connection.kv.range({ ...range, keys_only }, { signal })
-    progress.hasResponse = true
-    tally.reset(kvs)
-    if (isDone()) return true
-    if (progress.isTimedOut) return false
-    const revision = BigInt(header?.revision ?? '0')
-    const request = { ...range, start_revision: String(revision + 1n) }
-    let outcome: WaitOutcome = 'pending'
-    for await (const response of connection.watch(request, { signal, baseline: { revision } })) {
-      outcome = applyResponse(tally, response, isDone)
-      if (outcome === 'reached') return true
+  const openReader = () => createReader(connection.kv.range({ ...request, keys_only }, { signal }))
+  // After a compaction or a restore, events may have been missed, so the keys are read again.
+  for (let isLost = true; isLost; ) {
+    let listed: readonly KeyValue[] = []
+    const params = { request, checkpoint: startOfListing(), openReader, signal }
+    isLost = false
+    for await (const update of followRange(connection, params)) {
+      if (update.kind === 'keys') listed = update.keys
+      else if (update.kind === 'lost') isLost = true
+      else if (update.kind === 'listed') {
+        progress.hasResponse = true
+        tally.reset(listed)
+        if (isDone()) return true
+        if (progress.isTimedOut) return false
+      } else if (applyResponse(tally, update.response, isDone)) return true
     }
-    if (outcome !== 'needsReread') return false
   }
+  return false
 }
 
-/** After a compaction or a restore, events may have been missed, so the keys are read again. */
-type WaitOutcome = 'pending' | 'reached' | 'needsReread'
+/** One response has all keys, so a goal that is already reached takes one round trip. */
+const createReader = (
+  response: Promise<RangeResponse>,
+): KeyReader<KeyValue & { exactModRevision: bigint }> => ({
+  async *keyValues() {
+    yield (await response).kvs.map((kv) => ({ ...kv, exactModRevision: BigInt(kv.mod_revision) }))
+  },
+  revision: async () => BigInt((await response).header?.revision ?? '0'),
+})
 
-/** Applies the events to `tally`, up to the first revision at which the goal is reached. */
-function applyResponse(
-  tally: KeyTally,
-  response: WatchResponse,
-  isDone: () => boolean,
-): WaitOutcome {
+/** Applies the events to `tally`, and returns whether the goal is reached at one of them. */
+function applyResponse(tally: KeyTally, response: WatchResponse, isDone: () => boolean): boolean {
   const { events } = response
   for (const [index, { type, kv }] of events.entries()) {
     if (kv === undefined) continue
@@ -183,9 +191,8 @@ function applyResponse(
     else tally.put(kv)
     // The cluster never had the state between two events of one transaction.
     const endsRevision = events[index + 1]?.kv?.mod_revision !== kv.mod_revision
-    if (endsRevision && isDone()) return 'reached'
+    if (endsRevision && isDone()) return true
   }
-  if (needsReread(response)) return 'needsReread'
   if (response.canceled) throw new CommandError(response.cancel_reason)
-  return 'pending'
+  return false
 }

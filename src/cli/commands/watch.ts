@@ -37,6 +37,8 @@ import {
   type FollowOptions,
   parseWatchEnvironment,
   parseWatchOptions,
+  printAll,
+  type RunWatch,
   type WatchOptions,
 } from './watch/single-watch.js'
 
@@ -110,12 +112,12 @@ async function watchPlain(ctx: CommandContext, options: FollowOptions): Promise<
   using _outages = reportOutages(ctx, connection)
   const watchOptions = { signal: ctx.signal, decodesLate: true }
   const responses = connection.watch(options.createRequest, watchOptions)
-  const { cancellation } = await followWithHints(ctx, responses, options)
+  const { cancellation } = await followWithHints(ctx, printAll(responses), options)
   if (!ctx.signal.aborted) throw canceledError(options, cancellation)
 }
 
 async function watchResumable(ctx: CommandContext, options: FollowOptions & ResumableWatchOptions) {
-  const { startResumableWatch } = await import('./watch/resumable.js')
+  const { runResumableWatch } = await import('./watch/resumable.js')
   const { timeoutMs, initial, stateFile } = options
   checkFormatSupportsTime(ctx, options)
   // --initial and --state begin with a read, which does not wait for the cluster.
@@ -127,8 +129,8 @@ async function watchResumable(ctx: CommandContext, options: FollowOptions & Resu
     dialTimeoutMs: ctx.globals.dialTimeoutMs,
   })
   const remaining = { ...options, timeoutMs: timeoutMs && remainingMs }
-  const responses = startResumableWatch(ctx, { ...options, connection }, remaining)
-  const { cancellation } = await followWithHints(ctx, responses, options)
+  const runWatch: RunWatch = (print) => runResumableWatch(ctx, { connection, print }, remaining)
+  const { cancellation } = await followWithHints(ctx, runWatch, options)
   if (cancellation && !ctx.signal.aborted) throw canceledError(options, cancellation)
 }
 

@@ -5,13 +5,16 @@ import type { RangeRequest, RangeResponse } from '../../protocol/etcd/gen/rpc.js
 import type { KeyRange } from '../../protocol/etcd/key-range.js'
 import type { ParsedWatchResponse } from '../../protocol/etcd/watch-response.js'
 
-export type KeyState = Pick<KeyValue, 'key' | 'value' | 'mod_revision'>
+export interface KeyState extends Pick<KeyValue, 'key' | 'value' | 'mod_revision'> {
+  /** @internal Replaces the comparison with `value`, if only a digest of that is known. */
+  readonly matchesValue?: (value: Buffer) => boolean
+}
 
 /** What a consumer knows about the watched keys at the revision before the start of its watch. */
 export interface Baseline {
   readonly revision: bigint
   /** The number of keys, if it is known. */
-  readonly keyCount?: number
+  readonly keyCount?: number | undefined
   /** The most recently modified key, if it is known. */
   readonly newestKey?: KeyState | undefined
   /**
@@ -19,6 +22,10 @@ export interface Baseline {
    * at a revision.
    */
   readonly matchesAt?: (revision: bigint) => Promise<boolean>
+  /** @internal The last event, if it is a deletion. `newestKey` may have been deleted too then. */
+  readonly lastDeletion?: KeyState | undefined
+  /** @internal The consumer knows the result of all changes after this revision. A listing: 0. */
+  readonly completeAfter?: bigint | undefined
 }
 
 /** Sends a linearizable read. */

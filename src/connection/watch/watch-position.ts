@@ -14,6 +14,7 @@
 // itself.
 
 import type { Event } from '../../protocol/etcd/gen/kv.js'
+import { revisionOf } from './baseline.js'
 import type { Progress } from './subscription.js'
 
 export class WatchPosition {
@@ -81,6 +82,3 @@ export class WatchPosition {
     return true
   }
 }
-
-export const revisionOf = (event: Event | undefined): bigint =>
-  BigInt(event?.kv?.mod_revision ?? '0')

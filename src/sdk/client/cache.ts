@@ -6,9 +6,9 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { Connection } from '../../connection/connection.js'
 import type { CallOptions } from '../../connection/contracts/calls.js'
-import type { Baseline } from '../../connection/contracts/watch.js'
-import { ConnectionError, cancellationError, needsReread } from '../../connection/errors.js'
-import { BaselineBuilder } from '../../connection/watch/watch-history.js'
+import { ConnectionError, cancellationError } from '../../connection/errors.js'
+import { followRange, type RangeUpdate } from '../../connection/watch/follow-range.js'
+import { startOfListing } from '../../connection/watch/watch-checkpoint.js'
 import { createClusterSource } from '../../data/keyspace/sources/cluster-source.js'
 import { toCallSignal } from '../../platform/abort/call-signal.js'
 import { backoffMs } from '../../platform/time/backoff.js'
@@ -70,6 +70,8 @@ const progressIntervalMs = 50
 
 /** The number of most recently modified keys that are compared with the server's. */
 const comparedKeyCount = 100
+
+type Updates = AsyncGenerator<RangeUpdate<KeyValueView>, void, undefined>
 
 interface CacheDeps<T> {
   readonly link: ClientLink
@@ -247,22 +249,22 @@ export class Cache<T = string> {
 
   /** Internal: loads all keys and starts watching. `Etcd.cache()` calls it. */
   async begin({ signal }: CallSettings): Promise<void> {
-    const baseline = await this.#load(signal)
+    const updates = await this.#load(signal)
     this.#deps.link.releases.add(this.#release)
-    this.#updateLoop = this.#runUpdateLoop(baseline)
+    this.#updateLoop = this.#runUpdateLoop(updates)
   }
 
-  async #runUpdateLoop(firstBaseline: Baseline): Promise<void> {
+  async #runUpdateLoop(firstUpdates: Updates): Promise<void> {
     const { link, label, onError } = this.#deps
     const { signal } = this.#abortController
     const checkSilence = (): void => this.#progress.checkSilence()
     const heartbeat = systemClock.every(heartbeatIntervalMs, checkSilence)
     const unsubscribe = ClockJumps.of(systemClock).subscribe(checkSilence)
-    let baseline: Baseline | undefined = firstBaseline
+    let updates: Updates | undefined = firstUpdates
     let failureCount = 0
     while (!signal.aborted && !link.closeSignal.aborted) {
       try {
-        await this.#watchChanges(baseline ?? (await this.#load(signal)), () => {
+        await this.#watchChanges(updates ?? (await this.#load(signal)), () => {
           failureCount = 0
         })
       } catch (error) {
@@ -271,7 +273,7 @@ export class Cache<T = string> {
         const delayMs = backoffMs(retryBackoff, ++failureCount)
         await pause({ clock: systemClock }, delayMs, { signal }).catch(() => {})
       }
-      baseline = undefined
+      updates = undefined
     }
     heartbeat.cancel()
     unsubscribe()
@@ -279,28 +281,12 @@ export class Cache<T = string> {
   }
 
   /** Applies watch events until the cache is closed or has to be loaded again. */
-  async #watchChanges(baseline: Baseline, onStart: () => void): Promise<void> {
-    const { connection, range } = this.#deps
+  async #watchChanges(updates: Updates, onStart: () => void): Promise<void> {
     const progress = this.#progress
-    // The cluster must also have the cache's own revision, which may be ahead of the watch's.
-    const matchesAt = async (revision: bigint): Promise<boolean> =>
-      ((await this.#fetchMatchingRevision(revision)) ?? 0) >= this.revision
-    progress.watch = connection.watch(
-      { ...range, start_revision: String(baseline.revision + 1n) },
-      {
-        signal: this.#abortController.signal,
-        waitsForLeader: true,
-        decodesLate: true,
-        needsExactProgress: true,
-        baseline: { ...baseline, matchesAt },
-        maxProgressIntervalMs: heartbeatIntervalMs,
-        onResponse: () => progress.confirm(),
-        onInterrupt: () => progress.disconnect(),
-      },
-    )
     try {
-      for await (const response of progress.watch) {
-        if (needsReread(response)) return
+      for await (const update of updates) {
+        if (update.kind !== 'response') return
+        const { response } = update
         if (response.canceled) throw cancellationError(response)
         if (response.created) onStart()
         const revision = deliveredRevision(response)
@@ -374,19 +360,40 @@ export class Cache<T = string> {
     }
   }
 
-  /** Replaces the contents with the current keys, and returns the baseline for the next watch. */
-  async #load(signal: AbortSignal | undefined): Promise<Baseline> {
+  /** Lists the keys with `signal`, and then follows them until the cache is closed. */
+  #follow(signal: AbortSignal | undefined): Updates {
+    const { connection, range, timeoutMs } = this.#deps
+    const progress = this.#progress
+    const deps = { connection, clock: systemClock, call: { signal, deadlineMs: timeoutMs } }
+    return followRange(connection, {
+      request: range,
+      checkpoint: startOfListing(),
+      openReader: (revision) => createClusterSource(deps, { name: 'the cluster', revision }),
+      signal: this.#abortController.signal,
+      deadlineMs: timeoutMs,
+      waitsForLeader: true,
+      decodesLate: true,
+      needsExactProgress: true,
+      maxProgressIntervalMs: heartbeatIntervalMs,
+      // The cluster must also have the cache's own revision, which may be ahead of the watch's.
+      matchesAt: async (revision) =>
+        ((await this.#fetchMatchingRevision(revision)) ?? 0) >= this.revision,
+      onWatch(watch) {
+        progress.watch = watch
+      },
+      onResponse: () => progress.confirm(),
+      onInterrupt: () => progress.disconnect(),
+    })
+  }
+
+  /** Replaces the contents with the current keys, and returns the updates that follow them. */
+  async #load(signal: AbortSignal | undefined): Promise<Updates> {
     const { link, connection, range, timeoutMs } = this.#deps
-    const call = { signal, deadlineMs: timeoutMs }
-    const source = createClusterSource(
-      { connection, clock: systemClock, call },
-      { name: 'the cluster' },
-    )
+    const updates = this.#follow(signal)
     const copy = { entries: new PackedMap<T>(), invalidKeys: new Map<string, number>() }
-    const baseline = new BaselineBuilder()
-    for await (const pairs of source.keyValues(range, { detail: 'values' })) {
-      baseline.add(pairs)
-      for (const pair of pairs) {
+    let update = (await updates.next()).value
+    for (; update?.kind === 'keys'; update = (await updates.next()).value) {
+      for (const pair of update.keys) {
         const key = this.#keyOf(pair)
         const parsed = await this.#parseValue(key, pair)
         const { modRevision } = pair
@@ -394,14 +401,17 @@ export class Cache<T = string> {
         else applyPut(copy, { key, modRevision, parsed, previousEntries: this.#entries })
       }
     }
-    const revision = await source.revision()
+    if (update?.kind === 'lost') throw update.error
+    if (update?.kind !== 'listed') throw new Error('internal error: the listing has not ended')
+    const revision = toRevisionNumber(update.checkpoint.revision)
+    const call = { signal, deadlineMs: timeoutMs }
     // The cluster may have been restored to a lower revision, which `reaches()` would never see. A
     // linearizable read lowers `seenRevision` in that case.
     if (revision < link.seenRevision.value) {
       await connection.kv.range({ key: range.key, count_only: true }, call)
     }
     this.#replaceContents({ ...copy, revision })
-    return baseline.build(revision)
+    return updates
   }
 
   #keyOf({ bytes, keyFrom, keyTo }: KeyValueView): string {

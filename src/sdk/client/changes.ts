@@ -2,16 +2,19 @@
 // even across reconnects. With `initial`, the existing keys come first, read at a single revision,
 // and the watch starts at the next revision so that nothing is missed.
 
-import type { Connection, WatchCreate } from '../../connection/connection.js'
+import type { Connection } from '../../connection/connection.js'
 import { pendingConfirmation } from '../../connection/contracts/lease-signal.js'
-import type { Baseline } from '../../connection/contracts/watch.js'
-import { cancellationError, cancelReason } from '../../connection/errors.js'
+import { cancellationError } from '../../connection/errors.js'
+import { followRange, type Loss } from '../../connection/watch/follow-range.js'
 import { isCausedBySlowReader, slowReaderMessage } from '../../connection/watch/slow-reader.js'
-import { type Checkpoint, parseCheckpoint } from '../../connection/watch/watch-checkpoint.js'
-import { BaselineBuilder } from '../../connection/watch/watch-history.js'
+import {
+  type Checkpoint,
+  parseCheckpoint,
+  startOfListing,
+} from '../../connection/watch/watch-checkpoint.js'
 import { createClusterSource } from '../../data/keyspace/sources/cluster-source.js'
 import { LinkedAbortController } from '../../platform/abort/linked-abort.js'
-import { systemClock } from '../../platform/time/clock.js'
+import { systemClock, type Timer } from '../../platform/time/clock.js'
 import type { KeyRange } from '../../protocol/etcd/key-range.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
@@ -186,10 +189,12 @@ class WatchReader {
     try {
       await pendingConfirmation(signal)
       const call = { connection: await this.#link.connection(), timeoutMs, stop }
-      const checkpoint = this.#checkpoint
-      if (checkpoint === undefined ? this.#settings.initial : checkpoint.list) {
-        yield* this.#watchEvents(call, yield* this.#readInitial(call))
-      } else yield* this.#watchEvents(call, checkpoint && { revision: checkpoint.revision })
+      let checkpoint = this.#checkpoint ?? (this.#settings.initial ? startOfListing() : undefined)
+      if (checkpoint?.list !== undefined) {
+        checkpoint = await this.#pinListing(call, checkpoint)
+        yield noChanges
+      }
+      yield* this.#follow(call, checkpoint)
     } catch (error) {
       if (error instanceof TimeoutError) throw error
       if (stop.signal.aborted) return
@@ -199,65 +204,64 @@ class WatchReader {
     }
   }
 
-  /** Yields the existing keys, or those after the checkpoint, and returns what they show. */
-  async *#readInitial({
-    connection,
-    timeoutMs,
-    stop,
-  }: WatchCall): AsyncGenerator<ChangeBatch, Baseline, undefined> {
-    const { range, prefixLength } = this.#target
+  /** Chooses the revision of the listing, so that `ready()` need not wait for its keys. */
+  async #pinListing({ connection, timeoutMs, stop }: WatchCall, checkpoint: Checkpoint) {
     const call = { signal: stop.signal, deadlineMs: timeoutMs }
-    const checkpoint = this.#checkpoint
     // The read is within the range, because the user may not be allowed to read any other key.
-    const { header } = await connection.kv.range({ key: range.key, count_only: true }, call)
-    const revision = toRevisionNumber(checkpoint?.revision ?? header?.revision)
-    if (revision > toRevisionNumber(header?.revision)) throw new EtcdError('historyChanged')
-    yield noChanges
-    const deps = { connection, clock: systemClock, call }
-    const source = createClusterSource(deps, { name: 'the cluster', revision })
-    const handledKey = checkpoint?.list?.after
-    const baseline = new BaselineBuilder()
-    for await (const pairs of source.keyValues(range, { detail: 'values' })) {
-      baseline.add(pairs)
-      const unhandled = handledKey ? pairs.filter(({ key }) => key.compare(handledKey) > 0) : pairs
-      yield initialChanges(unhandled, { revision, prefixLength })
-    }
-    return baseline.build(revision)
+    const request = { key: this.#target.range.key, count_only: true }
+    const current = toRevisionNumber((await connection.kv.range(request, call)).header?.revision)
+    if (checkpoint.revision > current) throw new EtcdError('historyChanged')
+    return { ...checkpoint, revision: checkpoint.revision || BigInt(current) }
   }
 
-  /** Yields the events after the baseline, or without one from `fromRevision` or from now. */
-  async *#watchEvents(
+  /** Yields what follows the checkpoint, or without one the events from `fromRevision` or now. */
+  async *#follow(
     { connection, timeoutMs, stop }: WatchCall,
-    baseline: Baseline | undefined,
+    checkpoint: Checkpoint | undefined,
   ): AsyncGenerator<ChangeBatch, void, undefined> {
     const { range, prefixLength, label } = this.#target
     const { previous, fromRevision } = this.#settings
-    const first = baseline === undefined ? fromRevision : baseline.revision + 1n
-    const start = first === undefined ? undefined : toRevisionNumber(first)
-    const create: WatchCreate = { ...range, prev_kv: previous === true }
-    if (start !== undefined) create.start_revision = String(start)
-    const skip = { revision: start ?? 0, count: this.#checkpoint?.extraEvents ?? 0 }
+    const start = toRevisionNumber(checkpoint ? checkpoint.revision + 1n : (fromRevision ?? 0))
+    const skip = { revision: start, count: checkpoint?.extraEvents ?? 0 }
+    const call = { signal: stop.signal, deadlineMs: timeoutMs }
+    const deps = { connection, clock: systemClock, call }
     let isTimedOut = false
-    const startTimer = systemClock.after(timeoutMs, () => {
-      isTimedOut = true
-      stop.abort()
+    let startTimer: Timer | undefined
+    const updates = followRange(connection, {
+      ...call,
+      request: { ...range, prev_kv: previous === true, start_revision: String(start) },
+      checkpoint,
+      openReader: (revision) => createClusterSource(deps, { name: 'the cluster', revision }),
+      waitsForLeader: true,
+      decodesLate: true,
+      onWatch() {
+        startTimer = systemClock.after(timeoutMs, () => {
+          isTimedOut = true
+          stop.abort()
+        })
+      },
     })
-    const options = { signal: stop.signal, waitsForLeader: true, decodesLate: true, baseline }
     try {
-      for await (const response of connection.watch(create, options)) {
-        startTimer.cancel()
-        if (isCausedBySlowReader(response)) {
-          const message = `${slowReaderMessage}: ${cancelReason(response)}`
-          throw new EtcdError('compacted', { message })
-        }
+      for await (const update of updates) {
+        startTimer?.cancel()
+        if (update.kind === 'lost') throw toLossError(update)
+        if (update.kind === 'keys')
+          yield initialChanges(update.keys, { revision: start - 1, prefixLength })
+        if (update.kind !== 'response') continue
+        const { response } = update
         if (response.canceled) throw cancellationError(response)
         // No event is newer than the header, so this check covers the revisions of all of them.
         toRevisionNumber(response.header?.revision)
         yield eventChanges(response.events, { prefixLength, skip })
       }
     } finally {
-      startTimer.cancel()
+      startTimer?.cancel()
     }
     if (isTimedOut) throw this.#link.createTimeoutError(label, timeoutMs, connection)
   }
+}
+
+function toLossError({ error, response }: Loss): Error {
+  if (response === undefined || !isCausedBySlowReader(response)) return error
+  return new EtcdError('compacted', { message: `${slowReaderMessage}: ${error.message}` })
 }

@@ -141,7 +141,8 @@ test('the running total is printed every thirty seconds', async () => {
     kv: { txn: async () => ({}) },
     watch: async function* () {
       clock.advance(29_999)
-      yield { events: [{ type: 0, kv: { key: bytes('a'), value: bytes('w'), mod_revision: '6' } }] }
+      const kv = { key: bytes('a'), value: bytes('w'), mod_revision: '6' }
+      yield { events: [{ type: 0, kv }], compact_revision: '0' }
       clock.advance(1)
       clock.advance(30_000)
       end()

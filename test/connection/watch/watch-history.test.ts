@@ -81,7 +81,7 @@ test.each([
   [{ raft_term: '4', revision: '51' }, false],
 ])('a header with %j contradicts the history: %s', (change, expected) => {
   const header = ResponseHeader.fromPartial({ cluster_id: '7', raft_term: '3', revision: '50' })
-  const history = new WatchHistory(watched, undefined)
+  const history = new WatchHistory(watched, {})
   history.record(WatchResponse.fromPartial({ header }))
   expect(history.contradicts({ ...header, ...change })).toBe(expected)
 })
@@ -92,14 +92,18 @@ test.each([
 ])('one read checks a single key, here of revision %s', async (mod_revision, expected) => {
   const key = Buffer.from('k')
   const header = ResponseHeader.fromPartial({ cluster_id: '7', revision: '50' })
-  const history = new WatchHistory({ key }, undefined)
+  const history = new WatchHistory({ key, start_revision: '2' }, {})
   history.record(
     WatchResponse.fromPartial({ header, events: [{ kv: { key, mod_revision: '5' } }] }),
   )
   let readCount = 0
-  const hasChanged = await history.hasChanged(50n, header, async () => {
+  async function range(): Promise<RangeResponse> {
     readCount++
     return RangeResponse.fromPartial({ header, kvs: [{ key, mod_revision }] })
+  }
+  const hasChanged = await history.hasChanged(50n, header, {
+    connection: { kv: { range } },
+    call: {},
   })
   expect([hasChanged, readCount]).toEqual([expected, 1])
 })

@@ -4,12 +4,12 @@ import { withFailedCall } from '../../../connection/errors.js'
 import { WatchCreateRequest, type WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { scheduleNoKeysHint } from '../../framework/hints/waiting-notice.js'
-import { type FollowOptions, followWatch } from './single-watch.js'
+import { type FollowOptions, followWatch, type RunWatch } from './single-watch.js'
 
 /** Calls `followWatch`, and prints a hint if no event arrives and the key looks mistyped. */
 export async function followWithHints(
   ctx: CommandContext,
-  responses: AsyncIterable<WatchResponse>,
+  runWatch: RunWatch,
   options: FollowOptions,
 ): ReturnType<typeof followWatch> {
   let hasEvents = false
@@ -23,7 +23,7 @@ export async function followWithHints(
     hasEvents ||= events.length > 0
   }
   const withPrevious = options.createRequest.prev_kv === true
-  return await followWatch(ctx, responses, { ...options, withPrevious, onResponse })
+  return await followWatch(ctx, runWatch, { ...options, withPrevious, onResponse })
 }
 
 /** The cause has the request, so that a hint can name the permission that the user lacks. */

@@ -22,6 +22,7 @@ import type { EventFilter } from './rows.js'
 import {
   followWatch,
   parseWatchOptions,
+  printAll,
   type WatchEnvironment,
   type WatchOptions,
   WatchRangeError,
@@ -80,7 +81,11 @@ export async function runInteractiveWatch(
     const watch = connection.watch(options.createRequest, { signal, decodesLate: true })
     watches.add(watch)
     return new Promise((resolve) => {
-      const task = followWatch(ctx, watch, { ...options, matches, onResponse: () => resolve() })
+      const task = followWatch(ctx, printAll(watch), {
+        ...options,
+        matches,
+        onResponse: () => resolve(),
+      })
         .then(() => undefined, fail)
         .finally(() => {
           watches.delete(watch)

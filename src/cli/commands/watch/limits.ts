@@ -1,31 +1,14 @@
-// This module decides what --count and --timeout mean for a watch: which events are still handled,
-// and whether a timeout is a failure. It does no I/O.
+// This module decides whether the end of a watch by --timeout is a failure. It does no I/O.
 
-import type { Event } from '../../../protocol/etcd/gen/kv.js'
 import { CommandError } from '../../framework/command.js'
 import type { EventFilter } from './rows.js'
-import type { StepOptions } from './step-source.js'
 
-export interface WatchLimits extends Pick<StepOptions, 'only'> {
+export interface WatchLimits {
+  /** The only type of event to report, or undefined for both. */
+  readonly only: 'put' | 'delete' | undefined
   /** The number of matching events after which the watch stops. */
   readonly eventCount: number | undefined
   readonly matches?: EventFilter | undefined
-}
-
-/** Returns the events up to the one that completes --count, and the count that is left. */
-export function takeEvents(
-  events: readonly Event[],
-  remainingCount: number,
-  { eventCount, matches }: WatchLimits,
-): { events: Event[]; remainingCount: number } {
-  const taken: Event[] = []
-  let left = remainingCount
-  for (const event of events) {
-    if (left <= 0) break
-    taken.push(event)
-    if (eventCount !== undefined && (matches?.(event) ?? true)) left--
-  }
-  return { events: taken, remainingCount: left }
 }
 
 export interface WatchProgress {

@@ -1,117 +1,145 @@
-// The origin of a checkpoint is the cluster and the keys for which `watch --state` has saved it.
-// This module reads it from a cluster, and defines its file. That file names the revisions that the
-// state file may have, so an edit of the state file voids it.
+// This module defines the origin file, `.NAME.tsctl-origin`, which lets the next run of
+// `watch --state` notice a restore. It has the baseline of the saved checkpoint, and the counters
+// of the cluster. It names the revisions that the state file may have, so an edit of that voids it.
+import { createHash } from 'node:crypto'
 import { findDiscontinuity, type KnownPosition } from '../../../connection/cluster-position.js'
-import type { Connection, WatchCreate } from '../../../connection/connect.js'
-import type { ReadRange } from '../../../connection/contracts/watch.js'
-import { isTransientFailure } from '../../../connection/failure-rules.js'
+import type { WatchCreate } from '../../../connection/connect.js'
+import type { KeyState } from '../../../connection/contracts/watch.js'
+import { latestOf, revisionOfKey } from '../../../connection/watch/baseline.js'
+import { type RestoreCheckDeps, unlessRejected } from '../../../connection/watch/restore-check.js'
+import { type Checkpoint, formatCheckpoint } from '../../../connection/watch/watch-checkpoint.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import { toRevisionNumber } from '../../../protocol/etcd/revision-number.js'
-import { type EventRecord, isEventRecord, isRecordMissing } from './last-event.js'
 
-export interface Origin {
-  /** The cluster when the watch began. `appliedIndexOffset` is at most the true one. */
-  readonly position: KnownPosition
-  /** The key and the end of the range, each in base64. */
-  readonly range: string
-  readonly lastEvent?: EventRecord | undefined
-}
-
-/** Persisted format: the file `.NAME.tsctl-origin` beside a state file. */
+/** Persisted format: the origin file. */
 interface StoredOrigin {
   readonly stateRevisions: readonly string[]
   readonly clusterId: string | undefined
   readonly revision: string
   readonly raftTerm: string
+  /** It is at most the true one. */
   readonly appliedIndexOffset: number | undefined
+  /** The key and the end of the range, each in base64. */
   readonly range: string
-  /** It is absent before the first event, and in the files of earlier releases. */
-  readonly lastEvent: EventRecord | undefined
+  readonly lastEvent?: StoredEvent | undefined
+  /** The put before a `lastEvent` that is a deletion. */
+  readonly lastPut?: StoredEvent | undefined
+  /** The fields of the baseline that hold only for exactly this text of the state file. */
+  readonly complete?: { checkpoint: string; after: string; keyCount?: number | undefined }
 }
 
-export const formatRange = ({ key, range_end: end = Buffer.alloc(0) }: WatchCreate): string =>
+/** Persisted format. `key` and the SHA-256 of the value are in base64. A deletion has no digest. */
+interface StoredEvent {
+  readonly revision: string
+  readonly digest: string | undefined
+  readonly key: string
+}
+
+const digestOf = (value: Buffer): string => createHash('sha256').update(value).digest('base64')
+
+const formatRange = ({ key, range_end: end = Buffer.alloc(0) }: WatchCreate): string =>
   `${key.toString('base64')} ${end.toString('base64')}`
 
+function formatEvent(event: KeyState & { digest?: string }, type: 'put' | 'delete'): StoredEvent {
+  const digest = type === 'put' ? (event.digest ?? digestOf(event.value)) : undefined
+  return { revision: event.mod_revision, digest, key: event.key.toString('base64') }
+}
+
+function parseEvent(stored: StoredEvent | undefined): (KeyState & { digest?: string }) | undefined {
+  if (typeof stored?.key !== 'string' || !/^\d{1,19}$/.test(stored.revision)) return undefined
+  const { revision: mod_revision, digest } = stored
+  const event = { key: Buffer.from(stored.key, 'base64'), value: Buffer.alloc(0), mod_revision }
+  return digest === undefined
+    ? event
+    : { ...event, digest, matchesValue: (it) => digestOf(it) === digest }
+}
+
+interface Origin {
+  readonly checkpoint: Checkpoint
+  readonly counters: KnownPosition
+}
+
 export function formatOrigin(
-  { position, range, lastEvent }: Origin,
+  { checkpoint, counters }: Origin,
+  request: WatchCreate,
   stateRevisions: readonly bigint[],
 ): string {
+  const { newestKey, lastDeletion, completeAfter, keyCount } = checkpoint.baseline ?? {}
+  const put = newestKey && formatEvent(newestKey, 'put')
+  const complete = { checkpoint: formatCheckpoint(checkpoint), after: `${completeAfter}`, keyCount }
   const stored: StoredOrigin = {
     stateRevisions: stateRevisions.map(String),
-    clusterId: position.clusterId,
-    revision: String(position.revision),
-    raftTerm: String(position.raftTerm ?? 0n),
-    appliedIndexOffset: position.appliedIndexOffset,
-    range,
-    lastEvent,
+    clusterId: counters.clusterId,
+    revision: String(counters.revision),
+    raftTerm: String(counters.raftTerm ?? 0n),
+    appliedIndexOffset: counters.appliedIndexOffset,
+    range: formatRange(request),
+    lastEvent: lastDeletion ? formatEvent(lastDeletion, 'delete') : put,
+    lastPut: lastDeletion && put,
+    ...(completeAfter !== undefined && !request.filters?.length && { complete }),
   }
   return JSON.stringify(stored)
 }
 
-/** Returns undefined if the text is damaged, or was not written for this revision. */
-export function parseOrigin(text: string, stateRevision: bigint): Origin | undefined {
+/** Adds the baseline to `checkpoint`. Returns undefined if the text is damaged or is not for it. */
+export function parseOrigin(
+  text: string,
+  checkpoint: Checkpoint,
+  request: WatchCreate,
+): (Origin & { isSameRange: boolean }) | undefined {
   try {
     const stored: StoredOrigin = JSON.parse(text)
-    if (!stored.stateRevisions.includes(String(stateRevision))) return undefined
-    const { clusterId, appliedIndexOffset, range } = stored
-    const counters = { revision: BigInt(stored.revision), raftTerm: BigInt(stored.raftTerm) }
-    const lastEvent = isEventRecord(stored.lastEvent) ? stored.lastEvent : undefined
-    return { position: { clusterId, ...counters, appliedIndexOffset }, range, lastEvent }
+    if (!stored.stateRevisions.includes(String(checkpoint.revision))) return undefined
+    const { clusterId, appliedIndexOffset, lastEvent, lastPut } = stored
+    const numbers = { revision: BigInt(stored.revision), raftTerm: BigInt(stored.raftTerm) }
+    const isDeletion = lastEvent?.digest === undefined
+    const newestKey = parseEvent(isDeletion ? lastPut : lastEvent)
+    const lastDeletion = parseEvent(isDeletion ? lastEvent : undefined)
+    const revision = latestOf(checkpoint.revision, revisionOfKey(lastDeletion ?? newestKey))
+    const isSameRange = stored.range === formatRange(request)
+    const isExact = isSameRange && stored.complete?.checkpoint === formatCheckpoint(checkpoint)
+    const { after = revision, keyCount } = (isExact && stored.complete) || {}
+    const baseline = { revision, newestKey, lastDeletion, completeAfter: BigInt(after), keyCount }
+    const counters = { clusterId, ...numbers, appliedIndexOffset }
+    // Some versions of kine, which has no ID, report a key as missing at a compacted revision.
+    const resumed = clusterId === undefined ? checkpoint : { ...checkpoint, baseline }
+    return { checkpoint: resumed, counters, isSameRange }
   } catch {
     return undefined
   }
 }
 
-interface OriginParams {
-  readonly connection: Connection
-  readonly createRequest: WatchCreate
-  readonly call: { readonly deadlineMs: number; readonly signal: AbortSignal }
-}
-
 /**
- * Returns the present origin, and the evidence if the cluster has another history than `saved`.
- * A restored cluster often keeps its ID, and then the length of its log may show the restore. If a
- * data directory was copied back, only the last event does.
+ * Returns the cluster's counters, and the evidence if they cannot follow `earlier`. A restored
+ * cluster often keeps its ID, and then the length of its log may show the restore.
  */
-export async function readOrigin(
-  { connection, createRequest, call }: OriginParams,
-  saved?: Origin,
-): Promise<{ origin: Origin; evidence: string | undefined }> {
+export async function fetchCounters(
+  { connection, call }: RestoreCheckDeps,
+  { key }: WatchCreate,
+  earlier: KnownPosition = { clusterId: undefined, revision: 0n },
+): Promise<{ counters: KnownPosition; evidence: string | undefined }> {
   // Some users may not request the status, and kine has no log.
-  const status = await connection.maintenance.status(call).catch((error: unknown) => {
-    if (isTransientFailure(error)) throw error
-    return undefined
-  })
+  const status = await unlessRejected(connection.maintenance.status(call))
   const log = Number(status?.raftAppliedIndex) > 0 ? status : undefined
-  const { header } = await connection.kv.range({ key: createRequest.key, count_only: true }, call)
+  const { header } = await connection.kv.range({ key, count_only: true }, call)
   const { cluster_id: id = '0', revision = '0', raft_term: raftTerm = '0' } = header ?? {}
-  const position = {
+  const counters = {
     clusterId: id === '0' ? undefined : hexId(id),
     revision: BigInt(revision),
     raftTerm: BigInt(raftTerm),
     // The revision was read after the index, so writes in between only lower the offset.
     appliedIndexOffset: log && Number(log.raftAppliedIndex) - toRevisionNumber(revision),
   }
-  const origin = { position, range: formatRange(createRequest) }
-  if (saved === undefined) return { origin, evidence: undefined }
   // The committed index can only raise the offset. A member that lags may have a lower one.
   const logRevision = Number(log?.header?.revision)
-  const isAhead = logRevision > saved.position.revision
+  const isAhead = logRevision > earlier.revision
   const appliedIndexOffset = isAhead ? Number(log?.raftIndex) - logRevision : undefined
-  const discontinuity = findDiscontinuity(saved.position, { ...position, appliedIndexOffset })
+  const discontinuity = findDiscontinuity(earlier, { ...counters, appliedIndexOffset })
   const evidence = {
-    clusterId: `its ID is ${position.clusterId}, but was ${saved.position.clusterId}`,
-    revision: `it is at revision ${revision}, but had reached ${saved.position.revision}`,
+    clusterId: `its ID is ${counters.clusterId}, but was ${earlier.clusterId}`,
+    revision: `it is at revision ${revision}, but had reached ${earlier.revision}`,
     raftTerm: 'its Raft term is lower than before',
     appliedIndexOffset: 'its Raft log has started again',
   }
-  if (discontinuity !== undefined) return { origin, evidence: evidence[discontinuity] }
-  const { lastEvent } = saved
-  if (lastEvent === undefined) return { origin, evidence: undefined }
-  const read: ReadRange = (request) => connection.kv.range(request, call)
-  const isMissing =
-    BigInt(lastEvent.revision) > position.revision ||
-    (await isRecordMissing(lastEvent, { read, connection, call }))
-  if (!isMissing) return { origin: { ...origin, lastEvent }, evidence: undefined }
-  return { origin, evidence: `it no longer has the event of revision ${lastEvent.revision}` }
+  return { counters, evidence: discontinuity && evidence[discontinuity] }
 }

@@ -1,85 +1,191 @@
-// This module implements the watch options that track progress: starting with the existing keys
-// (--initial), resuming from a checkpoint saved by an earlier run (--state), and stopping
-// automatically (--count, --timeout). A checkpoint is the position up to which events have been
-// handled. The "listing" is the read of the existing keys for --initial.
+// This module runs a watch that has --initial, --state, --only, --count or --timeout. It resumes
+// from the state file or lists the keys, follows the changes, prints each response, and then saves
+// its checkpoint. A process that is killed in between repeats that response, but never misses one.
+// `follow-range.ts` defines the terms checkpoint and baseline.
 //
-// The consumer requests the next response only after it has handled the previous one, that is,
-// printed it and run its command. The checkpoint is saved only then, so delivery is at least once:
-// a process that is killed in between handles that response again, but never misses one.
+//   what has happened                   with --initial                           without
+//   a restart, with --state             continues at the checkpoint              the same
+//   a restart, without --state          lists all keys                           starts now
+//   the next changes were compacted     warns, lists the keys changed since      fails
+//   the cluster was restored            warns, lists all keys                    fails
+//
+// A new listing cannot show which keys were deleted. With `--only delete`, it has no keys.
 
+import { hasStartedFromSnapshot } from '../../../connection/cluster-position.js'
 import type { Connection, WatchCreate } from '../../../connection/connect.js'
-import type { WatchOptions } from '../../../connection/connection.js'
-import { classifyFailure } from '../../../connection/failure-rules.js'
+import { classifyFailure, isTransientFailure } from '../../../connection/failure-rules.js'
+import {
+  type FollowParams,
+  followRange,
+  type KeyReader,
+  type Loss,
+  lostByRestore,
+} from '../../../connection/watch/follow-range.js'
+import { unlessRejected } from '../../../connection/watch/restore-check.js'
+import { type Checkpoint, startOfListing } from '../../../connection/watch/watch-checkpoint.js'
 import { ContextError } from '../../../platform/abort/context-error.js'
 import { LinkedAbortController } from '../../../platform/abort/linked-abort.js'
-import { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
+import { errorMessage } from '../../../platform/error-message.js'
+import { pause } from '../../../platform/time/pause.js'
+import { WatchCreateRequest_FilterType } from '../../../protocol/etcd/gen/rpc.js'
+import type { KeyRange } from '../../../protocol/etcd/key-range.js'
+import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
-import { takeEvents, timeoutError, type WatchLimits, type WatchProgress } from './limits.js'
+import { timeoutError, type WatchLimits, type WatchProgress } from './limits.js'
+import { selectEvents } from './selection.js'
+import type { PrintResponse } from './single-watch.js'
 import type { StateFile } from './state-file.js'
-import { checkpointAfter, type WatchStep } from './step.js'
-import { type StepOptions, watchSteps } from './step-source.js'
 
-/** The options of `watch` that need progress tracking. */
-export interface ResumableWatchOptions extends StepOptions {
-  /** The number of events after which the watch stops. */
-  eventCount: number | undefined
-  timeoutMs: number | undefined
+export interface ResumableWatchOptions extends WatchLimits {
+  readonly createRequest: WatchCreate
+  /** Whether to start with the existing keys, each as a put event. */
+  readonly initial: boolean
+  readonly stateFile: string | undefined
+  readonly timeoutMs: number | undefined
 }
 
-/** Yields watch responses, and saves the checkpoint after the consumer has handled each one. */
-export async function* startResumableWatch(
+interface RunningWatch {
+  readonly ctx: CommandContext
+  readonly connection: Connection
+  readonly print: PrintResponse
+  readonly options: ResumableWatchOptions
+  readonly call: { readonly deadlineMs: number; readonly signal: AbortSignal }
+  readonly state: StateFile | undefined
+  readonly progress: WatchProgress
+  /** It is undefined until a watch that starts now, or at --rev, has been created. */
+  checkpoint: Checkpoint | undefined
+  /** Unless the cluster has responded in this run, its address may be wrong. */
+  cluster: 'notReached' | 'available' | 'unavailable'
+}
+
+const retryDelayMs = 500
+
+export async function runResumableWatch(
   ctx: CommandContext,
-  { connection, createRequest }: { connection: Connection; createRequest: WatchCreate },
-  options: ResumableWatchOptions & WatchLimits,
-): AsyncGenerator<WatchResponse, void, undefined> {
-  const { stateFile, eventCount, timeoutMs } = options
-  const timeoutController = new AbortController()
+  deps: Pick<RunningWatch, 'connection' | 'print'>,
+  options: ResumableWatchOptions,
+): Promise<void> {
+  const { eventCount: remainingCount = Number.POSITIVE_INFINITY, timeoutMs } = options
+  const timeout = new AbortController()
   const timer =
-    timeoutMs === undefined
-      ? undefined
-      : ctx.clock.after(timeoutMs, () => timeoutController.abort())
-  const { signal } = new LinkedAbortController(ctx.signal, timeoutController.signal)
-  const remainingCount = eventCount ?? Number.POSITIVE_INFINITY
+    timeoutMs === undefined ? undefined : ctx.clock.after(timeoutMs, () => timeout.abort())
+  const { signal } = new LinkedAbortController(ctx.signal, timeout.signal)
+  const call = { deadlineMs: ctx.globals.commandTimeoutMs, signal }
   const progress: WatchProgress = { remainingCount, hasResponse: false, noLeaderError: undefined }
   try {
-    await using state = stateFile === undefined ? undefined : await openState(ctx, stateFile)
-    await state?.resume(ctx, createRequest)
-    const watch = { connection, createRequest, signal, options, state, progress }
-    if ((yield* deliverSteps(await openSteps(ctx, watch), watch)) === 'countReached') return
+    await using state = await openState(ctx, options)
+    const checkpoint = (await state?.load(ctx)) ?? (options.initial ? startOfListing() : undefined)
+    await follow({
+      ctx,
+      ...deps,
+      options,
+      call,
+      state,
+      progress,
+      checkpoint,
+      cluster: 'notReached',
+    })
+    if (progress.hasResponse && progress.remainingCount <= 0) return
   } catch (error) {
-    // The timeout has canceled the read with which --initial and --state begin.
-    const isTimedOut = timeoutController.signal.aborted && error instanceof ContextError
-    if (!isTimedOut) throw error
+    // The timeout has canceled a read with which --initial and --state begin.
+    if (!(timeout.signal.aborted && error instanceof ContextError)) throw error
     if (progress.hasResponse)
       throw new CommandError('timed out while reading the keys', { cause: error })
   } finally {
     timer?.cancel()
   }
-  if (!timeoutController.signal.aborted) return
-  const error = timeoutError(progress, options, connection.lastConnectError)
+  if (!timeout.signal.aborted) return
+  const error = timeoutError(progress, options, deps.connection.lastConnectError)
   if (error !== undefined) throw error
 }
 
-interface RunningWatch {
-  readonly connection: Connection
-  readonly createRequest: WatchCreate
-  readonly signal: AbortSignal
-  readonly options: ResumableWatchOptions & WatchLimits
-  readonly state: StateFile | undefined
-  readonly progress: WatchProgress
+async function follow(watch: RunningWatch): Promise<void> {
+  for (;;) {
+    try {
+      const loss = (await compareCounters(watch)) ?? (await printUpdates(watch))
+      if (loss === undefined) return
+      watch.checkpoint = await listAgain(watch, loss)
+    } catch (error) {
+      await waitForCluster(watch, error)
+    }
+  }
 }
 
-/** With a state file, the steps begin at its checkpoint, and do so again after each outage. */
-async function openSteps(
-  ctx: CommandContext,
-  { options, state, progress, ...params }: RunningWatch,
-): Promise<AsyncIterable<WatchStep>> {
-  if (state === undefined) return watchSteps(ctx, params, options)
-  const { connection, signal } = params
-  const call = { deadlineMs: ctx.globals.commandTimeoutMs, signal }
-  const watchOptions: WatchOptions = {
-    waitsForLeader: true,
-    confirmHistory: (read) => state.confirmLastEvent({ read, connection, call }),
+/** Returns the restore that the cluster's counters show, if any. `followRange` finds the others. */
+async function compareCounters(watch: RunningWatch): Promise<Loss | undefined> {
+  if (watch.state === undefined || watch.checkpoint === undefined) return undefined
+  const evidence = await watch.state.updateCounters(watch, watch.checkpoint)
+  watch.cluster = 'available'
+  return evidence === undefined ? undefined : lostByRestore(evidence)
+}
+
+/** Prints and saves each update. Returns the loss that has ended them, if it is one. */
+async function printUpdates(watch: RunningWatch): Promise<Loss | undefined> {
+  const { connection, print, options, state, progress } = watch
+  const startsNow = watch.checkpoint === undefined
+  for await (const update of followRange(connection, await followParamsOf(watch))) {
+    progress.hasResponse = true
+    if (update.kind === 'lost') {
+      if (!startsNow || update.response === undefined) return update
+      // A watch that began without a checkpoint is canceled, as a plain one is.
+      await print(update.response)
+      break
+    }
+    const { response, checkpoint, mayEndListing } = selectEvents(update, watch)
+    if (response) await print(response)
+    if (options.eventCount === 0) break
+    const isFirst = watch.checkpoint === undefined
+    watch.checkpoint = checkpoint ?? watch.checkpoint
+    if (checkpoint) await state?.save(checkpoint)
+    if (checkpoint && isFirst) await state?.addCounters(watch, checkpoint)
+    // Only the next update shows whether these were the last keys, which the state file must say.
+    if (progress.remainingCount <= 0 && !(state && mayEndListing)) break
+  }
+  return undefined
+}
+
+/** Returns the checkpoint of the listing that follows a loss. Without --initial, it throws. */
+async function listAgain(watch: RunningWatch, loss: Loss): Promise<Checkpoint> {
+  const { ctx, connection, call, options, checkpoint: lost = startOfListing() } = watch
+  const reason = describeLoss(loss, lost)
+  const advice = 'use --initial to print the existing keys and watch from there'
+  const isCompacted = loss.cause === 'compaction'
+  if (!options.initial && !(isCompacted && lost.list))
+    throw new CommandError(`${reason}; ${advice}`)
+  // A restore with --bump-revision looks like a compaction, but keys may have older values again.
+  const status = isCompacted && (await unlessRejected(connection.maintenance.status(call)))
+  const keepsOlderKeys = status && !hasStartedFromSnapshot(status)
+  ctx.warning(`${reason}; keys that were deleted in the meantime may not be reported`)
+  return startOfListing(keepsOlderKeys ? (lost.list?.since ?? lost.revision) : 0n)
+}
+
+/** A stream resumes by itself, but the reads before it time out. Only --state repeats them. */
+async function waitForCluster(watch: RunningWatch, error: unknown): Promise<void> {
+  const { ctx, connection, options, state, call, cluster } = watch
+  const waits = state !== undefined && (cluster !== 'notReached' || options.timeoutMs !== undefined)
+  if (!waits || !isTransientFailure(error)) throw error
+  // `reportOutages` reports the failures to connect.
+  if (cluster !== 'unavailable' && connection.lastConnectError === undefined)
+    ctx.warning(`the cluster is unavailable, retrying: ${errorMessage(error)}`)
+  watch.cluster = 'unavailable'
+  await pause(ctx, retryDelayMs, { signal: call.signal })
+}
+
+function describeLoss({ cause, evidence }: Loss, { revision, list }: Checkpoint): string {
+  if (cause === 'restore')
+    return `the cluster was restored${evidence ? ` or replaced: ${evidence}` : ''}`
+  if (list === undefined) return `changes after revision ${revision} were compacted`
+  return `revision ${revision} was compacted, so the existing keys are listed again`
+}
+
+async function followParamsOf(watch: RunningWatch): Promise<FollowParams<KeyValueView>> {
+  const { ctx, connection, options, call, state, progress, checkpoint } = watch
+  const params: FollowParams<KeyValueView> = {
+    ...call,
+    request: requestOf(options),
+    checkpoint,
+    decodesLate: true,
+    waitsForLeader: state !== undefined,
     onInterrupt(cause) {
       if (classifyFailure(cause) === 'noLeader') progress.noLeaderError = cause
     },
@@ -87,47 +193,31 @@ async function openSteps(
       progress.noLeaderError = undefined
     },
   }
-  const startSteps = () => {
-    const { checkpoint, origin } = state.saved
-    return watchSteps(ctx, { ...params, watchOptions, checkpoint, origin }, options)
+  if (checkpoint?.list === undefined) return params
+  const { createClusterSource } = await import('../../../data/keyspace/sources/cluster-source.js')
+  function openReader(revision: number | undefined): KeyReader<KeyValueView> {
+    const deps = { connection, clock: ctx.clock, call }
+    const source = createClusterSource(deps, { name: 'the cluster', revision })
+    if (options.only !== 'delete') return source
+    // The count pins the revision, with a request for keys that the user may read.
+    async function* keyValues(range: KeyRange): AsyncGenerator<KeyValueView[]> {
+      yield await source.countKeys([range]).then(() => [])
+    }
+    return { keyValues, revision: () => source.revision() }
   }
-  const { retryAfterOutages } = await import('./outage.js')
-  const waitsAtStart = options.timeoutMs !== undefined
-  return retryAfterOutages(ctx, startSteps, { connection, signal, waitsAtStart })
+  return { ...params, openReader }
 }
 
-/** Yields the response of each step, and saves its checkpoint when the consumer has returned. */
-async function* deliverSteps(
-  steps: AsyncIterable<WatchStep>,
-  { createRequest, options, state, progress }: RunningWatch,
-): AsyncGenerator<WatchResponse, 'countReached' | 'ended', undefined> {
-  let previous = state?.saved.checkpoint ?? { revision: 0n, extraEvents: 0 }
-  for await (const step of steps) {
-    if (step.kind === 'origin') state?.setOrigin(step.origin)
-    else progress.hasResponse = true
-    const response = responseOf(step)
-    const { events, remainingCount } = takeEvents(
-      response?.events ?? [],
-      progress.remainingCount,
-      options,
-    )
-    progress.remainingCount = remainingCount
-    if (response && (events.length > 0 || response.canceled || createRequest.progress_notify))
-      yield { ...response, events }
-    const checkpoint = checkpointAfter(step, events.length, previous)
-    if (checkpoint !== undefined) await state?.write(checkpoint, events)
-    previous = checkpoint ?? previous
-    if (remainingCount <= 0) return 'countReached'
-  }
-  return 'ended'
-}
+const requestOf = ({ createRequest, stateFile, only }: ResumableWatchOptions): WatchCreate => ({
+  ...createRequest,
+  // Progress notifications keep the checkpoint of an idle watch ahead of the compactions.
+  progress_notify: createRequest.progress_notify === true || stateFile !== undefined,
+  // `--only put` receives the deletions too, because they tell a deleted key from a lost one.
+  ...(only === 'delete' && { filters: [WatchCreateRequest_FilterType.NOPUT] }),
+})
 
-const openState = async ({ files }: CommandContext, name: string): Promise<StateFile> =>
-  (await import('./state-file.js')).StateFile.open(name, files)
-
-/** Returns what the consumer receives for a step, if anything. */
-function responseOf(step: WatchStep): WatchResponse | undefined {
-  if (step.kind !== 'listing') return step.kind === 'response' ? step.response : undefined
-  const header = { revision: String(step.revision) }
-  return { ...WatchResponse.fromPartial({ header }), events: step.events }
+async function openState({ files }: CommandContext, options: ResumableWatchOptions) {
+  if (options.stateFile === undefined) return undefined
+  const { StateFile } = await import('./state-file.js')
+  return StateFile.open(options.stateFile, files, requestOf(options))
 }

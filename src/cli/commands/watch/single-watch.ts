@@ -114,13 +114,22 @@ export interface FollowOptions extends WatchOptions {
   withPrevious?: boolean
 }
 
-/**
- * Prints each response of a watch and runs the command, if any, for each event. Returns the error
- * with which the server canceled the watch, if it did.
- */
+/** Prints a response, and runs the command, if any, for each of its events. */
+export type PrintResponse = (response: WatchResponse) => Promise<void>
+
+/** Runs a watch, and passes its responses to `print`. */
+export type RunWatch = (print: PrintResponse) => Promise<void>
+
+export const printAll =
+  (watch: AsyncIterable<WatchResponse>): RunWatch =>
+  async (print) => {
+    for await (const response of watch) await print(response)
+  }
+
+/** Returns the error with which the server canceled the watch, if it did. */
 export async function followWatch(
   ctx: CommandContext,
-  watch: AsyncIterable<WatchResponse>,
+  runWatch: RunWatch,
   options: FollowOptions,
 ): Promise<{ cancellation: Error | undefined }> {
   const { command, matches, onResponse } = options
@@ -128,27 +137,26 @@ export async function followWatch(
   using eventCommand =
     command.length > 0 ? new (await import('./exec.js')).EventCommand(ctx, command) : undefined
   let cancellation: Error | undefined
-  for await (const watchResponse of watch) {
-    if (watchResponse.canceled) cancellation = cancellationError(watchResponse)
-    onResponse?.(watchResponse)
-    if (watchResponse.created && !watchResponse.canceled) continue
-    if (isCausedBySlowReader(watchResponse)) ctx.warning(slowReaderMessage)
-    if (watchResponse.canceled)
-      ctx.writeStderr(`watch was canceled (${cancelReason(watchResponse)})\n`)
-    const events = matches ? watchResponse.events.filter(matches) : watchResponse.events
+  await runWatch(async (response) => {
+    if (response.canceled) cancellation = cancellationError(response)
+    onResponse?.(response)
+    if (response.created && !response.canceled) return
+    if (isCausedBySlowReader(response)) ctx.warning(slowReaderMessage)
+    if (response.canceled) ctx.writeStderr(`watch was canceled (${cancelReason(response)})\n`)
+    const events = matches ? response.events.filter(matches) : response.events
     // Without its events, the response would look like a progress notification.
-    if (events.length === 0 && watchResponse.events.length > 0) continue
-    const matching = { ...watchResponse, events }
+    if (events.length === 0 && response.events.length > 0) return
+    const matching = { ...response, events }
     await print(toPrintableResponse(matching))
-    if (events.length > 0) await eventCommand?.runForEvents(matching)
-  }
+    if (events.length > 0 && eventCommand) await eventCommand.runForEvents(matching)
+  })
   return { cancellation }
 }
 
 async function loadResponsePrinter(
   ctx: CommandContext,
   { createRequest, withPrevious, withTime, withDiff }: FollowOptions,
-): Promise<(response: WatchResponse) => Promise<void>> {
+): Promise<PrintResponse> {
   const { outputFormat } = ctx
   const printsDiff = withDiff && outputFormat === 'simple'
   const hasComparedCells = createRequest.prev_kv && ['table', 'markdown'].includes(outputFormat)

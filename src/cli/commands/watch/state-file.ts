@@ -4,10 +4,12 @@
 // therefore overwrites it in place. A power failure may then leave an earlier checkpoint, which
 // only repeats events, but never an empty or a partial one.
 //
-// Scripts read and edit the file, so the origin of the checkpoint is in a second one.
+// Scripts read and edit the file, so the baseline of the checkpoint is in the origin file.
 
 import path from 'node:path'
+import type { KnownPosition } from '../../../connection/cluster-position.js'
 import type { WatchCreate } from '../../../connection/connect.js'
+import type { RestoreCheckDeps } from '../../../connection/watch/restore-check.js'
 import {
   type Checkpoint,
   formatCheckpoint,
@@ -18,82 +20,85 @@ import { FileClaim } from '../../../data/claim/file-claim.js'
 import type { FileHandle, Files } from '../../../platform/files/files.js'
 import { hasErrorCode, OperatingError } from '../../../platform/operating-error.js'
 import { systemErrorText } from '../../../platform/system-error.js'
-import type { Event } from '../../../protocol/etcd/gen/kv.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
-import { isRecordMissing, type RecordCheckDeps, recordNewest } from './last-event.js'
-import { formatOrigin, formatRange, type Origin, parseOrigin } from './origin.js'
+import { fetchCounters, formatOrigin, parseOrigin } from './origin.js'
 
 /** A disk writes one sector completely or not at all. */
 const sectorBytes = 512
-
-interface SavedState {
-  readonly checkpoint?: Checkpoint
-  readonly origin?: Origin | undefined
-}
 
 export class StateFile implements AsyncDisposable {
   readonly #name: string
   readonly #claim: FileClaim
   readonly #files: Files
+  readonly #request: WatchCreate
   readonly #originPath: string
   /** The size of the file, once this process has written a checkpoint. */
   #sizeBytes: number | undefined
-  #saved: SavedState = {}
-  /** The origin that the next checkpoint is the first to have. */
-  #newOrigin: Origin | undefined
+  #savedRevision = 0n
+  #counters: KnownPosition | undefined
+  /** Whether the origin file has yet to get `#counters`. */
+  #areCountersNew = false
   /** The origin file stays open, so that a checkpoint costs only one more system call. */
   #originFile: { readonly handle: FileHandle; readonly sizeBytes: number } | undefined
 
-  private constructor(name: string, claim: FileClaim, files: Files) {
+  private constructor(name: string, claim: FileClaim, files: Files, request: WatchCreate) {
     this.#name = name
     this.#claim = claim
     this.#files = files
+    this.#request = request
     this.#originPath = hiddenSibling(claim.path, '.tsctl-origin')
   }
 
   /** Claims the file, so that no other watch uses it. */
-  static async open(name: string, files: Files): Promise<StateFile> {
+  static async open(name: string, files: Files, request: WatchCreate): Promise<StateFile> {
     const claim = await FileClaim.acquire(name, { files }).catch(rethrowUnwritable(name))
-    return new StateFile(name, claim, files)
+    return new StateFile(name, claim, files, request)
   }
 
   /**
-   * Reads where the last run ended: no checkpoint if the file is missing or empty, and no origin
+   * Reads where the last run ended: no checkpoint if the file is missing or empty, and no baseline
    * if it was edited. Throws if the next checkpoint could not be saved.
    */
-  async resume(ctx: Pick<CommandContext, 'mistake'>, request: WatchCreate): Promise<void> {
-    const saved = await this.#read()
-    if (saved.origin !== undefined && saved.origin.range !== formatRange(request)) {
-      const problem = `${this.#name} was saved by a watch of other keys, so changes may be skipped`
-      ctx.mistake(`${problem}; give each watch its own file`)
-    }
-    await this.#checkReplaceable()
-    this.#saved = saved
-  }
-
-  /** The last checkpoint of this or an earlier run, with its origin. */
-  get saved(): SavedState {
-    return this.#saved
-  }
-
-  /** Returns false if the cluster no longer has the last event that was handled. */
-  async confirmLastEvent(deps: RecordCheckDeps): Promise<boolean> {
-    const record = this.#saved.origin?.lastEvent
-    return record === undefined || !(await isRecordMissing(record, deps))
-  }
-
-  async #read(): Promise<SavedState> {
+  async load(ctx: Pick<CommandContext, 'mistake'>): Promise<Checkpoint | undefined> {
     const text = (await this.#readText(this.#claim.path)).trim()
-    if (text === '') return {}
     const checkpoint = parseCheckpoint(text)
-    if (checkpoint === undefined)
+    if (checkpoint === undefined && text !== '')
       throw new CommandError(`${this.#name} has no revision; was it written by \`watch --state\`?`)
     // An administrator may have given only the state file to another user.
     const originText = await this.#readText(this.#originPath).catch((error: unknown) => {
       if (hasErrorCode(error, 'EACCES')) return ''
       throw error
     })
-    return { checkpoint, origin: parseOrigin(originText, checkpoint.revision) }
+    const origin = checkpoint && parseOrigin(originText, checkpoint, this.#request)
+    if (origin?.isSameRange === false) {
+      const problem = `${this.#name} was saved by a watch of other keys, so changes may be skipped`
+      ctx.mistake(`${problem}; give each watch its own file`)
+    }
+    await this.#checkReplaceable()
+    this.#savedRevision = checkpoint?.revision ?? 0n
+    this.#counters = origin?.counters
+    return origin?.checkpoint ?? checkpoint
+  }
+
+  /** Reads the cluster's counters. Returns the evidence if it was restored since `checkpoint`. */
+  async updateCounters(
+    deps: RestoreCheckDeps,
+    checkpoint: Checkpoint,
+  ): Promise<string | undefined> {
+    const { revision } = checkpoint.baseline ?? checkpoint
+    // A new listing does not depend on what was before it.
+    const earlier = revision > 0n ? this.#counters : undefined
+    const { counters, evidence } = await fetchCounters(deps, this.#request, earlier)
+    this.#counters = counters
+    this.#areCountersNew = true
+    if (counters.revision >= revision) return evidence
+    return evidence ?? `it is at revision ${counters.revision}, but had reached ${revision}`
+  }
+
+  /** Completes a first checkpoint. Its watch is already running, so a failure does not end it. */
+  async addCounters(deps: RestoreCheckDeps, checkpoint: Checkpoint): Promise<void> {
+    await this.updateCounters(deps, checkpoint).catch(() => undefined)
+    if (this.#areCountersNew) await this.save(checkpoint)
   }
 
   /** Replaces the file with its own content, because only that fails for a single mounted file. */
@@ -103,27 +108,19 @@ export class StateFile implements AsyncDisposable {
     await this.#claim.replace(await this.#files.readFile(file)).catch(rethrowUnwritable(this.#name))
   }
 
-  /** Sets the origin of the following checkpoints. */
-  setOrigin(origin: Origin): void {
-    this.#newOrigin = origin
-  }
-
-  /** Saves the checkpoint that the consumer has reached by handling `events`. */
-  async write(checkpoint: Checkpoint, events: readonly Event[] = []): Promise<void> {
+  async save(checkpoint: Checkpoint): Promise<void> {
     const { revision } = checkpoint
-    const isNew = this.#newOrigin !== undefined
-    const base = this.#newOrigin ?? this.#saved.origin
-    const origin = base && { ...base, lastEvent: recordNewest(events, base.lastEvent) }
+    const isNew = this.#areCountersNew
+    const counters = this.#counters
     // The origin accepts both revisions, because the process may be killed between the two writes.
-    if (origin && !isNew)
-      await this.#updateOrigin(
-        formatOrigin(origin, [this.#saved.checkpoint?.revision ?? 0n, revision]),
-      )
+    const revisions = isNew ? [revision] : [this.#savedRevision, revision]
+    const origin = counters && formatOrigin({ checkpoint, counters }, this.#request, revisions)
+    if (origin && !isNew) await this.#updateOrigin(origin)
     await this.#writeCheckpoint(Buffer.from(`${formatCheckpoint(checkpoint)}\n`))
-    // A new origin comes second, or a kill could pair it with a checkpoint of another history.
-    if (origin && isNew) await this.#replaceOrigin(formatOrigin(origin, [revision]))
-    this.#saved = { checkpoint, origin }
-    this.#newOrigin = undefined
+    // New counters come second, or a kill could pair them with a checkpoint of another history.
+    if (origin && isNew) await this.#replaceOrigin(origin)
+    this.#savedRevision = revision
+    this.#areCountersNew = false
   }
 
   async #writeCheckpoint(content: Buffer): Promise<void> {

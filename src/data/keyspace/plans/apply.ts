@@ -180,7 +180,7 @@ const alwaysFalse = (key: Buffer): DeepPartial<Compare> => ({
 export async function* splitIntoTransactions<
   Change extends Pick<PlannedChange, 'key' | 'value' | 'movedFrom'>,
 >(
-  changes: AsyncIterable<readonly Change[]>,
+  changes: AsyncIterable<readonly Change[]> | Iterable<readonly Change[]>,
   countMax = operationsMax,
 ): AsyncGenerator<Change[], void, undefined> {
   let txnBatch: Change[] = []

@@ -1,7 +1,9 @@
 // Tests that `watch --state` confirms its last event. A second server stands for a data directory
 // that was copied back: it has another history, but its counters and its ID show nothing.
+import { existsSync } from 'node:fs'
 import { readFile, writeFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
+import { hexId } from '../../../../src/protocol/etcd/ids.js'
 import { temporaryDir } from '../../../storage/bbolt/databases.js'
 import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
@@ -52,28 +54,39 @@ const cases: readonly Case[] = [
     isListed: true,
     isRefused: true,
   },
+  {
+    name: 'a compaction at another put',
+    before: 'put a 1, put b 1',
+    after: 'put a 1, put c 1, compaction 3',
+    isRefused: true,
+  },
   { name: 'a file without an event', before: 'put a 1', after: 'put a 2', isReleasedFile: true },
 ]
 
 async function check(start: StartServer, { before, after, ...expected }: Case): Promise<void> {
   await using dir = await temporaryDir()
   const state = dir.file('state')
+  const originFile = dir.file('.state.tsctl-origin')
   async function watchHistory(history: string, ...flags: string[]) {
     await using server = await start()
     const tsctl = (...args: string[]) =>
       run([`--endpoints=${server.endpoint}`, ...args], { connection: 'real' })
     for (const line of history.split(', ')) expect((await tsctl(...line.split(' '))).code).toBe(0)
+    if (existsSync(originFile)) {
+      const { stdout } = await tsctl('get', 'a', '-w', 'fields')
+      await removeCounters(hexId(/"ClusterID" : (\d+)/.exec(`${stdout}`)?.[1] ?? ''))
+    }
     return await tsctl('watch', 'a', 'z', '--state', state, ...flags)
+  }
+  /** Leaves the fields that earlier releases have written, without counters that show anything. */
+  async function removeCounters(clusterId: string): Promise<void> {
+    const { stateRevisions, range, lastEvent } = JSON.parse(await readFile(originFile, 'utf8'))
+    const origin = { stateRevisions, range, clusterId, revision: '1', raftTerm: '0' }
+    const stored = expected.isReleasedFile ? origin : { ...origin, lastEvent }
+    await writeFile(originFile, JSON.stringify(stored))
   }
   await writeFile(state, expected.isListed ? '' : '1\n')
   await watchHistory(before, '--initial', `--count=${before.split(', ').length}`)
-  const originFile = dir.file('.state.tsctl-origin')
-  const { stateRevisions, range, lastEvent } = JSON.parse(await readFile(originFile, 'utf8'))
-  const origin = { stateRevisions, range, revision: '1', raftTerm: '0' }
-  await writeFile(
-    originFile,
-    JSON.stringify(expected.isReleasedFile ? origin : { ...origin, lastEvent }),
-  )
   const { code, shown } = await watchHistory(`${after}, put next 1`, '--count=1')
   expect(`${code} ${shown}`).toMatch(
     expected.isRefused ? /^1 Error: .*no longer has the event/ : /^0 PUT\nnext\n1\n$/,

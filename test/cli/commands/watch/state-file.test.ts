@@ -12,17 +12,18 @@ async function openStateFile() {
   onTestFinished(() => rm(dir, { recursive: true }))
   const file = path.join(dir, 'state')
   let method = ''
-  const state = await StateFile.open(file, {
+  const files = {
     ...systemFiles,
     rename(from, to) {
       method = 'replaced'
       return systemFiles.rename(from, to)
     },
-  })
+  }
+  const state = await StateFile.open(file, files, { key: Buffer.from('k') })
   onTestFinished(() => state[Symbol.asyncDispose]())
   async function write(revision: bigint, list?: Checkpoint['list']): Promise<string> {
     method = 'in place'
-    await state.write({ revision, extraEvents: 0, list })
+    await state.save({ revision, extraEvents: 0, list })
     return `${method}: ${await readFile(file, 'utf8')}`
   }
   return { file, write }

@@ -3,12 +3,12 @@
 
 import { isAccessRefused, isPermissionDenied } from '../../../../connection/auth/login.js'
 import type { Connection } from '../../../../connection/connect.js'
-import { cancellationError, isHistoryChanged, needsReread } from '../../../../connection/errors.js'
+import { cancellationError } from '../../../../connection/errors.js'
+import { followRange } from '../../../../connection/watch/follow-range.js'
 import type { Clock } from '../../../../platform/time/clock.js'
 import { pause } from '../../../../platform/time/pause.js'
 import type { KeyRange } from '../../../../protocol/etcd/key-range.js'
 import type { Change } from '../../../../protocol/etcd/key-value-view.js'
-import { isEtcdError } from '../../../../protocol/etcd/rpc-errors.js'
 import { LazyEvent } from '../../../../protocol/etcd/watch-response.js'
 import { bytesToArg } from '../../../framework/arguments/argument.js'
 import { ObservationLog, type RevisionObservation } from '../history/revision-times.js'
@@ -76,10 +76,7 @@ export class LiveFeed {
    * current revision, makes the UIs reload, and continues from there. If the login is rejected, it
    * makes the UIs reload too, so that they show the cause instead of outdated keys.
    */
-  async watch(
-    connection: Pick<Connection, 'watch'>,
-    { range, revision, reopen }: WatchOptions,
-  ): Promise<void> {
+  async watch(connection: Connection, { range, revision, reopen }: WatchOptions): Promise<void> {
     this.#revision = revision
     for (;;) {
       this.#log.add(this.#revision, this.#clock.wall())
@@ -92,7 +89,7 @@ export class LiveFeed {
         continue
       }
       this.#revision = await reopen()
-      if (end === 'restored') {
+      if (end === 'restore') {
         this.#restoreCount++
         this.#log = new ObservationLog(maxObservations)
       }
@@ -103,19 +100,23 @@ export class LiveFeed {
 
   /** Runs one watch, and returns why it has ended. */
   async #receiveChanges(
-    connection: Pick<Connection, 'watch'>,
+    connection: Connection,
     range: KeyRange,
-  ): Promise<'closed' | 'compacted' | 'loggedOut' | 'restored'> {
-    const createRequest = { ...range, start_revision: String(this.#revision + 1) }
-    const options = {
+  ): Promise<'closed' | 'compaction' | 'loggedOut' | 'restore'> {
+    const updates = followRange(connection, {
+      request: range,
+      checkpoint: { revision: BigInt(this.#revision), extraEvents: 0 },
+      // The UIs read keys only as they show them, so there is no listing for a baseline.
+      samplesStart: true,
       signal: this.#abortController.signal,
       waitsForLeader: true,
       decodesLate: true,
-      baseline: { revision: BigInt(this.#revision) },
-    }
+    })
     try {
-      for await (const response of connection.watch(createRequest, options)) {
-        if (needsReread(response)) return isHistoryChanged(response) ? 'restored' : 'compacted'
+      for await (const update of updates) {
+        if (update.kind === 'lost') return update.cause
+        if (update.kind !== 'response') continue
+        const { response } = update
         const error = response.canceled ? cancellationError(response) : undefined
         if (isAccessRefused(error) && !isPermissionDenied(error)) return 'loggedOut'
         this.#isWatching = true
@@ -124,9 +125,6 @@ export class LiveFeed {
         }
       }
       return 'closed'
-    } catch (error) {
-      if (isEtcdError(error, 'historyChanged')) return 'restored'
-      throw error
     } finally {
       this.#isWatching = false
     }

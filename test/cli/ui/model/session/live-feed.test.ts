@@ -12,7 +12,10 @@ test('watches again and makes the UIs reload after a compaction and after a rest
   async function* respond(): AsyncGenerator<WatchResponse, void, undefined> {
     if (startRevisions.length === 1) {
       yield WatchResponse.fromPartial({ canceled: true, compact_revision: '60' })
-    } else if (startRevisions.length === 2) throw new EtcdError('historyChanged')
+    } else if (startRevisions.length === 2) {
+      const { message } = new EtcdError('historyChanged')
+      yield WatchResponse.fromPartial({ canceled: true, cancel_reason: message })
+    }
   }
   const watch: Connection['watch'] = ({ start_revision }) => {
     startRevisions.push(start_revision)

@@ -1,0 +1,104 @@
+// This module decides what a resumable watch prints of an update, and which checkpoint it has
+// reached then. It does no I/O.
+import { emptyBaseline, revisionOf, withEvents } from '../../../connection/watch/baseline.js'
+import type { RangeUpdate } from '../../../connection/watch/follow-range.js'
+import { afterKeys, type Checkpoint } from '../../../connection/watch/watch-checkpoint.js'
+import { type Event, Event_EventType } from '../../../protocol/etcd/gen/kv.js'
+import { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
+import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
+import { toPutEvent } from '../../../protocol/etcd/wrap-key-values.js'
+import type { WatchLimits, WatchProgress } from './limits.js'
+
+interface SelectionState {
+  readonly checkpoint: Checkpoint | undefined
+  /** Its `remainingCount` is lowered by the selected events. */
+  readonly progress: WatchProgress
+  readonly options: WatchLimits & { createRequest: { progress_notify?: boolean } }
+}
+
+interface Selection {
+  readonly response?: WatchResponse | undefined
+  /** The checkpoint to save once the response has been handled, if there is one. */
+  readonly checkpoint?: Checkpoint | undefined
+  /** Whether all keys of a batch of the listing were handled. */
+  readonly mayEndListing?: boolean
+}
+
+export function selectEvents(
+  update: Exclude<RangeUpdate<KeyValueView>, { kind: 'lost' }>,
+  state: SelectionState,
+): Selection {
+  if (update.kind === 'listed') return { checkpoint: update.checkpoint }
+  if (update.kind === 'keys') return selectKeys(update, state)
+  const { response } = update
+  if (response.events.length > 0) return selectChanges(response, state)
+  // The header has the revision up to which no event is pending, if this is a periodic progress
+  // notification or the creation of a watch that starts now.
+  const { created, canceled, header } = response
+  const isUpToDate = created ? state.checkpoint === undefined : !canceled && header !== undefined
+  const revision = BigInt(header?.revision ?? '0')
+  const baseline = { ...(state.checkpoint?.baseline ?? emptyBaseline(revision)), revision }
+  return {
+    response: canceled || state.options.createRequest.progress_notify ? response : undefined,
+    checkpoint: isUpToDate ? { revision, extraEvents: 0, baseline } : state.checkpoint,
+  }
+}
+
+function selectKeys(
+  { keys, checkpoint }: RangeUpdate<KeyValueView> & { kind: 'keys' },
+  state: SelectionState,
+): Selection {
+  const since = checkpoint.list?.since ?? 0n
+  const { events, end } = take(keys, state, (key) =>
+    since === 0n || key.exactModRevision > since ? toPutEvent(key) : undefined,
+  )
+  const mayEndListing = end === keys.length
+  if (events.length === 0) return { mayEndListing }
+  const empty = WatchResponse.fromPartial({ header: { revision: String(checkpoint.revision) } })
+  const reached = afterKeys(checkpoint, keys.slice(0, end))
+  return { response: { ...empty, events }, checkpoint: reached, mayEndListing }
+}
+
+function selectChanges(response: WatchResponse, state: SelectionState): Selection {
+  const all = response.events
+  const { revision: from = 0n, extraEvents = 0, baseline } = state.checkpoint ?? {}
+  const isWanted = (event: Event) =>
+    state.options.only !== 'put' || event.type === Event_EventType.PUT
+  let skipCount = extraEvents
+  const { events, end } = take(all, state, (event) => {
+    if (!isWanted(event)) return undefined
+    return skipCount-- > 0 && revisionOf(event) === from + 1n ? undefined : event
+  })
+  const revision = revisionOf(all[end - 1])
+  let transactionEnd = end
+  while (transactionEnd < all.length && revisionOf(all[transactionEnd]) === revision)
+    transactionEnd++
+  const isPartial = transactionEnd > end
+  const handled = isPartial ? all.slice(0, end).filter((it) => revisionOf(it) === revision) : []
+  const checkpoint = {
+    revision: isPartial ? revision - 1n : revision,
+    extraEvents: handled.filter(isWanted).length,
+    baseline: withEvents(baseline ?? emptyBaseline(from), all.slice(0, transactionEnd)),
+  }
+  return { response: events.length > 0 ? { ...response, events } : undefined, checkpoint }
+}
+
+/** Returns the events of the items up to --count, and the index of the first item that is left. */
+function take<Item>(
+  items: readonly Item[],
+  { progress, options: { eventCount, matches } }: SelectionState,
+  toEvent: (item: Item) => Event | undefined,
+): { events: Event[]; end: number } {
+  const events: Event[] = []
+  let end = 0
+  for (const item of items) {
+    const event = toEvent(item)
+    if (event !== undefined) {
+      if (progress.remainingCount <= 0) break
+      events.push(event)
+      if (eventCount !== undefined && (matches?.(event) ?? true)) progress.remainingCount--
+    }
+    end++
+  }
+  return { events, end }
+}

@@ -1,0 +1,59 @@
+// This module builds a `Baseline`: the sample of what a consumer has seen, with which
+// `restore-check.ts` recognizes another history. It does no I/O.
+import { type Event, Event_EventType } from '../../protocol/etcd/gen/kv.js'
+import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
+import type { Baseline, KeyState } from '../contracts/watch.js'
+
+export type ListedKey = Pick<KeyValueView, 'key' | 'value' | 'exactModRevision'>
+
+/** Returns the baseline of a consumer that knows nothing of the keys up to `revision`. */
+export const emptyBaseline = (revision: bigint): Baseline => ({ revision, completeAfter: revision })
+
+export const revisionOfKey = (key: KeyState | undefined): bigint => BigInt(key?.mod_revision ?? 0)
+
+export const revisionOf = (event: Event | undefined): bigint => revisionOfKey(event?.kv)
+
+export const latestOf = (a: bigint, b: bigint): bigint => (a < b ? b : a)
+
+/** Adds the next keys of a listing. */
+export function withKeys(baseline: Baseline, keys: readonly ListedKey[]): Baseline {
+  let newest: ListedKey | undefined
+  let newestRevision: number | bigint = revisionOfKey(baseline.newestKey)
+  for (const key of keys) {
+    const revision = key.exactModRevision
+    if (revision <= newestRevision) continue
+    newest = key
+    newestRevision = revision
+  }
+  // The bytes are copied, because a view would retain the whole response.
+  const newestKey = newest && {
+    key: Buffer.from(newest.key),
+    value: Buffer.from(newest.value),
+    mod_revision: String(newestRevision),
+  }
+  const keyCount = (baseline.keyCount ?? 0) + keys.length
+  return { ...baseline, keyCount, newestKey: newestKey ?? baseline.newestKey }
+}
+
+/** Adds the events of whole transactions. */
+export function withEvents(baseline: Baseline, events: readonly Event[]): Baseline {
+  const last = events.at(-1)
+  if (last === undefined) return baseline
+  const { kv } = last
+  const revision = latestOf(baseline.revision, revisionOfKey(kv))
+  const { completeAfter } = baseline
+  if (last.type === Event_EventType.PUT) return { revision, completeAfter, newestKey: kv }
+  const newestKey = events.findLast(isLastingPut)?.kv ?? baseline.newestKey
+  return { revision, completeAfter, newestKey, lastDeletion: kv }
+}
+
+/** No read can show a put whose own transaction has deleted the key again. */
+function isLastingPut(event: Event, index: number, events: readonly Event[]): boolean {
+  const put = event.type === Event_EventType.PUT ? event.kv : undefined
+  if (put === undefined) return false
+  for (let next = index + 1; ; next++) {
+    const later = events[next]?.kv
+    if (later?.mod_revision !== put.mod_revision) return true
+    if (later.key.equals(put.key)) return false
+  }
+}

@@ -1,0 +1,78 @@
+// Tests what running commands do when they reconnect to a restored cluster. A second server with
+// the same ID stands for it, and has already passed the revision of the first.
+import { expect, test } from 'vitest'
+import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
+import { liveRun } from '../../framework/live-run.js'
+import { run } from '../../framework/run.js'
+
+/** Each line of a history is one transaction, such as `put a 1 + del b`. */
+async function apply({ endpoint }: { endpoint: string }, history: readonly string[]) {
+  for (const line of history) {
+    const operations = line.split(' + ').flatMap((operation) => ['--then', operation])
+    const args = [`--endpoints=${endpoint}`, 'txn', ...operations]
+    expect((await run(args, { connection: 'real' })).code).toBe(0)
+  }
+}
+
+async function startHistories(lost: readonly string[], restored: readonly string[]) {
+  const first = await startEmbedded({ storage: 'memory' })
+  const second = await startEmbedded({ storage: 'memory' })
+  await apply(first, lost)
+  await apply(second, restored)
+  const target = { host: '127.0.0.1', port: first.port }
+  const proxy = await startCuttingProxy({ target })
+  return {
+    first,
+    start: (...args: string[]) => liveRun([`--endpoints=127.0.0.1:${proxy.port}`, ...args]),
+    restore(): void {
+      target.port = second.port
+      proxy.cut()
+    },
+    async [Symbol.asyncDispose]() {
+      for (const it of [proxy, first, second]) await it[Symbol.asyncDispose]()
+    },
+  }
+}
+
+test.each([[[]], [['--only=put']]])(
+  '--initial %j lists again although it has seen only its listing',
+  async (flags) => {
+    await using cluster = await startHistories(['put a old', 'put a new'], ['put a old', 'put x 1'])
+    const watch = cluster.start('watch', 'a', 'c', '--initial', '--count=2', ...flags)
+    await watch.waitForOutput(/new/)
+    cluster.restore()
+    expect([await watch.code, watch.stdout()]).toEqual([0, 'PUT\na\nnew\nPUT\na\nold\n'])
+    expect(watch.stderr()).toContain('the cluster was restored')
+  },
+)
+
+test('make-mirror fails although it has seen only its listing', async () => {
+  await using cluster = await startHistories(['put a old', 'put a new'], ['put a old', 'put x 1'])
+  await using destination = await startEmbedded({ storage: 'memory' })
+  const mirror = cluster.start('make-mirror', destination.endpoint, '--prefix=a')
+  const args = [`--endpoints=${destination.endpoint}`, 'wait', 'a', '--timeout=0']
+  expect((await run(args, { connection: 'real' })).code).toBe(0)
+  cluster.restore()
+  expect([await mirror.code, mirror.stderr()]).toEqual([1, expect.stringContaining('restored')])
+})
+
+const move = 'put b done + del a'
+/** etcd rejects a put and a deletion of one key, unless the deletion has an open end. */
+const undonePut = 'put b done + del b --from-key'
+
+test.each([
+  ['a lost move is a restore', move, ['put 0 1', 'put 0 2', 'put 0 3'], 1],
+  ['a move that is still there is none', move, ['put a todo', move, 'put 0 3'], 0],
+  ['a lost undone put is a restore', undonePut, ['put a todo', 'put 0 2', 'put 0 3'], 1],
+  ['an undone put that is still there is none', undonePut, ['put a todo', undonePut], 0],
+])('after a reconnect, %s', async (_name, transaction, restored, warningCount) => {
+  await using cluster = await startHistories(['put a todo'], [...restored, 'put a later'])
+  const watch = cluster.start('watch', 'a', 'c', '--initial', '--count=4')
+  await watch.waitForOutput(/todo/)
+  await apply(cluster.first, [transaction])
+  await watch.waitForOutput(/DELETE/)
+  cluster.restore()
+  expect([await watch.code, watch.stdout()]).toEqual([0, expect.stringMatching(/a\nlater\n$/)])
+  expect(watch.stderr().match(/was restored/g) ?? []).toHaveLength(warningCount)
+})
