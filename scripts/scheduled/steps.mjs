@@ -38,6 +38,7 @@ const seedCounts = {
   leases: [200, 5000],
   renewals: [50, 2000],
   failover: [50, 2000],
+  watch: [50, 2000],
 }
 
 /**

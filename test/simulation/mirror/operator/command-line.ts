@@ -9,12 +9,14 @@ import { createCommandRun } from '../../../../src/cli/framework/command-run.js'
 import { createOutputWriter } from '../../../../src/cli/framework/terminal/output-writer.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
 
-type ProcessParts = Pick<Io, 'clock' | 'random' | 'onInterrupt'> & Required<Pick<Io, 'connect'>>
+type ProcessParts = Pick<Io, 'clock' | 'random' | 'onInterrupt'> &
+  Required<Pick<Io, 'connect'>> &
+  Partial<Pick<Io, 'files'>>
 
 /** Runs without a terminal and without contexts. Throws the error of a command that fails. */
 export async function runCommandLine(
   argv: readonly string[],
-  { print, ...parts }: ProcessParts & { print(text: string): void },
+  { print, files = systemFiles, ...parts }: ProcessParts & { print(text: string): void },
 ): Promise<void> {
   const sink = new Writable({
     write(chunk, _encoding, done) {
@@ -23,7 +25,7 @@ export async function runCommandLine(
     },
   })
   const streams = { stdin: Readable.from([]), stdout: sink, stderr: sink }
-  const io: Io = { ...parts, ...streams, env: {}, files: systemFiles, stayAwake: () => () => {} }
+  const io: Io = { ...parts, ...streams, env: {}, files, stayAwake: () => () => {} }
   const { node, remainingArgs, flags, declaredFlags } = await resolveCommand(
     argv,
     registry,
