@@ -25,6 +25,7 @@ export interface Consumer {
   restart?(): void
   /** Checks the consumer's result, once the cluster has been quiet for a while. */
   check(): void
+  close?(): Promise<void>
 }
 
 export type StartConsumer = (deps: ConsumerDeps) => Consumer

@@ -56,7 +56,7 @@ export class Ledger implements Traffic {
   /** The revision of the last listing, or the one after which the last watch began. */
   #requestedRevision = 0
   #hasOnlyPosition = false
-  /** Whether the consumer was told of a restore only as a compaction. */
+  /** Whether it was told of a restore only as a compaction, and may list only the newer keys. */
   #mayLackOldValues = false
   readonly #firstHistory: History
 
@@ -99,7 +99,11 @@ export class Ledger implements Traffic {
   #resume(restored: History, revision: number, range: KeyRange): void {
     const { history: lost, revision: startRevision, hasListed, isSampled } = this.#start
     this.#resumption ??= {
-      ...{ lost, restored, range, hasListed, only: this.#only },
+      lost,
+      restored,
+      range,
+      hasListed,
+      only: this.#only,
       startRevision: isSampled && revision >= startRevision ? startRevision - 1 : startRevision,
       revision: Math.max(revision, this.#last?.event.revision ?? startRevision),
     }

@@ -62,12 +62,11 @@ const describeKeys = (entries: Iterable<readonly [string, unknown]>): string =>
 
 export const libraryCache: StartConsumer = (deps) => {
   const ledger = deps.createLedger(watchedRange)
+  const client = createClient(deps, ledger)
   let entries: Iterable<[string, string]> | undefined
   // A compaction or a restore during a listing is an error, after which the program tries again.
   const open = (): void =>
-    void createClient(deps, ledger)
-      .cache(prefix, { onError() {} })
-      .then((cache) => (entries = cache), open)
+    void client.cache(prefix, { onError() {} }).then((cache) => (entries = cache), open)
   open()
   return {
     check() {
@@ -77,6 +76,8 @@ export const libraryCache: StartConsumer = (deps) => {
       const cached = describeKeys(entries ?? [])
       if (cached !== expected) ledger.reportMismatch(`it has ${cached} instead of ${expected}`)
     },
+    // An open cache is subscribed to the clock, which outlasts the seed.
+    close: () => client.close(),
   }
 }
 

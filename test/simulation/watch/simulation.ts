@@ -58,7 +58,11 @@ export const simulateWatches: Simulate = async (seed) => {
     }
     const ledgerDeps = { cluster, fail, count, log: (line: string) => log(`${name}: ${line}`) }
     return {
-      ...{ cluster, clock, random, isSettling, fail },
+      cluster,
+      clock,
+      random,
+      isSettling,
+      fail,
       createLedger: (range, only) => new Ledger(ledgerDeps, range, only),
       createEndpoint(ledger, description = '') {
         const channel = new ModelChannel({ cluster, clock, random }, ledger)
@@ -100,5 +104,6 @@ export const simulateWatches: Simulate = async (seed) => {
 
   await time.runUntil(faultsEndMs + settleMs)
   for (const consumer of running) consumer.check()
+  await Promise.all(running.map((consumer) => consumer.close?.()))
   return { failure: failures.join('\n') || undefined, trace, statistics }
 }
