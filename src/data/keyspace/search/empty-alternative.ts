@@ -10,32 +10,38 @@ export function hasAllMatchingEmptyAlternative(regex: string, keyPrefix: string)
   const root = parseRegex(toRegExp(regex))
   // The prefix `/app` usually stands for the keys below `/app/`.
   const directory = keyPrefix.replace(/[\p{L}\d]$/u, '$&/')
-  // `(^|/)tmp/` requires text after its `^`. `(^|/)$name/` requires at most a slash without a name.
-  const requiresText = !matchesAll(root, keyPrefix.startsWith('/') ? ['/'] : [], () => true)
   return [[], [...keyPrefix], [...directory]].some((prefix) => {
+    const anyMatch: MatchRules = { prefix, mayBeEmpty: () => true, mayUseText: true }
+    // `(^|/)tmp/` requires text after its `^`. Without a name, `(^|/)$name/\w+` requires none.
+    const requiresText = !matchesAll(root, { ...anyMatch, mayUseText: false })
     // The optional end of a word, as in `job(s|)`, is meant even if the prefix has that word.
     const isMeant: EmptyFilter = ({ at, start, isAnchor }) =>
       isAnchor ? requiresText : at > start && /[\p{L}\d]/u.test(prefix[at - 1] ?? '')
-    return matchesAll(root, prefix, () => true) && !matchesAll(root, prefix, isMeant)
+    return matchesAll(root, anyMatch) && !matchesAll(root, { ...anyMatch, mayBeEmpty: isMeant })
   })
 }
 
 /**
  * Returns whether an alternative without characters may match at `at`, in a match that began at
- * `start`. `isAnchor` is set if the alternative has a `^`.
+ * `start`. `isAnchor` is the result of `isSoleAnchor` for that alternative.
  */
 type EmptyFilter = (match: { at: number; start: number; isAnchor: boolean }) => boolean
 
-function matchesAll(root: AstNode, prefix: readonly string[], mayBeEmpty: EmptyFilter): boolean {
-  const starts = Array.from({ length: endOf(prefix) + 1 }, (_, start) => start)
-  return starts.some((start) => advance(root, [start], { prefix, start, mayBeEmpty }).length > 0)
+interface MatchRules {
+  readonly prefix: readonly string[]
+  readonly mayBeEmpty: EmptyFilter
+  /** Whether literal characters other than the separator may match. */
+  readonly mayUseText: boolean
 }
 
-interface UnknownKey {
-  readonly prefix: readonly string[]
+function matchesAll(root: AstNode, rules: MatchRules): boolean {
+  const starts = Array.from({ length: endOf(rules.prefix) + 1 }, (_, start) => start)
+  return starts.some((start) => advance(root, [start], { ...rules, start }).length > 0)
+}
+
+interface UnknownKey extends MatchRules {
   /** The position at which the match began. */
   readonly start: number
-  readonly mayBeEmpty: EmptyFilter
 }
 
 type Positions = readonly number[]
@@ -47,20 +53,22 @@ function advance(node: AstNode, from: Positions, key: UnknownKey): Positions {
   const { prefix, start, mayBeEmpty } = key
   switch (node.kind) {
     case 'single':
+      if (!key.mayUseText && node.isLiteral && !node.single('/')) return []
       return from.filter((at) => matchesAt(node.single, at, prefix)).map((at) => at + 1)
     case 'edge':
       if (node.edge === '^') return from.filter((at) => at === 0)
       return node.edge === '$' ? from.filter((at) => at === endOf(prefix)) : []
-    case 'sequence': {
-      const isEmpty = node.parts.every(({ kind }) => kind === 'edge')
-      const isAnchor = node.parts.some((part) => part.kind === 'edge' && part.edge === '^')
-      const allowed: Positions = from.filter(
-        (at) => !isEmpty || mayBeEmpty({ at, start, isAnchor }),
-      )
-      return node.parts.reduce((reached, part) => advance(part, reached, key), allowed)
+    case 'sequence':
+      return node.parts.reduce((reached, part) => advance(part, reached, key), from)
+    case 'choice': {
+      const reached = node.parts.flatMap((part) => {
+        if (!isEmpty(part)) return advance(part, from, key)
+        const isAnchor = isSoleAnchor(part, node.parts)
+        const allowed = from.filter((at) => mayBeEmpty({ at, start, isAnchor }))
+        return advance(part, allowed, key)
+      })
+      return [...new Set(reached)]
     }
-    case 'choice':
-      return [...new Set(node.parts.flatMap((part) => advance(part, from, key)))]
     case 'group':
       return advance(node.part, from, key)
     case 'repeat':
@@ -71,6 +79,28 @@ function advance(node: AstNode, from: Positions, key: UnknownKey): Positions {
     case 'reference':
       return []
   }
+}
+
+const isEmpty = (alternative: AstNode): boolean =>
+  alternative.kind === 'sequence' && alternative.parts.every(({ kind }) => kind === 'edge')
+
+/**
+ * Recognizes the `^` of `(^|/)`. In `(^|^old)`, `(^|)` and `(^)`, it is rather what an unset
+ * variable has left.
+ */
+function isSoleAnchor(alternative: AstNode, alternatives: readonly AstNode[]): boolean {
+  const others = alternatives.filter((other) => other !== alternative)
+  const hasAnchor =
+    alternative.kind === 'sequence' &&
+    alternative.parts.some((part) => part.kind === 'edge' && part.edge === '^')
+  return hasAnchor && others.length > 0 && !others.some(isAnchoredOrBlank)
+}
+
+function isAnchoredOrBlank(node: AstNode): boolean {
+  if (node.kind === 'group') return isAnchoredOrBlank(node.part)
+  if (node.kind === 'choice') return node.parts.some(isAnchoredOrBlank)
+  if (node.kind === 'sequence') return node.parts.slice(0, 1).every(isAnchoredOrBlank)
+  return node.kind === 'edge' && node.edge === '^'
 }
 
 function advanceRepeat(

@@ -6,7 +6,8 @@
 export type CharMatcher = (character: string) => boolean
 
 export type AstNode =
-  | { kind: 'single'; single: CharMatcher }
+  /** `isLiteral` is set for `a` or `\.`, but not for a class such as `.`, `\w` or `[^/]`. */
+  | { kind: 'single'; single: CharMatcher; isLiteral: boolean }
   | { kind: 'edge'; edge: Assertion }
   | { kind: 'sequence'; parts: readonly AstNode[] }
   | { kind: 'choice'; parts: readonly AstNode[] }
@@ -117,10 +118,9 @@ class RegexParser {
     if (this.#next === '[') this.#skipCharacterClass()
     else if (this.#next === '\\') this.#skipEscape()
     else this.#position++
-    return {
-      kind: 'single',
-      single: this.#charMatcher(this.#characters.slice(from, this.#position).join('')),
-    }
+    const source = this.#characters.slice(from, this.#position).join('')
+    const isLiteral = !/^([.[]|\\[dpsw])/i.test(source)
+    return { kind: 'single', single: this.#charMatcher(source), isLiteral }
   }
 
   #parseGroup(): AstNode {

@@ -221,6 +221,8 @@ test.each([
     '--regex=',
     '--regex ^',
     '--regex (^|^old)',
+    '--regex (^|/)/[^/]+',
+    '--regex (^|^/staging)/j/',
     '--regex old|',
     '--regex (old|)',
     '--regex ^/j/(old|)',

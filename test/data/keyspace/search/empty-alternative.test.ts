@@ -31,6 +31,10 @@ test.each([
   ['(^|-)tmp/.*', 'tmp/a/'],
   ['(^|/)(?=tmp/)', 'tmp/'],
   ['(^|/v1)/app/', '/app/'],
+  ['(^|/)tmp/[^/]+', 'tmp/a'],
+  ['(^|/)\\.git/', '.git/'],
+  ['(^|/)\\w+\\.d/', 'conf.d/'],
+  ['(^|[/:])名前/', '名前/'],
 ])('the ^ of %s is followed by required text, which the prefix %s has', (regex, prefix) => {
   expect(hasAllMatchingEmptyAlternative(regex, prefix)).toBe(false)
 })
@@ -44,6 +48,19 @@ test.each([
   ['(^|/)tmp/(old|)', 'tmp/'],
   ['(|/)tmp/', 'tmp/'],
   ['(^|/)/', '/app/'],
+  ['(^|/)/[^/]+', '/app/'],
+  ['(^|/)\\/\\w+', '/app/'],
+  ['(^|/)/\\w+', '/app/'],
+  ['(^|/)/.+/', '/app/'],
+  ['(^|^/staging)/app/', '/app/'],
+  ['(^|(^/a|^/b))/app/', '/app/'],
+  ['(^|)/app/', '/app/'],
+  ['(^)/app/', '/app/'],
+  ['(^|^/old)/[^/]+/', '/app/'],
+  ['(^|/)[^/]*/', 'tmp/'],
+  ['(^|/)\\w+', 'tmp/'],
+  ['(^|/)[^/]*(/|$)', 'tmp/'],
+  ['(^|/)(tmp|[a-z]+)/', 'tmp/'],
 ])('%s matches every key below %s by mistake', (regex, prefix) => {
   expect(hasAllMatchingEmptyAlternative(regex, prefix)).toBe(true)
 })
