@@ -59,7 +59,7 @@ export function parseEntries(fileText: string, options: ParseOptions): Promise<P
   const formats = 'JSON, YAML, .env or .properties'
   const mayBeToml = format !== 'env' && format !== 'properties'
   return parseFileText(fileText, { file, formats, mayBeToml, holdsKeys: true }, async (text) => {
-    const listedKeys = parseGetOutput(text, onMistake)
+    const listedKeys = parseGetOutput(text, options)
     if (listedKeys !== undefined)
       return { ...keyList('get', listedKeys), isRewritten: !/"header"\s*:\s*\{/.test(text) }
     for (const mistake of findTextMistakes(text, { isCrLineEnd: format === 'properties' }))
@@ -166,7 +166,7 @@ function fromDocument(root: DocumentNode, text: string, options: ParseOptions): 
   if (root.kind === 'list') return keyList('consul', parseConsulExport(root))
   if (root.kind === 'text') throw new WrittenProblem(root.line, notAMappingMessage)
   if (options.format === undefined) refuseLoneDumpItem(root)
-  const listedKeys = parseGetDocument(root, options.onMistake)
+  const listedKeys = parseGetDocument(root, options)
   if (listedKeys !== undefined) return { ...keyList('get', listedKeys), isRewritten: true }
   if (text.length > nestedCharactersMax) throw new WrittenProblem(1, tooLargeMessage)
   const topNames = Array.from(root.nameLines, ([name, line]) => ({ name, line }))

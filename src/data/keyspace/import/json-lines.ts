@@ -24,7 +24,12 @@ import { type DumpRows, examineDumpRows, renameEncodedFields } from './dump-rows
 import { collectTtls, createEntrySource, type KeyEntry } from './entry-source.js'
 import { formatOfFileName, type InputFormat } from './input-format.js'
 import { KeyBloomFilter } from './key-bloom-filter.js'
-import { getOutputStartPattern, hasRevisionFields, isLoneDumpItem } from './key-lists.js'
+import {
+  getOutputStartPattern,
+  hasAllMetadata,
+  hasRevisionFields,
+  isPlainDumpItem,
+} from './key-lists.js'
 
 /** A JSON Lines file, with the directory that its keys are imported into. */
 type JsonLinesInput = TextInput & {
@@ -114,9 +119,9 @@ async function isJsonLines(text: TextInput, chosen: InputFormat | undefined): Pr
     if (has('modRevision')) return true
     if (secondLine !== undefined && hasRevisionFields(fields)) return true
     // An item without a value cannot be imported as a key, so --format may make it settings.
-    if (isLoneDumpItem(row) && (chosen === undefined || has('value'))) return true
+    if (isPlainDumpItem(row) && (chosen === undefined || has('value'))) return true
     if (chosen !== undefined) return false
-    if (secondLine !== undefined) return true
+    if (secondLine !== undefined || hasAllMetadata(row)) return true
     // A single line is also a JSON document. If the extension says so, further fields are settings.
     return (
       has('value', 'valueBase64') &&

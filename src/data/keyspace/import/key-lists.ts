@@ -13,6 +13,7 @@ import {
 } from '../../documents/document.js'
 import { invalidLeaseMessage, parseLeaseField } from '../export/lease-field.js'
 import type { KeyEntry } from './entry-source.js'
+import type { InputFormat } from './input-format.js'
 
 type JsonObject = Readonly<Record<string, unknown>>
 
@@ -27,12 +28,21 @@ export const getOutputStartPattern = /^\s*\{\s*"(header|kvs|more|count)"\s*:/
 /** Matches a start that a file of settings is very unlikely to have. */
 const damagedOutputPattern = /^\s*\{\s*"header"\s*:\s*\{\s*("cluster_id"|[^{}]*\}\s*,\s*"kvs"\s*:)/
 
+interface DumpOptions {
+  /** The format that the user chose, if any. It makes settings of items that are not base64. */
+  readonly format?: InputFormat | undefined
+  readonly onMistake?: MistakeListener | undefined
+}
+
 /**
  * Parses the output of `get -w json`. Returns undefined for any other text, including settings
  * that have a field named `header`.
  * @throws WrittenProblem
  */
-export function parseGetOutput(text: string, onMistake?: MistakeListener): KeyEntry[] | undefined {
+export function parseGetOutput(
+  text: string,
+  { format, onMistake }: DumpOptions = {},
+): KeyEntry[] | undefined {
   const response = parseResponse(text)
   if (response === undefined) return undefined
   const { header, more } = response
@@ -47,7 +57,7 @@ export function parseGetOutput(text: string, onMistake?: MistakeListener): KeyEn
       'this etcd response cannot be imported; only the output of `get -w json` can',
     )
   }
-  if (!isRangeResponse(response, kvs)) return undefined
+  if (!isRangeResponse(response, kvs, format)) return undefined
   if (more === true)
     onMistake?.(
       new WrittenProblem(
@@ -64,11 +74,15 @@ export function parseGetOutput(text: string, onMistake?: MistakeListener): KeyEn
 }
 
 /** Tells a response from settings whose fields have the same names. */
-function isRangeResponse(response: JsonObject, kvs: readonly JsonObject[]): boolean {
+function isRangeResponse(
+  response: JsonObject,
+  kvs: readonly JsonObject[],
+  format: InputFormat | undefined,
+): boolean {
   const { header } = response
   if (!isObject(header)) {
     if (kvs.length === 0) return response.kvs === null && !header && !response.count
-    return kvs.some(isDumpItem)
+    return kvs.some((kv) => isDumpItem(kv, format))
   }
   const isEmptyList = 'kvs' in response && Object.keys(header).length === 0
   return 'cluster_id' in header || 'revision' in header || isEmptyList || kvs.length > 0
@@ -81,16 +95,27 @@ export const hasRevisionFields = (names: readonly string[]): boolean =>
   names.includes('mod_revision') || names.includes('create_revision')
 
 /** Recognizes an item of `get -w json`, to which a script may have added fields. */
-const isDumpItem = (item: JsonObject): boolean =>
+const isDumpItem = (item: JsonObject, format: InputFormat | undefined): boolean =>
+  isEncodedItem(item) || (format === undefined && hasAllMetadata(item))
+
+/** Settings are very unlikely to have all of these fields, so the key need not be base64. */
+export const hasAllMetadata = (item: JsonObject): boolean =>
+  'key' in item && [item.create_revision, item.mod_revision, item.version].every(isInteger)
+
+/** The gateway quotes its integers, and `scalarFields` returns them as text. */
+const isInteger = (field: unknown): boolean =>
+  typeof field === 'string' ? /^-?\d+$/.test(field) : Number.isInteger(field)
+
+const isEncodedItem = (item: JsonObject): boolean =>
   hasRevisionFields(Object.keys(item)) &&
   typeof item.key === 'string' &&
   Boolean(decodeBase64(item.key)?.length)
 
 const keyValueFields = ['key', 'create_revision', 'mod_revision', 'version', 'value', 'lease']
 
-/** Tells a single item of `get -w json` from settings that have some of its field names. */
-export const isLoneDumpItem = (item: JsonObject): boolean =>
-  isDumpItem(item) && Object.keys(item).every((name) => keyValueFields.includes(name))
+/** Tells a single item that may lack some fields from settings that have some of their names. */
+export const isPlainDumpItem = (item: JsonObject): boolean =>
+  isEncodedItem(item) && Object.keys(item).every((name) => keyValueFields.includes(name))
 
 /** Returns the fields of a mapping, with the text of each scalar. Others have no value. */
 function scalarFields(node: DocumentNode): JsonObject {
@@ -102,7 +127,9 @@ function scalarFields(node: DocumentNode): JsonObject {
 
 /** @throws WrittenProblem if the document is one item of `get -w json`, as from `jq '.kvs[0]'` */
 export function refuseLoneDumpItem(root: MappingNode): void {
-  if (!root.values.has('key') || !isLoneDumpItem(scalarFields(root))) return
+  if (!root.values.has('key')) return
+  const item = scalarFields(root)
+  if (!hasAllMetadata(item) && !isPlainDumpItem(item)) return
   const advice = 'write it on one line, as `jq -c` does, or pass --format to import it as settings'
   throw new WrittenProblem(root.line, `this is one item of \`get -w json\`; ${advice}`)
 }
@@ -111,20 +138,18 @@ export function refuseLoneDumpItem(root: MappingNode): void {
  * Like `parseGetOutput`, for output that a script has converted to YAML, or given further fields.
  * @throws WrittenProblem
  */
-export function parseGetDocument(
-  root: MappingNode,
-  onMistake?: MistakeListener,
-): KeyEntry[] | undefined {
+export function parseGetDocument(root: MappingNode, options: DumpOptions): KeyEntry[] | undefined {
   const kvs = root.values.get('kvs')
   const header = root.values.get('header')
   const hasHeader =
     [...root.values.keys()].every((name) => rangeResponseFields.includes(name)) &&
     header?.kind === 'names' &&
     isEtcdHeader([...header.values.keys()])
-  const hasItems = kvs?.kind === 'list' && kvs.items.some((it) => isDumpItem(scalarFields(it)))
+  const hasItems =
+    kvs?.kind === 'list' && kvs.items.some((it) => isDumpItem(scalarFields(it), options.format))
   if (!hasHeader && !hasItems) return undefined
   const values = new Map([...root.values].filter(([name]) => rangeResponseFields.includes(name)))
-  return parseGetOutput(toJson({ ...root, values }), onMistake)
+  return parseGetOutput(toJson({ ...root, values }), options)
 }
 
 /** Returns whether settings may be the output of `get` from which a filter has removed all keys. */

@@ -1,5 +1,8 @@
 // Tests `import` of exports and of `get -w json` that a program such as jq or yq has saved again.
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import * as yaml from 'yaml'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { run } from '../../framework/run.js'
@@ -195,6 +198,9 @@ describe('an object with `key` and a revision field', () => {
     { key: 'name', create_revision: 3, port: 80 },
     { key: 'YQ==', value: 'MQ==', mod_revision: 3, owner: 'me' },
     { key: '/app/mode', value: 'live', create_revision: 3 },
+    { key: 'license-1', create_revision: 2, mod_revision: 3 },
+    { key: 'license-1', mod_revision: 3, version: 1 },
+    { key: 'license-1', create_revision: 2, mod_revision: 3, version: '1.2.0' },
   ])('holds settings if it is %j', async (settings) => {
     const expected = asSettings(settings)
     for (const text of [layouts.indented([settings]), yaml.stringify(settings)])
@@ -221,6 +227,46 @@ describe('an object with `key` and a revision field', () => {
     ]) {
       expect(await importText(text)).toEqual(refused(cause))
       expect(await importText(text, ` --format ${format}`)).toEqual(asSettings(settings))
+    }
+  })
+
+  const metadata = { create_revision: 2, mod_revision: 2, version: 1 }
+  const decoded = { key: '/app/a', ...metadata, value: '1' }
+
+  test.each([
+    decoded,
+    { ...decoded, create_revision: '2', mod_revision: '2', version: '1' },
+    { key: 'L2FwcC9h', ...metadata, value: 'MQ==', note: 'x' },
+  ])('is an item with all the metadata of %j, unless --format is given', async (item) => {
+    const { value: _, ...keyOnly } = item
+    const dir = await mkdtemp(path.join(tmpdir(), 'item-'))
+    onTestFinished(() => rm(dir, { recursive: true }))
+    const file = path.join(dir, 'one.json')
+    await writeFile(file, toLines([item]))
+    await tsctl('del ! --from-key')
+    expect((await tsctl(`import ${file}`)).code).toBe(0)
+    expect(await output('get ! --from-key')).toBe('/app/a\n1\n')
+
+    for (const [text, format, settings, cause] of [
+      [layouts.indented([item]), 'json', item, /one item .*--format/],
+      [yaml.stringify(item), 'yaml', item, /one item/],
+      [toLines([keyOnly]), 'json', keyOnly, /--keys-only/],
+    ]) {
+      expect(await importText(text)).toEqual(refused(cause))
+      expect(await importText(text, ` --format ${format}`)).toEqual(asSettings(settings))
+    }
+    expect(await importText(toLines([item]), ' --format json')).toEqual(asSettings(item))
+  })
+
+  test.each([
+    { kvs: [decoded] },
+    { at: 'noon', kvs: [decoded] },
+    { at: 'noon', header: { cluster_id: 1, member_id: 2 }, kvs: [decoded], count: 1 },
+  ])('is refused in the decoded dump %j, unless --format is given', async (dump) => {
+    for (const text of [toLines([dump]), layouts.indented([dump]), yaml.stringify(dump)]) {
+      expect(await importText(text)).toEqual(refused(/not valid output of `get -w json`/))
+      const settings = await importText(text, ' --format yaml')
+      expect(settings).toMatchObject({ code: 0, keys: { kvs: JSON.stringify(dump.kvs) } })
     }
   })
 
