@@ -200,9 +200,21 @@ async function checkNestedMembers(
   dataDir: string,
   { force }: { force: boolean },
 ): Promise<void> {
-  const { findNestedMembers } = await import('../../../data/snapshot/replace/nested-members.js')
+  const { findNestedMembers, hasMember } = await import(
+    '../../../data/snapshot/replace/nested-members.js'
+  )
   const members = await findNestedMembers(dataDir, { files: ctx.files, clock: ctx.clock })
   const running = members.find(({ isInUse }) => isInUse)?.dataDir
+  // The directory's own member may come from an earlier restore with the same mistake.
+  if (await hasMember(dataDir, ctx.files)) {
+    if (running === undefined) return
+    ctx.warning(
+      `Warning: the member in ${running}, a subfolder of data-dir "${dataDir}", is in use and is ` +
+        'not replaced; to replace that member, stop it and repeat the restore with ' +
+        `--data-dir ${shellQuote(running)}`,
+    )
+    return
+  }
   if (running !== undefined && !force) {
     throw new CommandError(
       `data-dir "${dataDir}" has no member, but its subfolder ${running} has one that is in use; ` +

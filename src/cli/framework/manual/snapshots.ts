@@ -165,7 +165,9 @@ $ tsctl snapshot restore backup.db --data-dir later.etcd --start-revision clock
 $ tsctl snapshot restore backup.db --data-dir /var/lib/etcd --replace --start-revision clock
 ! needs a stopped member
 * Without --replace, a data directory that is not empty is refused; the exit code is then 1.
-* If the data directory has no member but a subfolder has one, as /var/lib/etcd/default on Debian,
---replace names that subfolder in a warning. While that member is in use, the restore is refused
-unless you add --force.
+* If the data directory has no member but a direct subfolder has one, as /var/lib/etcd/default on
+Debian, --replace names that subfolder in a warning. While that member is in use, the restore is
+refused unless you add --force.
+* If the data directory has a member of its own, --replace warns of a member in a direct subfolder
+only while that member is in use, and continues.
 `

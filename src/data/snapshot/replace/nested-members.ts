@@ -1,6 +1,5 @@
-// This module finds the members in the subfolders of a directory that has none itself. Such a
-// directory is probably named by mistake: Debian's etcd uses /var/lib/etcd/default, and most guides
-// name /var/lib/etcd.
+// This module finds the members in the direct subfolders of a directory. Such a directory may be
+// named by mistake: Debian's etcd uses /var/lib/etcd/default, and most guides name /var/lib/etcd.
 import path from 'node:path'
 import type { Files } from '../../../platform/files/files.js'
 import { formatFileError, originalError } from '../../../platform/system-error.js'
@@ -14,13 +13,12 @@ export interface NestedMember {
   readonly isInUse: boolean
 }
 
-/** Returns no members if `dir` has its own. A folder that cannot be read is left out. */
+/** A folder that cannot be read is left out. */
 export async function findNestedMembers(
   dir: string,
   deps: StoppedMemberDeps,
 ): Promise<NestedMember[]> {
   const { files } = deps
-  if (await hasMember(dir, files)) return []
   const members: NestedMember[] = []
   for (const name of ((await files.list(dir).catch(ignoreFileError)) ?? []).toSorted()) {
     const dataDir = path.join(dir, name)
@@ -30,7 +28,7 @@ export async function findNestedMembers(
   return members
 }
 
-async function hasMember(dataDir: string, files: Files): Promise<boolean> {
+export async function hasMember(dataDir: string, files: Files): Promise<boolean> {
   const memberDir = path.join(dataDir, 'member')
   if (await files.exists(path.join(memberDir, 'snap', 'db')).catch(ignoreFileError)) return true
   const segments = await segmentPaths(path.join(memberDir, 'wal'), files).catch(ignoreFileError)

@@ -66,10 +66,14 @@ test('--force does not replace a running member, and needs --replace', async () 
   expect((await restore(path.join(parent, 'new'), '--force')).code).toBe(128)
 })
 
-test('a directory with a member of its own is replaced, whatever its subfolders have', async () => {
-  await restore(parent)
-  await using _server = await startEmbedded({ dataDir: nested })
-  expect(await restore(parent, '--replace')).toMatchObject(quiet)
+test('a directory with a member of its own gets a warning only of a running member', async () => {
+  await restore(nested)
+  await expectWarning(parent, [nested])
+  for (let count = 0; count < 2; count++)
+    expect(await restore(parent, '--replace')).toMatchObject(quiet)
+  const running = path.join(parent, 'running')
+  await using _server = await startEmbedded({ dataDir: running })
+  await expectWarning(parent, [`--data-dir ${running}`])
 })
 
 test('a member that was moved aside, and other entries, get no warning', async () => {
