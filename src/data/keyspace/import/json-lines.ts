@@ -106,29 +106,35 @@ async function isJsonLines(text: TextInput, chosen: InputFormat | undefined): Pr
   // The output of `get -w json` is ruled out first, because it is a single line of any length.
   if (getOutputStartPattern.test(start) && /"(header|kvs)"\s*:\s*[{[]/.test(start)) return false
   if (chosen !== 'jsonl' && /^\s*[^\s{]/.test(start)) return false
+  const lines = readContentLines(text)
+  const { value: firstLine } = await lines.next()
+  if (firstLine === undefined) return false
+  if (chosen === 'jsonl') return true
+  const row = readFields(firstLine)
+  const fields = Object.keys(row)
+  const has = (...names: string[]): boolean => names.some((name) => fields.includes(name))
+  if (!has('key', 'keyBase64')) return false
+  if (has('modRevision')) return true
+  const hasSecondLine = !(await lines.next()).done
+  if (hasSecondLine && hasRevisionFields(fields)) return true
+  // An item without a value cannot be imported as a key, so --format may make it settings.
+  if (isPlainDumpItem(row) && (chosen === undefined || has('value'))) return true
+  if (chosen !== undefined) return false
+  if (hasSecondLine || hasAllMetadata(row)) return true
+  // A single line is also a JSON document. If the extension says so, further fields are settings.
+  return (
+    has('value', 'valueBase64') &&
+    (format === undefined || format === 'jsonl' || fields.length === 2)
+  )
+}
+
+/** Yields the lines that are neither blank nor a comment. A line is split at its first CR. */
+async function* readContentLines(text: TextInput): AsyncGenerator<string, undefined, undefined> {
   for await (const { lines } of readLines(text)) {
-    const [firstLine, secondLine] = lines
+    yield* lines
       .flatMap((line) => line.split('\r', 2))
       .filter((line) => line.replace(commentPattern, '').trim() !== '')
-    if (firstLine === undefined) continue
-    if (chosen === 'jsonl') return true
-    const row = readFields(firstLine)
-    const fields = Object.keys(row)
-    const has = (...names: string[]): boolean => names.some((name) => fields.includes(name))
-    if (!has('key', 'keyBase64')) return false
-    if (has('modRevision')) return true
-    if (secondLine !== undefined && hasRevisionFields(fields)) return true
-    // An item without a value cannot be imported as a key, so --format may make it settings.
-    if (isPlainDumpItem(row) && (chosen === undefined || has('value'))) return true
-    if (chosen !== undefined) return false
-    if (secondLine !== undefined || hasAllMetadata(row)) return true
-    // A single line is also a JSON document. If the extension says so, further fields are settings.
-    return (
-      has('value', 'valueBase64') &&
-      (format === undefined || format === 'jsonl' || fields.length === 2)
-    )
   }
-  return false
 }
 
 /** Returns no fields if the line is not a JSON object. */

@@ -270,6 +270,18 @@ describe('an object with `key` and a revision field', () => {
     }
   })
 
+  test.each([
+    ['lacks its line feed', '1', ''],
+    ['ends far behind the first', 'v'.repeat(450_000), '\n'],
+  ])('is a key in a dump whose second line %s', async (_, value, end) => {
+    const keys = { '/app/a': value, '/app/b': value }
+    const lines = Object.keys(keys).map((key) =>
+      JSON.stringify({ key: btoa(key), mod_revision: 2, value: btoa(value), n: 1 }),
+    )
+    const result = await importText(lines.join('\n') + end, ' --format json')
+    expect(result).toMatchObject({ code: 0, keys })
+  })
+
   test.each([1, 3])('is a key if it is one of %i lines of a dump', async (count) => {
     const keys = Object.fromEntries(Object.entries(original).slice(0, count))
     for (const flags of ['', ' --format json'])
