@@ -75,6 +75,13 @@ const post = (path: string, body: string, headers = '') =>
 const putBody = (key: string, value = 'v') => JSON.stringify({ key: b64(key), value: b64(value) })
 const range = (key: string, headers = '') => post('kv/range', `{"key":"${b64(key)}"}`, headers)
 
+/** Makes a round trip on another connection, during which the server reads what was sent before. */
+async function waitForEarlierRequests(port: Port): Promise<void> {
+  const { socket, readStatuses } = connect(port)
+  socket.write(range('unread'))
+  await readStatuses(1)
+}
+
 describe.each(['client', 'HTTP-only', 'TLS'] as const)(
   'on the %s port, h2c is declined',
   (port) => {
@@ -104,6 +111,34 @@ describe.each(['client', 'HTTP-only', 'TLS'] as const)(
       expect(await readStatuses(15)).toEqual([200, ...keys.map(() => 200), 404, 200])
       expect(await readText('"count"')).toContain(b64('pipelined 11'))
     })
+
+    test('behind large responses that the client has not read yet', async () => {
+      const { socket, readStatuses } = connect(port)
+      socket.write(post('kv/put', putBody('unread', 'v'.repeat(1_000_000))))
+      await readStatuses(1)
+      socket.pause().write(range('unread').repeat(6))
+      await waitForEarlierRequests(port)
+      socket.write(range('unread') + range('none', offer))
+      await waitForEarlierRequests(port)
+      socket.resume().write(range('none', offer))
+      expect(await readStatuses(10)).toEqual(Array(10).fill(200))
+    })
+
+    test.each([1, 300_000])(
+      'behind a watch, which ends when the client leaves after a value of %i bytes',
+      async (size) => {
+        const endpoint = `127.0.0.1:${ports[port === 'TLS' ? 'HTTP-only' : port]}`
+        const target = { ...server, endpoint }
+        const { socket, readText } = connect(port)
+        const watch = post('watch', '{"create_request":{"key":"YQ=="}}')
+        const body = putBody('behind a watch', 'v'.repeat(size))
+        socket.write(watch + head('POST /v3/kv/put', offer + lengthOf(body)))
+        await readText('"created":true')
+        expect(await countWatchers(target)).toBe(1)
+        socket.end(body)
+        await waitForNoWatchers(target)
+      },
+    )
   },
 )
 

@@ -19,6 +19,12 @@ const { setImmediate } = globalThis
 /** The limit on the headers of a request. It equals that of HTTP/2; Node's default is 16 KiB. */
 const maxHeaderBytes = 64 * 1024
 
+/**
+ * How much is read from a connection while a declined upgrade waits for an earlier response. It has
+ * space for a request of etcd's default maximum size, 1.5 MiB, in base64.
+ */
+const maxReadAheadBytes = 4 * 1024 * 1024
+
 /** This is Node's default. */
 const defaultHeadersTimeoutMs = 60_000
 
@@ -98,15 +104,41 @@ export class Http1Server {
    * back onto the socket, which is then served as a new connection.
    */
   #declineUpgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
-    socket.unshift(serializeWithoutUpgrade(request, head))
-    const serveAgain = (): void => {
-      if (socket.writable) this.accept(socket)
+    const serveAgain = (laterChunks: readonly Buffer[]): void => {
+      if (!socket.writable || socket.readableEnded) return
+      socket.unshift(Buffer.concat([serializeWithoutUpgrade(request, head), ...laterChunks]))
+      this.accept(socket)
+      socket.resume()
     }
     // The new connection cannot queue its response behind one of the old connection.
     const earlierResponse = this.#openResponses.get(socket)
-    if (earlierResponse === undefined) serveAgain()
-    else earlierResponse.once('close', serveAgain)
+    if (earlierResponse === undefined) serveAgain([])
+    else readUntilClosed(socket, earlierResponse, serveAgain)
   }
+}
+
+/**
+ * Collects the bytes of a socket that has no parser until `response` closes, and then pauses it. A
+ * socket with unread bytes would not notice that its client has left, and a watch would stay open.
+ */
+function readUntilClosed(
+  socket: Duplex,
+  response: ServerResponse,
+  onClose: (chunks: readonly Buffer[]) => void,
+): void {
+  const chunks: Buffer[] = []
+  let sizeBytes = 0
+  const onData = (chunk: Buffer): void => {
+    chunks.push(chunk)
+    sizeBytes += chunk.length
+    if (sizeBytes > maxReadAheadBytes) socket.pause()
+  }
+  const onEnd = (): void => void socket.end()
+  socket.on('data', onData).once('end', onEnd)
+  response.once('close', () => {
+    socket.pause().off('data', onData).off('end', onEnd)
+    onClose(chunks)
+  })
 }
 
 /** The parser that Node's HTTP server attaches to a socket. It is not a documented interface. */
