@@ -4,6 +4,7 @@
 import { waitForLogin } from '../../connection/auth/login.js'
 import type { Connection } from '../../connection/connection.js'
 import { ConnectionError } from '../../connection/errors.js'
+import type { ListedKey } from '../../connection/watch/baseline.js'
 import { followRange, type KeyReader } from '../../connection/watch/follow-range.js'
 import { startOfListing } from '../../connection/watch/watch-checkpoint.js'
 import { ContextError } from '../../platform/abort/context-error.js'
@@ -152,7 +153,8 @@ async function waitForGoal(
   const key = argToBytes(goal.key)
   const request = goal.isPrefix ? prefixRange(key) : { key }
   const keys_only = goal.isPrefix && goal.value === undefined && !goal.hasConditions
-  const openReader = () => createReader(connection.kv.range({ ...request, keys_only }, { signal }))
+  const openReader = () =>
+    createReader(connection.kv.range({ ...request, keys_only }, { signal }), { keys_only })
   // After a compaction or a restore, events may have been missed, so the keys are read again.
   for (let isLost = true; isLost; ) {
     let listed: readonly KeyValue[] = []
@@ -175,9 +177,12 @@ async function waitForGoal(
 /** One response has all keys, so a goal that is already reached takes one round trip. */
 const createReader = (
   response: Promise<RangeResponse>,
-): KeyReader<KeyValue & { exactModRevision: bigint }> => ({
+  { keys_only }: { keys_only: boolean },
+): KeyReader<KeyValue & ListedKey> => ({
   async *keyValues() {
-    yield (await response).kvs.map((kv) => ({ ...kv, exactModRevision: BigInt(kv.mod_revision) }))
+    const matchesValue = keys_only ? () => true : undefined
+    const { kvs } = await response
+    yield kvs.map((kv) => ({ ...kv, exactModRevision: BigInt(kv.mod_revision), matchesValue }))
   },
   revision: async () => BigInt((await response).header?.revision ?? '0'),
 })

@@ -6,8 +6,8 @@ import type { KeyRange } from '../../protocol/etcd/key-range.js'
 import type { ParsedWatchResponse } from '../../protocol/etcd/watch-response.js'
 
 export interface KeyState extends Pick<KeyValue, 'key' | 'value' | 'mod_revision'> {
-  /** @internal Replaces the comparison with `value`, if only a digest of that is known. */
-  readonly matchesValue?: (value: Buffer) => boolean
+  /** @internal Replaces the comparison with `value`, if that is unknown or only its digest is. */
+  readonly matchesValue?: ((value: Buffer) => boolean) | undefined
 }
 
 /** What a consumer knows about the watched keys at the revision before the start of its watch. */

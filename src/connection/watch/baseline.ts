@@ -4,7 +4,8 @@ import { type Event, Event_EventType } from '../../protocol/etcd/gen/kv.js'
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import type { Baseline, KeyState } from '../contracts/watch.js'
 
-export type ListedKey = Pick<KeyValueView, 'key' | 'value' | 'exactModRevision'>
+export type ListedKey = Pick<KeyValueView, 'key' | 'value' | 'exactModRevision'> &
+  Pick<KeyState, 'matchesValue'>
 
 /** Returns the baseline of a consumer that knows nothing of the keys up to `revision`. */
 export const emptyBaseline = (revision: bigint): Baseline => ({ revision, completeAfter: revision })
@@ -30,17 +31,18 @@ export function withKeys(baseline: Baseline, keys: readonly ListedKey[]): Baseli
     key: Buffer.from(newest.key),
     value: Buffer.from(newest.value),
     mod_revision: String(newestRevision),
+    matchesValue: newest.matchesValue,
   }
   const keyCount = (baseline.keyCount ?? 0) + keys.length
   return { ...baseline, keyCount, newestKey: newestKey ?? baseline.newestKey }
 }
 
-/** Adds the events of whole transactions. */
+/** Adds the events of whole transactions, unless the baseline already covers their revisions. */
 export function withEvents(baseline: Baseline, events: readonly Event[]): Baseline {
   const last = events.at(-1)
-  if (last === undefined) return baseline
-  const { kv } = last
-  const revision = latestOf(baseline.revision, revisionOfKey(kv))
+  const kv = last?.kv
+  const revision = revisionOfKey(kv)
+  if (last === undefined || revision <= baseline.revision) return baseline
   const { completeAfter } = baseline
   if (last.type === Event_EventType.PUT) return { revision, completeAfter, newestKey: kv }
   const newestKey = events.findLast(isLastingPut)?.kv ?? baseline.newestKey

@@ -13,7 +13,7 @@
 // the consumer needs, the last update is `lost`. The caller then fails, or lists the keys again.
 import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import { keyAfter } from '../../protocol/etcd/key-order.js'
-import { type KeyRange, rangesOverlap } from '../../protocol/etcd/key-range.js'
+import type { KeyRange } from '../../protocol/etcd/key-range.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { EtcdError, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { Connection, Watch, WatchCreate, WatchOptions } from '../connection.js'
@@ -36,6 +36,8 @@ export interface FollowParams<Key> extends Omit<WatchOptions, 'baseline'> {
   readonly openReader?: (revision: number | undefined) => KeyReader<Key>
   /** The time limit of each read that compares the baseline with the cluster. */
   readonly deadlineMs?: number
+  /** The caller's own search for evidence of a restore, which runs beside the first comparison. */
+  readonly findEvidence?: (checkpoint: Checkpoint) => Promise<string | undefined>
   readonly matchesAt?: Baseline['matchesAt']
   readonly onWatch?: (watch: Watch) => void
 }
@@ -58,7 +60,7 @@ export type RangeUpdate<Key> =
   | { readonly kind: 'response'; readonly response: WatchResponse }
   | Loss
 
-export const lostByRestore = (evidence: string): Loss => {
+const lostByRestore = (evidence: string): Loss => {
   return { kind: 'lost', cause: 'restore', error: new EtcdError('historyChanged'), evidence }
 }
 
@@ -70,8 +72,14 @@ export async function* followRange<Key extends ListedKey>(
   let { checkpoint } = params
   // A restore ends all connections, so a check holds for as long as this count stays the same.
   const checked = { disconnectCount: connection.disconnectCount }
-  const loss = checkpoint && (await checkBaseline(connection, params, checkpoint))
-  if (loss) return yield loss
+  if (checkpoint !== undefined) {
+    const checks = [
+      params.findEvidence?.(checkpoint),
+      compareBaseline(connection, params, checkpoint),
+    ]
+    const evidence = (await Promise.all(checks)).find((it) => it !== undefined)
+    if (evidence !== undefined) return yield lostByRestore(evidence)
+  }
   if (checkpoint?.list !== undefined) {
     const end = yield* listKeys(connection, { ...params, checkpoint }, checked)
     yield end
@@ -95,16 +103,14 @@ export async function* followRange<Key extends ListedKey>(
 }
 
 /** During a listing, the baseline covers only the keys up to the last one. */
-async function checkBaseline(
+async function compareBaseline(
   connection: Connection,
   { request, signal, deadlineMs }: FollowParams<unknown>,
   { baseline, list }: Checkpoint,
-): Promise<Loss | undefined> {
+): Promise<string | undefined> {
   if (baseline === undefined || (list && list.after === undefined)) return undefined
   const end = request.range_end?.length && list?.after ? { range_end: keyAfter(list.after) } : {}
-  const deps = { connection, call: { signal, deadlineMs } }
-  const evidence = await findRestore({ ...request, ...end }, baseline, deps)
-  return evidence === undefined ? undefined : lostByRestore(evidence)
+  return findRestore({ ...request, ...end }, baseline, { connection, call: { signal, deadlineMs } })
 }
 
 /** Yields the keys after the checkpoint, and returns the update that ends the listing. */
@@ -132,8 +138,8 @@ async function* listKeys<Key extends ListedKey>(
           rest = mayBeReadAhead ? rangeAfter(range, checkpoint) : undefined
           if (mayBeReadAhead) break
           checked.disconnectCount = connection.disconnectCount
-          const loss = await checkBaseline(connection, params, checkpoint)
-          if (loss) return loss
+          const evidence = await compareBaseline(connection, params, checkpoint)
+          if (evidence !== undefined) return lostByRestore(evidence)
         }
         mayBeReadAhead = true
         const handled = handledKey ? batch.filter(({ key }) => key.compare(handledKey) <= 0) : []
@@ -144,11 +150,7 @@ async function* listKeys<Key extends ListedKey>(
       }
     }
     const { revision, baseline } = checkpoint ?? startOfListing(0n, BigInt(await reader.revision()))
-    // kine counts a key of its own, which a listing leaves out.
-    const key = connection.abilities.internalKey
-    const isMiscounted = key && rangesOverlap(range, { key, range_end: Buffer.alloc(0) })
-    const listed = { revision, extraEvents: 0, baseline: isMiscounted ? undefined : baseline }
-    return { kind: 'listed', checkpoint: listed }
+    return { kind: 'listed', checkpoint: { revision, extraEvents: 0, baseline } }
   } catch (error) {
     if (!(error instanceof Error)) throw error
     if (isEtcdError(error.cause, 'futureRevision'))

@@ -56,6 +56,7 @@ test.each([
   ['a lower revision', 'x=1 x=2 x=3', 'x=1'],
   ['another key at the last event', 'x=1 | wa=1', 'x=1 wb=1 x=2'],
   ['another value at the last event', 'x=1 | wa=1', 'x=1 wa=2 x=2'],
+  ['another value than the empty one', 'x=1 | wa=', 'x=1 wa=2 x=2'],
   ['a deletion that did not happen', 'wa=1 | -wa', 'wa=1 x=1 x=2'],
   ['a deletion at another revision', 'wa=1 | x=1 -wa', 'wa=1 -wa x=1 x=2'],
   ['another put before the same deletion', 'wa=1 | wb=1 -wa', 'wa=1 wb=2 -wa x=1'],
@@ -102,7 +103,7 @@ test.each([
     return RangeResponse.fromPartial({ header, kvs: [{ key, mod_revision }] })
   }
   const hasChanged = await history.hasChanged(50n, header, {
-    connection: { kv: { range } },
+    connection: { abilities: {}, kv: { range } },
     call: {},
   })
   expect([hasChanged, readCount]).toEqual([expected, 1])

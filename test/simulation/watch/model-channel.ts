@@ -60,7 +60,7 @@ export class ModelChannel implements Channel {
 
   switchAddress(): void {}
 
-  async close(): Promise<void> {
+  readonly close = async (): Promise<void> => {
     this.#isClosed = true
     for (const fail of [...this.#calls]) fail(canceled())
   }

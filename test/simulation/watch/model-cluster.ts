@@ -83,14 +83,15 @@ export class ModelCluster {
     const all = history.keysAt(request, revision)
     const count = String(all.length)
     if (request.count_only) return { count }
-    const found = all.filter((put) => put.revision >= Number(request.min_mod_revision))
+    const [min, max] = [Number(request.min_mod_revision), Number(request.max_mod_revision)]
+    const found = all.filter((put) => put.revision >= min && put.revision <= (max || revision))
     const isSorted = request.sort_order !== 0
     if (isSorted) found.sort((a, b) => b.revision - a.revision)
-    const isPage = request.limit !== '0' && !isSorted && request.min_mod_revision === '0'
+    const isPage = request.limit !== '0' && !isSorted && min === 0
     const limit = Number(request.limit) || found.length
     const puts = found.slice(0, isPage ? Math.min(limit, this.settings.pageKeysMax) : limit)
     // The checks for a restore name a revision, and read one key or only the newest keys.
-    if (isPage || (request.revision === '0' && !isSorted))
+    if (isPage || (request.revision === '0' && !isSorted && max === 0))
       traffic.onListing({ history, revision, puts })
     const kvs = puts.map((put) => toKeyValue(put, { isKeyOnly: request.keys_only }))
     return { count, kvs, more: puts.length < found.length }

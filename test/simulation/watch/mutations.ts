@@ -9,14 +9,15 @@ const mutations: readonly SourceMutation[] = [
   {
     name: '--initial follows its listing without a baseline',
     file: `${watch}/follow-range.ts`,
-    original: 'isMiscounted ? undefined : baseline',
-    replacement: 'request.progress_notify === false ? undefined : baseline',
+    original: 'extraEvents: 0, baseline }',
+    replacement: 'extraEvents: 0, ...(request.progress_notify !== false && { baseline }) }',
   },
   {
     name: 'wait follows its read without a baseline',
     file: `${watch}/follow-range.ts`,
-    original: 'isMiscounted ? undefined : baseline',
-    replacement: 'params.decodesLate || params.waitsForLeader ? baseline : undefined',
+    original: 'extraEvents: 0, baseline }',
+    replacement:
+      'extraEvents: 0, ...((params.decodesLate || params.waitsForLeader) && { baseline }) }',
   },
   {
     name: 'a transaction with a put and a deletion is not compared',
@@ -29,9 +30,9 @@ const mutations: readonly SourceMutation[] = [
   {
     name: 'a compaction at the last event of a state file hides that it is missing',
     file: `${watch}/restore-check.ts`,
-    original: '    if (put === undefined) return false',
+    original: 'if (put === undefined) return false',
     replacement: `if (put === undefined) return false
-      const isReadable = await this.#readKey(put, revisionOfKey(put) - 1n)
+      const isReadable = await read(check, { key: put.key }, revisionOfKey(put) - 1n)
       if (put.matchesValue && revision === revisionOfKey(put) && !isReadable) return false`,
   },
   {
@@ -61,7 +62,7 @@ const mutations: readonly SourceMutation[] = [
   {
     name: 'the keys are not counted',
     file: `${watch}/restore-check.ts`,
-    original: 'if (count !== (expected ?? count)) return true',
+    original: 'if (Number(count) !== Number(expected)) return true',
     replacement: '',
   },
   {
@@ -91,8 +92,8 @@ const mutations: readonly SourceMutation[] = [
   {
     name: 'a baseline is taken to be complete after --only delete',
     file: `${watch}/restore-check.ts`,
-    original: 'request.filters?.length ?',
-    replacement: 'false ?',
+    original: 'filters.length > 0 ||',
+    replacement: '',
   },
   {
     name: 'the handled events of a transaction are repeated',
@@ -103,7 +104,7 @@ const mutations: readonly SourceMutation[] = [
   {
     name: 'the rest of a transaction is skipped after --count',
     file: `${command}/selection.ts`,
-    original: 'transactionEnd > end',
+    original: 'revisionOf(all[end]) === revision',
     replacement: 'false',
   },
 ]

@@ -19,7 +19,6 @@ import {
   followRange,
   type KeyReader,
   type Loss,
-  lostByRestore,
 } from '../../../connection/watch/follow-range.js'
 import { unlessRejected } from '../../../connection/watch/restore-check.js'
 import { type Checkpoint, startOfListing } from '../../../connection/watch/watch-checkpoint.js'
@@ -102,21 +101,13 @@ export async function runResumableWatch(
 async function follow(watch: RunningWatch): Promise<void> {
   for (;;) {
     try {
-      const loss = (await compareCounters(watch)) ?? (await printUpdates(watch))
+      const loss = await printUpdates(watch)
       if (loss === undefined) return
       watch.checkpoint = await listAgain(watch, loss)
     } catch (error) {
       await waitForCluster(watch, error)
     }
   }
-}
-
-/** Returns the restore that the cluster's counters show, if any. `followRange` finds the others. */
-async function compareCounters(watch: RunningWatch): Promise<Loss | undefined> {
-  if (watch.state === undefined || watch.checkpoint === undefined) return undefined
-  const evidence = await watch.state.updateCounters(watch, watch.checkpoint)
-  watch.cluster = 'available'
-  return evidence === undefined ? undefined : lostByRestore(evidence)
 }
 
 /** Prints and saves each update. Returns the loss that has ended them, if it is one. */
@@ -149,10 +140,9 @@ async function listAgain(watch: RunningWatch, loss: Loss): Promise<Checkpoint> {
   const { ctx, connection, call, options, checkpoint: lost = startOfListing() } = watch
   const reason = describeLoss(loss, lost)
   const advice = 'use --initial to print the existing keys and watch from there'
-  const isCompacted = loss.cause === 'compaction'
-  if (!options.initial && !(isCompacted && lost.list))
-    throw new CommandError(`${reason}; ${advice}`)
+  if (!options.initial && lost.list === undefined) throw new CommandError(`${reason}; ${advice}`)
   // A restore with --bump-revision looks like a compaction, but keys may have older values again.
+  const isCompacted = loss.cause === 'compaction'
   const status = isCompacted && (await unlessRejected(connection.maintenance.status(call)))
   const keepsOlderKeys = status && !hasStartedFromSnapshot(status)
   ctx.warning(`${reason}; keys that were deleted in the meantime may not be reported`)
@@ -186,6 +176,11 @@ async function followParamsOf(watch: RunningWatch): Promise<FollowParams<KeyValu
     checkpoint,
     decodesLate: true,
     waitsForLeader: state !== undefined,
+    async findEvidence(start) {
+      const evidence = await state?.updateCounters(watch, start)
+      watch.cluster = 'available'
+      return evidence
+    },
     onInterrupt(cause) {
       if (classifyFailure(cause) === 'noLeader') progress.noLeaderError = cause
     },

@@ -1,6 +1,11 @@
 // This module decides what a resumable watch prints of an update, and which checkpoint it has
 // reached then. It does no I/O.
-import { emptyBaseline, revisionOf, withEvents } from '../../../connection/watch/baseline.js'
+import {
+  emptyBaseline,
+  latestOf,
+  revisionOf,
+  withEvents,
+} from '../../../connection/watch/baseline.js'
 import type { RangeUpdate } from '../../../connection/watch/follow-range.js'
 import { afterKeys, type Checkpoint } from '../../../connection/watch/watch-checkpoint.js'
 import { type Event, Event_EventType } from '../../../protocol/etcd/gen/kv.js'
@@ -37,7 +42,8 @@ export function selectEvents(
   const { created, canceled, header } = response
   const isUpToDate = created ? state.checkpoint === undefined : !canceled && header !== undefined
   const revision = BigInt(header?.revision ?? '0')
-  const baseline = { ...(state.checkpoint?.baseline ?? emptyBaseline(revision)), revision }
+  const known = state.checkpoint?.baseline ?? emptyBaseline(revision)
+  const baseline = { ...known, revision: latestOf(known.revision, revision) }
   return {
     response: canceled || state.options.createRequest.progress_notify ? response : undefined,
     checkpoint: isUpToDate ? { revision, extraEvents: 0, baseline } : state.checkpoint,
@@ -69,16 +75,18 @@ function selectChanges(response: WatchResponse, state: SelectionState): Selectio
     if (!isWanted(event)) return undefined
     return skipCount-- > 0 && revisionOf(event) === from + 1n ? undefined : event
   })
-  const revision = revisionOf(all[end - 1])
   let transactionEnd = end
-  while (transactionEnd < all.length && revisionOf(all[transactionEnd]) === revision)
+  while (all[transactionEnd] && revisionOf(all[transactionEnd]) === revisionOf(all[end - 1]))
     transactionEnd++
-  const isPartial = transactionEnd > end
-  const handled = isPartial ? all.slice(0, end).filter((it) => revisionOf(it) === revision) : []
+  const seen = withEvents(baseline ?? emptyBaseline(from), all.slice(0, transactionEnd))
+  const handled = all.slice(0, end).filter(isWanted)
+  if (handled.length === 0) return { checkpoint: { revision: from, extraEvents, baseline: seen } }
+  const revision = revisionOf(handled.at(-1))
+  const isPartial = revisionOf(all[end]) === revision
   const checkpoint = {
     revision: isPartial ? revision - 1n : revision,
-    extraEvents: handled.filter(isWanted).length,
-    baseline: withEvents(baseline ?? emptyBaseline(from), all.slice(0, transactionEnd)),
+    extraEvents: isPartial ? handled.filter((it) => revisionOf(it) === revision).length : 0,
+    baseline: seen,
   }
   return { response: events.length > 0 ? { ...response, events } : undefined, checkpoint }
 }

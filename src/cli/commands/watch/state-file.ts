@@ -88,7 +88,8 @@ export class StateFile implements AsyncDisposable {
     const { revision } = checkpoint.baseline ?? checkpoint
     // A new listing does not depend on what was before it.
     const earlier = revision > 0n ? this.#counters : undefined
-    const { counters, evidence } = await fetchCounters(deps, this.#request, earlier)
+    const { key, range_end = Buffer.alloc(0) } = this.#request
+    const { counters, evidence } = await fetchCounters(deps, { key, range_end }, earlier)
     this.#counters = counters
     this.#areCountersNew = true
     if (counters.revision >= revision) return evidence

@@ -145,7 +145,7 @@ the keys of --initial, the revision is that at which they were read. With
 variable that is too large for the system (128 KiB on Linux) is left unset.
 
 With --state, the watch resumes where its previous run stopped; give each watch its own file. After
-a kill, the last events may be repeated. If the changes since the previous run are compacted, it
+a kill or a failed command, the last events may be repeated. If the saved revision is compacted, it
 exits with 1, or with --initial continues and warns that it may miss deletions. The same
 happens if it finds that the cluster was restored. A missing or empty file means a first run. To
 wait for a cluster that is unavailable from the start, add --timeout.

@@ -23,6 +23,7 @@ interface Case {
   readonly isListed?: true
   readonly isReleasedFile?: true
   readonly isRefused?: true
+  readonly laterFlags?: readonly string[]
 }
 
 const longKey = 'k'.repeat(2000)
@@ -60,6 +61,13 @@ const cases: readonly Case[] = [
     after: 'put a 1, put c 1, compaction 3',
     isRefused: true,
   },
+  {
+    name: 'another value, and a filter that is new',
+    before: 'put a 1',
+    after: 'put a 2, del a',
+    laterFlags: ['--only=delete'],
+    isRefused: true,
+  },
   { name: 'a file without an event', before: 'put a 1', after: 'put a 2', isReleasedFile: true },
 ]
 
@@ -87,7 +95,11 @@ async function check(start: StartServer, { before, after, ...expected }: Case): 
   }
   await writeFile(state, expected.isListed ? '' : '1\n')
   await watchHistory(before, '--initial', `--count=${before.split(', ').length}`)
-  const { code, shown } = await watchHistory(`${after}, put next 1`, '--count=1')
+  const { code, shown } = await watchHistory(
+    `${after}, put next 1`,
+    '--count=1',
+    ...(expected.laterFlags ?? []),
+  )
   expect(`${code} ${shown}`).toMatch(
     expected.isRefused ? /^1 Error: .*no longer has the event/ : /^0 PUT\nnext\n1\n$/,
   )
@@ -97,7 +109,7 @@ const startBundled = () => startEmbedded({ storage: 'memory' })
 
 describe('the bundled server', () => {
   const sample = cases.filter(({ name }) =>
-    /^another key|no deletion|compaction|listing|file/.test(name),
+    /^another key|no deletion|compaction|listing|fil/.test(name),
   )
   test.each(repetitions({ always: sample, all: cases }))('with $name', (it) =>
     check(startBundled, it),

@@ -99,3 +99,16 @@ test('a timeout without a server exits with 2, which a restored cluster does not
   expect([result.code, result.stderr]).toEqual([2, expect.stringContaining('timed out before')])
   expect(await readFile(files.state, 'utf8')).toBe('2\n')
 })
+
+test('a resumed watch of keys that the user may not read exits with 1', async () => {
+  await using files = await createState()
+  await using secured = await startEmbedded({ storage: 'memory' })
+  const onSecured = liveTsctl(() => secured)
+  const setUp = ['user add root:r', 'user grant-role root root', 'user add u:p', 'role add a']
+  const grants = ['role grant-permission a read a/ --prefix', 'user grant-role u a', 'auth enable']
+  for (const line of [...setUp, ...grants]) await onSecured(...line.split(' '))
+  await writeFile(files.state, '1\n')
+  expect(await onSecured('watch', 'a/', 'c', '--state', files.state, '--user=u:p')).toMatch(
+    /^1 .*permission denied$/s,
+  )
+})

@@ -24,6 +24,7 @@ async function startHistories(lost: readonly string[], restored: readonly string
   const proxy = await startCuttingProxy({ target })
   return {
     first,
+    second,
     start: (...args: string[]) => liveRun([`--endpoints=127.0.0.1:${proxy.port}`, ...args]),
     restore(): void {
       target.port = second.port
@@ -55,6 +56,19 @@ test('make-mirror fails although it has seen only its listing', async () => {
   expect((await run(args, { connection: 'real' })).code).toBe(0)
   cluster.restore()
   expect([await mirror.code, mirror.stderr()]).toEqual([1, expect.stringContaining('restored')])
+})
+
+test.each([
+  ['at its next revision', '4'],
+  ['later', '5'],
+])('--initial lists an older value although the history was compacted %s', async (_name, at) => {
+  const restored = ['put a old', 'put x 1', 'put x 2', 'put x 3']
+  await using cluster = await startHistories(['put a old', 'put a new'], restored)
+  await run([`--endpoints=${cluster.second.endpoint}`, 'compaction', at], { connection: 'real' })
+  const watch = cluster.start('watch', 'a', 'c', '--initial', '--count=2')
+  await watch.waitForOutput(/new/)
+  cluster.restore()
+  expect([await watch.code, watch.stdout()]).toEqual([0, 'PUT\na\nnew\nPUT\na\nold\n'])
 })
 
 const move = 'put b done + del a'

@@ -243,6 +243,17 @@ test('--count can end a run between the keys of one transaction without losing a
   expect(seen.flat().map(({ key }) => key)).toEqual([...all, 't/f'])
 })
 
+test('--only put saves its last put, and a later deletion is no restore', async () => {
+  const state = path.join(dir, 'only')
+  await watchUntilTimeout('p/', '--prefix', '--state', state)
+  await etcd.put('p/a', '1')
+  await etcd.delete('p/a')
+  const args = ['watch', 'p/', '--prefix', '--state', state, '--count=1', '-w', 'jsonl']
+  const [put] = parseRows(await tsctl(...args, '--only=put'))
+  expect(await readFile(state, 'utf8')).toBe(`${put.modRevision}\n`)
+  expect(parseRows(await tsctl(...args))).toMatchObject([{ key: 'p/a', event: 'DELETE' }])
+})
+
 describe('the command of a watch reads from stdin', () => {
   const command = ['--count', '2', '--', 'sh', '-c', 'cat >> "$FILE"']
   test.each([

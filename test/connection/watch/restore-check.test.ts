@@ -1,0 +1,21 @@
+// Tests the comparison of a listing with a server that counts a key which listings leave out.
+import { expect, test } from 'vitest'
+import { findRestore } from '../../../src/connection/watch/restore-check.js'
+import { prefixRange } from '../../../src/protocol/etcd/key-range.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
+import { connected } from '../connecting.js'
+
+test.each([
+  ["kine's own key is no evidence", 'compact_rev_key', undefined],
+  ['any other key is', 'another', 'it has other keys at revision 3'],
+])('%s of a restore', async (_name, internalKey, evidence) => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  await using real = await connected(server.endpoint)
+  const listed = { key: Buffer.from('config'), value: Buffer.from('1'), mod_revision: '2' }
+  await real.kv.put(listed)
+  await real.kv.put({ key: Buffer.from('compact_rev_key') })
+  const connection = { ...real, abilities: { internalKey: Buffer.from(internalKey) } }
+  const baseline = { revision: 3n, keyCount: 1, newestKey: listed, completeAfter: 0n }
+  const range = prefixRange(Buffer.from('co'))
+  expect(await findRestore(range, baseline, { connection, call: {} })).toBe(evidence)
+})
