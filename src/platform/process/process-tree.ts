@@ -122,7 +122,7 @@ export class ProcessTree {
       if (isDue) this.#send('SIGKILL', members)
       members = await this.scan()
       if (isDue) this.#send('SIGKILL', members)
-      if (clock.now() >= killAtMs + killTimeoutMs) return
+      if (isDue && clock.now() >= killAtMs + killTimeoutMs) return
     }
   }
 

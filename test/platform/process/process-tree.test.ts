@@ -10,7 +10,10 @@ import { isWindows, usePlatform } from '../../support/programs/other-systems.js'
 import { needsPs } from '../../support/programs/system-programs.js'
 
 /** We are process 5. Our child 10 has the child 11 and the grandchild 12. 20 is unrelated. */
-function fakeProcesses(platform: NodeJS.Platform, { ignoresTerm = 0, hasTools = true } = {}) {
+function fakeProcesses(
+  platform: NodeJS.Platform,
+  { ignoresTerm = 0, hasTools = true, scanMs = 0 } = {},
+) {
   const processes = new Map<number, ProcessInfo>()
   function set(pid: number, parent: number, fields: Partial<ProcessInfo> = {}): void {
     const defaults = { group: 5, session: 5, startTime: '1', hasMarker: false }
@@ -25,7 +28,10 @@ function fakeProcesses(platform: NodeJS.Platform, { ignoresTerm = 0, hasTools = 
   const control: ProcessControl = {
     platform,
     ownPid: 5,
-    list: async () => (hasTools ? [...processes.values()] : undefined),
+    async list() {
+      if (scanMs > 0) clock.advance(scanMs)
+      return hasTools ? [...processes.values()] : undefined
+    },
     exists: (pid) => processes.has(pid),
     kill(pid, signal) {
       if (processes.has(pid)) calls.push(`${signal} ${pid}`)
@@ -99,6 +105,12 @@ test('kills an orphan that ignores SIGTERM, and the child that it started since'
     set(13, 12, { session: 12 })
   })
   expect([elapsedMs, calls.slice(3)]).toEqual([2050, ['SIGKILL 12', 'SIGKILL 13']])
+})
+
+test('sends SIGKILL even if one scan outlasts both the grace period and the wait', async () => {
+  const { calls, terminate } = fakeProcesses('linux', { ignoresTerm: 12, scanMs: 1600 })
+  await terminate()
+  expect(calls.slice(3)).toEqual(['SIGKILL 12'])
 })
 
 test.each([
