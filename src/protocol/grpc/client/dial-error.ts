@@ -82,22 +82,28 @@ export function toDialError(
 ): DialError {
   if (error instanceof DialError) return error
   // An earlier connection without TLS shows that the server does not expect it.
-  const hint = usesTls || hasConnected ? '' : ' (does it expect TLS?)'
-  const [fault, reason] = classifyError(error, hint)
+  const [fault, problem] = classifyError(error)
+  const hint = usesTls || hasConnected ? undefined : hintsByFault[fault]
+  const reason = hint === undefined ? problem : `${problem} (${hint})`
   return new DialError(address, { fault, reason, usesTls }, { cause: error })
+}
+
+const hintsByFault: Partial<Record<DialFault, string>> = {
+  hungUp: 'is it a forwarded port without a server, or does it expect TLS?',
+  noHttp2: 'does it expect TLS?',
 }
 
 type FaultAndReason = readonly [DialFault, reason: string]
 
-function classifyError(error: unknown, hint: string): FaultAndReason {
-  if (!(error instanceof Error)) return ['hungUp', `closed the connection immediately${hint}`]
+function classifyError(error: unknown): FaultAndReason {
+  if (!(error instanceof Error)) return ['hungUp', 'closed the connection immediately']
   if (error instanceof TunnelError) return [error.fault, error.message]
   const code = 'code' in error ? String(error.code) : ''
   const alert = parseTlsAlert({ code })
   const knownFault = alert === undefined ? faultsByErrorCode[code] : faultsByAlert[alert]
   if (knownFault !== undefined) return knownFault
-  if (code === 'ECONNRESET' || code === 'EPIPE') return ['hungUp', `connection reset${hint}`]
-  if (error instanceof Http2ConnectionError) return ['noHttp2', `does not support HTTP/2${hint}`]
+  if (code === 'ECONNRESET' || code === 'EPIPE') return ['hungUp', 'connection reset']
+  if (error instanceof Http2ConnectionError) return ['noHttp2', 'does not support HTTP/2']
   if (code === hostnameMismatchCode) return ['wrongName', error.message]
   // The rarer faults of a chain have the TLS library's texts, and most have no code of their own.
   if (['UNSPECIFIED', 'PATH_LENGTH_EXCEEDED', 'CERT_SIGNATURE_FAILURE'].includes(code)) {

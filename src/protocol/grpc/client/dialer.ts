@@ -164,8 +164,8 @@ export class Dialer {
 
   /**
    * The error to report as the cause when a call times out before it is sent. It names the stream
-   * limit if that was reached. Otherwise it is like `lastError`, but if `diagnose` is set, an
-   * attempt that is still pending also counts as a failure.
+   * limit if that was reached. Otherwise it is like `lastError`, but a pending DNS lookup also
+   * counts as a failure, and if `diagnose` is set, so does any other attempt that is pending.
    */
   get timeoutCause(): Error | undefined {
     const current = this.#currentConnection
@@ -175,11 +175,11 @@ export class Dialer {
         `${current.name}: the request was not sent, because the connection has reached ${limit}`,
       )
     }
-    if (this.#options.diagnose === undefined) return this.lastError
     const errors = new Map(this.#errors)
     for (const connection of this.#attempts.keys()) {
-      const { address } = connection
-      if (!errors.has(address)) errors.set(address, this.#noResponseError(connection))
+      const { address, isResolving } = connection
+      const counts = isResolving || this.#options.diagnose !== undefined
+      if (counts && !errors.has(address)) errors.set(address, this.#noResponseError(connection))
     }
     return this.#combineErrors(errors)
   }

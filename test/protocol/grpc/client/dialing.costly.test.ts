@@ -25,6 +25,7 @@ import { ManualClock } from '../manual-clock.js'
 
 const hello = Buffer.from('hello')
 const host = '127.0.0.1'
+const hangUpHint = '(is it a forwarded port without a server, or does it expect TLS?)'
 const fixedRandom = { below: () => 500, bytes: (count: number) => Buffer.alloc(count) }
 
 /** Runs the event loop until `condition` holds. Only the test timeout limits the wait. */
@@ -316,12 +317,12 @@ describe('a protocol mismatch is a connect error, and calls keep waiting', () =>
     'a TLS alert where HTTP/2 is expected': [
       (socket) => socket.once('data', () => socket.end(Buffer.from([21, 3, 1, 0, 2, 2, 70]))),
       false,
-      'closed the connection immediately (does it expect TLS?)',
+      `closed the connection immediately ${hangUpHint}`,
     ],
     'a port that hangs up at once': [
       (socket) => socket.once('data', () => socket.end()),
       false,
-      'closed the connection immediately (does it expect TLS?)',
+      `closed the connection immediately ${hangUpHint}`,
     ],
     'plain text where TLS is expected': [
       (socket) => socket.once('data', () => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n')),
@@ -341,6 +342,14 @@ describe('a protocol mismatch is a connect error, and calls keep waiting', () =>
       expect(await call).toMatchObject({ code: 4, unprocessed: true })
     })
   }
+})
+
+test('a call that times out during the lookup of its address names the DNS', async () => {
+  const clock = new ManualClock()
+  const channel = open({ host: 'silent.test', port: 2379 }, { clock, lookup() {} })
+  const call = failure(channel.unary('/t.S/M', hello, { deadlineMs: 100 }))
+  clock.advance(100)
+  expect((await call).cause).toMatchObject({ fault: 'noNameServer' })
 })
 
 describe('TLS', () => {
@@ -392,7 +401,7 @@ describe('TLS', () => {
     const plain = await serve({ '/t.S/Echo': echo })
     const one = open(secure.address)
     await until(() => one.lastConnectError !== undefined)
-    expect(one.lastConnectError?.message).toContain('(does it expect TLS?)')
+    expect(one.lastConnectError?.message).toContain('does it expect TLS?)')
     const two = open(plain.address, { tls: clientTls })
     await until(() => two.lastConnectError !== undefined)
     expect(two.lastConnectError?.message).toMatch(/TLS|connection reset|closed the connection/)

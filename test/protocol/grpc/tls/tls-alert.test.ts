@@ -28,5 +28,8 @@ test('a reset suggests TLS only if no connection without TLS has worked', () => 
     (hasConnected) =>
       toDialError({ host: '127.0.0.1', port: 1 }, reset, { usesTls: false, hasConnected }).reason,
   )
-  expect(reasons).toEqual(['connection reset (does it expect TLS?)', 'connection reset'])
+  expect(reasons).toEqual([
+    expect.stringMatching(/^connection reset .*does it expect TLS/),
+    'connection reset',
+  ])
 })
