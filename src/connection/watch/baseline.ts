@@ -1,5 +1,9 @@
 // This module builds a `Baseline`: the sample of what a consumer has seen, with which
 // `restore-check.ts` recognizes another history. It does no I/O.
+//
+// `completeAfter` limits what the sample says about the range. The consumer knows the result of all
+// changes after that revision, so any other change is evidence. Before it, the consumer knows only
+// that the sampled events happened. It is 0 after a listing, and else the start of the watch.
 import { type Event, Event_EventType } from '../../protocol/etcd/gen/kv.js'
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import type { Baseline, KeyState } from '../contracts/watch.js'

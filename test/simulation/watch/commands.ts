@@ -176,7 +176,7 @@ export const waitCommand: StartConsumer = (deps) => {
       !wasReached(start.history, start.revision) &&
       !(isRestored && wasReached(cluster.history, 1))
     )
-      deps.fail(`it has succeeded, although ${goal.join(' ')} never held`)
+      ledger.reportMismatch(`it has succeeded, although ${goal.join(' ')} never held`)
     ledger.isClosed = true
   }
   startProcess(deps, ['wait', ...goal, '--timeout=0'], { ledger, onSuccess })

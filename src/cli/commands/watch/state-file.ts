@@ -85,15 +85,17 @@ export class StateFile implements AsyncDisposable {
     deps: RestoreCheckDeps,
     checkpoint: Checkpoint,
   ): Promise<string | undefined> {
-    const { revision } = checkpoint.baseline ?? checkpoint
-    // A new listing does not depend on what was before it.
+    // A new listing of all keys does not depend on what was before it, and has the revision 0.
+    const revision = (checkpoint.baseline ?? checkpoint).revision || (checkpoint.list?.since ?? 0n)
     const earlier = revision > 0n ? this.#counters : undefined
     const { key, range_end = Buffer.alloc(0) } = this.#request
     const { counters, evidence } = await fetchCounters(deps, { key, range_end }, earlier)
+    if (evidence !== undefined) return evidence
+    if (counters.revision < revision)
+      return `it is at revision ${counters.revision}, but had reached ${revision}`
     this.#counters = counters
     this.#areCountersNew = true
-    if (counters.revision >= revision) return evidence
-    return evidence ?? `it is at revision ${counters.revision}, but had reached ${revision}`
+    return undefined
   }
 
   /** Completes a first checkpoint. Its watch is already running, so a failure does not end it. */

@@ -2,7 +2,11 @@
 import { existsSync } from 'node:fs'
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { StateFile } from '../../../../src/cli/commands/watch/state-file.js'
+import { startOfListing } from '../../../../src/connection/watch/watch-checkpoint.js'
 import { type Files, systemFiles } from '../../../../src/platform/files/files.js'
+import { prefixRange } from '../../../../src/protocol/etcd/key-range.js'
+import { connected } from '../../../connection/connecting.js'
 import { temporaryDir } from '../../../storage/bbolt/databases.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
@@ -78,6 +82,19 @@ test('the origin still holds if a run ends between its write and that of the sta
   expect(await watchOnce('a/', files.state, failing)).toMatch(/^1 a\/2 .*killed/)
   await files.changeCluster()
   expect(await watchOnce('a/', files.state)).toContain('restored or replaced')
+})
+
+test('the counters show a restore again if the first comparison is repeated', async () => {
+  await using files = await createState()
+  await files.changeCluster()
+  await using connection = await connected(server.endpoint)
+  await using state = await StateFile.open(files.state, systemFiles, prefixRange(Buffer.from('a/')))
+  const checkpoint = await state.load({ mistake: expect.unreachable })
+  const compare = (start = checkpoint) => state.updateCounters({ connection, call: {} }, start)
+  expect(await compare()).toContain('its ID is')
+  expect(await compare()).toContain('its ID is')
+  expect(await compare(startOfListing(2n))).toContain('its ID is')
+  expect(await compare(startOfListing())).toBeUndefined()
 })
 
 test('a file that cannot be saved is refused before any event', async () => {
