@@ -160,7 +160,7 @@ export class Ledger implements Traffic {
       this.#checkNothingBefore(next.history, next.event)
       if (isPut(next.event)) this.#puts.set(report.key, next.event)
       this.#last = next
-      this.#unsaved = this.#wasKilled ? [next.event] : [...this.#unsaved, next.event]
+      this.#unsaved.push(next.event)
       this.#wasKilled = false
       if (isPut(next.event)) this.#hasOnlyPosition = false
     }
