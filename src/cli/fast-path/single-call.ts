@@ -4,7 +4,8 @@
 //
 // A read is sent as soon as the socket is connected, and is abandoned after any transport problem,
 // because the full CLI can repeat it in the time that is left. A slow read is waited for, unless
-// another member does better while it is silent (see `member-race.ts`).
+// another member does better while it is silent (see `member-race.ts`). A response that has begun
+// may be almost complete, so it stays open while the read is repeated at that other member.
 //
 // A write is sent only after the server's SETTINGS have shown that it speaks HTTP/2. After that,
 // the write is abandoned only if the server guarantees that it has not processed it (GOAWAY or
@@ -51,8 +52,9 @@ export interface SingleRequest extends Target {
   readonly message: Buffer
   /** Whether the request only reads, so that it may reach the server twice without harm. */
   readonly isRead: boolean
-  /** Set for the probe of a member race, which ends the probe with this signal. */
-  readonly probeSignal?: AbortSignal
+  /** Set for a probe or a repeat, which runs beside another call. That call ends it. */
+  readonly signal?: AbortSignal
+  readonly isProbe?: boolean
 }
 
 /**
@@ -111,12 +113,11 @@ export async function callOnce(request: SingleRequest, clock: Clock): Promise<Fa
   const [end, spentMs] = await new Promise<Parameters<SingleCallDeps['onEnd']>>((resolve) => {
     new SingleCall(request, { secureSocket: secure, clock, onEnd: (...args) => resolve(args) })
   })
+  if (end.kind === 'repeated') return end.result
   if (end.kind === 'abandoned' || (end.kind === 'lostRace' && spentMs >= timeoutMs))
     return { path, spentMs }
   if (end.kind === 'lostRace') {
-    const otherAddresses = request.otherAddresses.filter((it) => it !== end.winner)
-    const target = { address: end.winner, otherAddresses, timeoutMs: timeoutMs - spentMs }
-    const result = await callOnce({ ...request, ...target }, clock)
+    const result = await callOnce(redirect(request, end.winner, spentMs), clock)
     return 'response' in result ? result : { ...result, spentMs: spentMs + result.spentMs }
   }
   const response = end.kind === 'complete' ? extractSingleMessage(end.body) : undefined
@@ -129,9 +130,16 @@ export async function callOnce(request: SingleRequest, clock: Clock): Promise<Fa
   return isRead ? { path, spentMs } : { path, error: malformedResponse, spentMs }
 }
 
+/** Returns the request that repeats a read at `address`, in the time that is left. */
+function redirect(request: SingleRequest, address: Address, spentMs: number): SingleRequest {
+  const otherAddresses = request.otherAddresses.filter((it) => it !== address)
+  return { ...request, address, otherAddresses, timeoutMs: request.timeoutMs - spentMs }
+}
+
 type CallEnd =
   | { readonly kind: 'abandoned' }
   | { readonly kind: 'lostRace'; readonly winner: Address }
+  | { readonly kind: 'repeated'; readonly result: FastPathResult }
   | CompletedStream
   | CallFailure
 
@@ -151,7 +159,7 @@ class SingleCall {
   /** The ID of the request's stream. If it is the second one, the first is a probe. */
   readonly #streamId: number
   #timer: Timer | undefined
-  /** Cancels the member race, or the timer that starts it. */
+  /** Cancels the member race, the timer that starts it, or the repeat that follows it. */
   #stopRace: (() => void) | undefined
   /** How long the read may receive nothing, or undefined if the call never starts a race. */
   #raceDelayMs: number | undefined
@@ -198,9 +206,9 @@ class SingleCall {
     socket.on('error', (error) => this.#onLost(error.message))
     socket.once('end', () => this.#onLost('closed by the server'))
     socket.once('close', () => this.#onLost('closed by the server'))
-    const { probeSignal } = request
-    if (probeSignal?.aborted) this.#end({ kind: 'abandoned' })
-    probeSignal?.addEventListener('abort', () => this.#end({ kind: 'abandoned' }))
+    const { signal } = request
+    if (signal?.aborted) this.#end({ kind: 'abandoned' })
+    signal?.addEventListener('abort', () => this.#end({ kind: 'abandoned' }))
   }
 
   #restartTimer(delayMs: number): void {
@@ -208,10 +216,10 @@ class SingleCall {
     this.#timer = this.#deps.clock.after(delayMs, () => this.#fail({ kind: 'timeout' }))
   }
 
-  /** A probe waits for a distant member, because the full CLI does not take over from it. */
+  /** A probe or a repeat waits for a distant member, because the full CLI does not take over. */
   #restartConnectTimer(): void {
-    const { probeSignal, timeoutMs } = this.#request
-    this.#restartTimer(probeSignal === undefined ? fallbackAfterMs : timeoutMs)
+    const { signal, timeoutMs } = this.#request
+    this.#restartTimer(signal === undefined ? fallbackAfterMs : timeoutMs)
   }
 
   #onTcpConnect(): void {
@@ -243,10 +251,10 @@ class SingleCall {
     streamId: number,
     { path, message }: Pick<SingleRequest, 'path' | 'message'>,
   ): void {
-    const { address, tls, isRead, timeoutMs, probeSignal } = this.#request
+    const { address, tls, isRead, timeoutMs, isProbe } = this.#request
     // With `hasleader`, a member that has no leader rejects a write before it proposes it.
     const isWrite = !isRead && streamId === this.#streamId
-    const leader = (isWrite || probeSignal !== undefined) && { hasleader: 'true' }
+    const leader = (isWrite || isProbe === true) && { hasleader: 'true' }
     const metadata = { 'client-api-version': apiVersion, ...leader }
     const headers = encodeFirstHeaders([
       ...connectionFields(address, tls ? 'https' : 'http'),
@@ -293,14 +301,29 @@ class SingleCall {
 
   #startRace({ probe, raceMembers }: typeof import('./member-race.js')): () => void {
     const { clock } = this.#deps
-    const probeRequest = { ...this.#request, ...probe, otherAddresses: [] }
+    const probeRequest = { ...this.#request, ...probe, otherAddresses: [], isProbe: true }
     return raceMembers(this.#request, {
       clock,
-      sendProbe: (address, probeSignal) =>
-        callOnce({ ...probeRequest, address, probeSignal }, clock),
+      sendProbe: (address, signal) => callOnce({ ...probeRequest, address, signal }, clock),
       onServed: () => this.#postponeRace(),
-      onLost: (winner) => this.#end({ kind: 'lostRace', winner }),
+      onLost: (winner) => {
+        if (this.#headerBlocks.length === 0) this.#end({ kind: 'lostRace', winner })
+        else void this.#repeatAt(winner)
+      },
     })
+  }
+
+  /** The repeat is canceled if this response resumes, because both may share a narrow link. */
+  async #repeatAt(winner: Address): Promise<void> {
+    const controller = new AbortController()
+    const { signal } = controller
+    this.#stopRace?.()
+    this.#stopRace = () => controller.abort()
+    const request = redirect(this.#request, winner, this.#elapsedMs())
+    if (request.timeoutMs <= 0) return
+    const result = await callOnce({ ...request, signal }, this.#deps.clock)
+    if ('response' in result) this.#end({ kind: 'repeated', result })
+    else if (!signal.aborted) this.#postponeRace()
   }
 
   #write(frames: FrameWriter): void {

@@ -149,10 +149,10 @@ const begin =
   }
 
 /** Starts a read whose response begins after 100 ms, and returns when a race is due in 200 ms. */
-async function startPartialRead(byteCount: number, onProbe: Handler) {
+async function startPartialRead(byteCount: number, onProbe: Handler, onRepeat = respond) {
   const clock = createManualClock()
   const own = await startMember({ onRead: hang, onProbe })
-  const other = await startMember({ onRead: respond, onProbe: respond })
+  const other = await startMember({ onRead: onRepeat, onProbe: respond })
   const result = runWithFastPath(getFrom(own.port, other.port), { clock })
   await waitForTimer(clock, deadlineMs)
   await until(() => expect(own.reads.length).toBe(1))
@@ -185,6 +185,22 @@ test('keeps a response that resumes, even if its member is about to lose the rac
   own.reads[0].end()
   expect(await result).toMatchObject(completed)
   expect(other.reads.length).toBe(0)
+})
+
+test.each([
+  ['is slow', hang],
+  ['fails', failWith(14)],
+])('keeps a response that resumes after a lost race, if the repeat %s', async (_, onRepeat) => {
+  const { clock, own, other, result } = await startPartialRead(3, hang, onRepeat)
+  clock.advance(200)
+  await waitForTimer(clock, 100)
+  clock.advance(100)
+  await until(() => expect(other.reads.length).toBe(1))
+  own.reads[0].write(message.subarray(3))
+  await until(() => expect(other.reads[0].closed).toBe(true))
+  own.reads[0].end()
+  expect(await result).toMatchObject(completed)
+  expect([own.reads.length, other.reads.length]).toEqual([1, 1])
 })
 
 test('moves a read if the first member freezes after it has served a probe', async () => {
