@@ -2,6 +2,7 @@
 // TTL from the request (see lease-expiry.ts), so a grant that has waited for the cluster may have
 // none left. Such a lease is stale: it is renewed before its first use, or replaced if that fails.
 // The renewal comes first because it is quick even if every grant is slow, as on a slow disk.
+// A stale lease that has time left is still used if a refresh is unlikely to give a better one.
 
 import { type ClockReading, readClocks } from '../../platform/time/clock-jumps.js'
 import type { Connection } from '../connection.js'
@@ -55,13 +56,34 @@ export async function grantFreshLease(
   let lease = await grant(options.deadlineMs)
   // The check comes second because etcd's response has then settled it. kine stores no leases.
   await connection.abilities.require('leases', options)
-  for (let count = 0; count < maxRefreshes && isStale(lease, readClocks(clock)); count++)
-    lease = (await renew(lease)) ?? (await grant(remainingMs()))
+  let isRenewed = false
+  for (let count = 0; count < maxRefreshes; count++) {
+    if (!needsRefresh(lease, { reading: readClocks(clock), remainingMs: remainingMs(), isRenewed }))
+      break
+    const renewed = await renew(lease)
+    isRenewed = renewed !== undefined
+    lease = renewed ?? (await grant(remainingMs()))
+  }
   return lease
 }
 
-/** A forward jump of the wall clock counts as elapsed time, because it may have been a sleep. */
-function isStale({ ttlMs, sentAt }: ConfirmedLease, { now, jumpedMs }: ClockReading): boolean {
+interface RefreshState {
+  readonly reading: ClockReading
+  /** The time until the caller's deadline, if there is one. */
+  readonly remainingMs: number | undefined
+  /** Whether the lease was last confirmed by a renewal, and not by its grant. */
+  readonly isRenewed: boolean
+}
+
+function needsRefresh(
+  { ttlMs, sentAt }: ConfirmedLease,
+  { reading: { now, jumpedMs }, remainingMs = Number.POSITIVE_INFINITY, isRenewed }: RefreshState,
+): boolean {
+  // A forward jump of the wall clock counts as elapsed time, because it may have been a sleep.
   const elapsedMs = now - sentAt.now + (jumpedMs - sentAt.jumpedMs)
-  return elapsedMs > ttlMs * maxElapsedShareOfTtl
+  if (elapsedMs >= ttlMs) return true
+  const isStale = elapsedMs > ttlMs * maxElapsedShareOfTtl
+  // The next request may be as slow as the last. It would then leave a renewed lease as stale as it
+  // is, or miss the deadline. The session renews the lease at once in any case.
+  return isStale && !isRenewed && elapsedMs < remainingMs
 }

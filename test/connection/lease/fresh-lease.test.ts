@@ -87,9 +87,14 @@ test.each<[string, Step[], { requests: string; leaseId: string; expiresAtMs: num
     { requests: 'grant 1, renew 1, grant 2, renew 2', leaseId: '2', expiresAtMs: 70_000 },
   ],
   [
-    'a link that is always too slow causes a limited number of renewals',
+    'a link that is always slow causes one renewal',
     Array(10).fill({ takesMs: 6000 }),
-    { requests: 'grant 1, renew 1, renew 1, renew 1', leaseId: '1', expiresAtMs: 28_000 },
+    { requests: 'grant 1, renew 1', leaseId: '1', expiresAtMs: 16_000 },
+  ],
+  [
+    'a renewal during which the machine slept for the TTL is repeated',
+    [outage, { sleepsMs: 25_000 }],
+    { requests: 'grant 1, renew 1, renew 1', leaseId: '1', expiresAtMs: 35_000 },
   ],
 ])('%s', async (_, steps, expected) => {
   const { opening, requests } = openScripted(steps)
@@ -97,6 +102,17 @@ test.each<[string, Step[], { requests: string; leaseId: string; expiresAtMs: num
   await close()
   expect({ requests: requests.join(', '), leaseId, expiresAtMs }).toEqual(expected)
   expect(isHeld).toBe(true)
+})
+
+test.each([
+  [7000, 'grant 1', 10_000],
+  [12_000, 'grant 1', 10_000],
+  [12_001, 'grant 1, renew 1', 16_000],
+])('a deadline of %i ms and requests of 6 s lead to: %s', async (deadlineMs, sent, expiry) => {
+  const { opening, requests } = openScripted(Array(10).fill({ takesMs: 6000 }), { deadlineMs })
+  const { expiresAtMs, isHeld, close } = await opening
+  await close()
+  expect([requests.join(', '), expiresAtMs, isHeld]).toEqual([sent, expiry, true])
 })
 
 test('all requests share the deadline', async () => {
