@@ -64,7 +64,14 @@ export async function checkLogin(deps: ClusterCheckDeps, loginMs: number): Promi
  */
 async function checkCertificateUser(deps: ClusterCheckDeps): Promise<Finding[]> {
   const { ctx, connection } = deps
-  const accepted = okFinding('login', 'accepted')
+  // `facts.user` is set only if --user has no password, and is then the name in the certificate.
+  const isUserIgnored = deps.facts.user && ctx.globals.authJwtToken.isEmpty
+  const accepted = okFinding(
+    'login',
+    isUserIgnored
+      ? `accepted with the client certificate of ${deps.facts.user}, because the password is empty`
+      : 'accepted',
+  )
   const readError = await probeRequests.read(connection).catch((error: unknown) => error)
   if (!isEtcdError(readError, 'permissionDenied')) {
     if (isAccessRefused(readError)) throw readError

@@ -146,6 +146,12 @@ describe('with client certificates', () => {
       expect(output).not.toMatch(/user bob (has|does)|user-bob|accepted as bob/)
     })
 
+    test('doctor names the user of a certificate that is accepted', async () => {
+      const { code, output } = await tsctl(admin, 'doctor --user=bob:')
+      expect(code).toBe(0)
+      expect(output).toMatch(/^ok +login +accepted with the client certificate of root, because/m)
+    })
+
     test('bob is blamed once he has a password', async () => {
       const { output } = await tsctl(issueClient({ name: 'kiosk' }), 'put /app/k v --user=bob:pw')
       expect(output).toContain('user bob has no role')
