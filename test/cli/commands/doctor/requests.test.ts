@@ -18,7 +18,7 @@ function distantCluster(serverMs: number): ClusterCheckDeps {
     userGet: async () => ({ roles: ['root'] }),
   }
   return {
-    ctx: { clock, globals: { dialTimeoutMs: 10_000 } },
+    ctx: { isPasswordMissing: () => false, clock, globals: { dialTimeoutMs: 10_000 } },
     connection: { roundTripMs, kv: { range: respond, txn: respond }, auth },
     facts: { where: 'far:2379', user: 'root' },
   } as unknown as ClusterCheckDeps
