@@ -57,6 +57,12 @@ async function listLock({ files, segment }: Fixture, type: string, range = '0 EO
   files.readFile = async (file) => Buffer.from(texts[file] ?? (await systemFiles.readFile(file)))
 }
 
+/**
+ * No real file has an inode number of this size. An invented number must not be below it, because
+ * /proc/locks also lists the locks of other programs, such as the etcd of another test.
+ */
+const firstUnusedInode = 2n ** 64n
+
 function renumber({ files }: Fixture, change: (stat: FileStat) => FileStat): void {
   files.stat = (file) => systemFiles.stat(file).then((stat) => stat && change(stat))
 }
@@ -80,11 +86,11 @@ const harmlessEvents: Cases = {
     files.stat = async () => void Object.assign(files, systemFiles)
   },
   'inode numbers that change with every call': (fixture) => {
-    let inode = 0n
+    let inode = firstUnusedInode
     renumber(fixture, (stat) => ({ ...stat, inode: inode++ }))
   },
   'inode numbers that change once, also those of open files': (fixture) => {
-    const change = (stat: FileStat) => ({ ...stat, inode: stat.inode + 1n })
+    const change = (stat: FileStat) => ({ ...stat, inode: firstUnusedInode + stat.inode })
     renumber(fixture, change)
     const { statOpen = expect.unreachable() } = systemFiles
     fixture.files.statOpen = (descriptor) => statOpen(descriptor).then(change)
