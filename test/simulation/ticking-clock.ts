@@ -1,5 +1,5 @@
 // This module provides virtual time for code that also uses `setImmediate`. Such a callback runs
-// only after the next event, so a frequent tick keeps it from being delayed for long.
+// only after the next event or two, so a frequent tick keeps it from being delayed for long.
 import { clockOf, Lifetime, VirtualTime } from './virtual-time.js'
 
 export const tickMs = 10

@@ -3,10 +3,7 @@
 // through the socket's byte count, which costs nothing per message, and it runs no timer while the
 // connection is unused.
 import type { Clock, Timer } from '../../platform/time/clock.js'
-
-// Captured at load time, so that fake timers installed later by a test affect only the test's own
-// code.
-const { setImmediate } = globalThis
+import { afterPendingInput } from '../../platform/time/pending-input.js'
 
 export interface KeepAliveOptions {
   readonly clock: Clock
@@ -80,9 +77,8 @@ export class KeepAlive {
     const { clock, timeoutMs } = this.#options
     this.#lastPingAt = clock.now()
     this.#options.ping()
-    // If the event loop was blocked, this timer fires before pending input is read. `setImmediate`
-    // lets the socket read that input before the peer is declared dead.
-    this.#timer = clock.after(timeoutMs, () => setImmediate(() => this.#onPingTimeout()))
+    // The acknowledgment may still be unread in the socket when this timer fires.
+    this.#timer = clock.after(timeoutMs, () => afterPendingInput(() => this.#onPingTimeout()))
   }
 
   #onPingTimeout(): void {

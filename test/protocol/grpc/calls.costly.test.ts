@@ -379,6 +379,19 @@ describe('deadlines and cancellation', () => {
     expect(await channel.unary('/t.S/Echo', hello, { deadlineMs: 5000 })).toEqual(hello)
   })
 
+  test('an unread response is returned also if immediates run before the next read', async () => {
+    const clock = new ManualClock()
+    const handle = (request: Buffer) => {
+      // Bun runs the immediates of a timer before it reads the sockets. Node has the same order if
+      // the timer fires within an I/O callback, such as this handler.
+      clock.advance(5000)
+      return Promise.resolve(request)
+    }
+    const { address } = await serve({ '/t.S/Echo': { kind: 'unary', handle } })
+    const channel = open(address, { clock })
+    expect(await channel.unary('/t.S/Echo', hello, { deadlineMs: 5000 })).toEqual(hello)
+  })
+
   test('the server enforces the deadline from the grpc-timeout header', async () => {
     const clock = new ManualClock()
     const arrived = gate()

@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import http2 from 'node:http2'
 import net from 'node:net'
 import { describe, expect, test } from 'vitest'
+import { afterPendingInput } from '../../../src/platform/time/pending-input.js'
 import { KeepAlive } from '../../../src/protocol/grpc/keepalive.js'
 import { frameBytes, settingsBytes } from './h2/raw-peer.js'
 import {
@@ -23,6 +24,7 @@ import { ManualClock } from './manual-clock.js'
 const hello = Buffer.from('hello')
 const windowUpdate = 8
 const nextTurn = () => new Promise((resolve) => setImmediate(resolve))
+const pendingInput = () => new Promise<void>(afterPendingInput)
 const hang = { kind: 'unary', handle: () => new Promise<Buffer>(() => {}) } as const
 
 /** Starts a TCP proxy to `port` that a test can freeze in both directions. */
@@ -98,7 +100,7 @@ describe('the client', () => {
       await ping
       await channel.unary('/t.S/M', hello) // This response arrives after the ping acknowledgment.
       clock.advance(3000)
-      await nextTurn() // The timeout is evaluated only after the socket has been read.
+      await pendingInput() // The timeout is evaluated only after the socket has been read.
     }
     expect(server.sessions.length).toBe(1)
     await channel.close()
@@ -149,12 +151,13 @@ describe('the client', () => {
     keepAlive.wake()
     clock.advance(10_000)
     clock.advance(3000) // The timer fires late, before the socket is read.
+    await nextTurn() // Bun also runs the immediates of the timer before it reads the socket.
     bytes = 17
-    await nextTurn()
+    await pendingInput()
     expect(isDead).toBe(false)
     clock.advance(10_000)
     clock.advance(3000)
-    await nextTurn()
+    await pendingInput()
     expect(isDead).toBe(true)
     expect(clock.pendingCount).toBe(0)
   })

@@ -2,6 +2,7 @@
 // retried transparently if it is certain that no server handler received it, and ends exactly once.
 // Its `CallDelegate` supplies the request messages and consumes the response messages.
 import type { Clock, Timer } from '../../../platform/time/clock.js'
+import { afterPendingInput } from '../../../platform/time/pending-input.js'
 import type { Headers } from '../h2/field-section.js'
 import { errorCode } from '../h2/frames.js'
 import type { Stream, StreamOwner, StreamReader } from '../h2/stream.js'
@@ -12,10 +13,6 @@ import type { ClientSession } from './client-session.js'
 import type { Dialer, WaitingCall } from './dialer.js'
 import { errorFromReset, errorFromTrailers, nonGrpcResponseError } from './response-status.js'
 import type { PendingCall } from './silence-monitor.js'
-
-// Captured at load time, so that fake timers installed later by a test affect only the test's own
-// code.
-const { setImmediate } = globalThis
 
 /**
  * The server also cancels a call at its deadline, and the caller should get DeadlineExceeded
@@ -262,7 +259,7 @@ export class Call implements WaitingCall, PendingCall, StreamReader, StreamOwner
     this.#timer = clock.after(Math.max(0, remainingMs), () => {
       // After the event loop was blocked, timers run before pending input is read. Read that input
       // first, because it may hold the response.
-      setImmediate(() => this.#expire())
+      afterPendingInput(() => this.#expire())
     })
   }
 

@@ -16,12 +16,9 @@
 // it. The silent server then gets the probe on a new connection.
 import { backoffMs } from '../../../platform/time/backoff.js'
 import type { Clock, Timer } from '../../../platform/time/clock.js'
+import { afterPendingInput } from '../../../platform/time/pending-input.js'
 import type { Address } from '../address.js'
 import type { ProbeRequest, ProbeResult, Probes } from './server-probe.js'
-
-// Captured at load time, so that fake timers installed later by a test affect only the test's own
-// code.
-const { setImmediate } = globalThis
 
 /** The shortest step. A busy server usually responds within two of them. */
 const minStepMs = 125
@@ -148,10 +145,8 @@ export class Race<Connection extends Contestant> {
     const roundTripMs = this.#winner === undefined ? (this.#own.roundTripMs ?? 0) : 0
     const stepMs = Math.max(minStepMs, 1.5 * roundTripMs)
     this.#timer?.cancel()
-    // If the event loop was blocked, the timer fires before pending input is read. `setImmediate`
-    // lets the sockets read that input first.
     const timer = clock.after(stepMs, () =>
-      setImmediate(() => {
+      afterPendingInput(() => {
         if (timer !== this.#timer || this.#controller.signal.aborted) return
         this.#step({ isPaused: getProgress() !== progress && this.#mayBeQueued() })
       }),

@@ -11,12 +11,9 @@
 //
 // One timer serves all calls, and it runs only while a call is observed.
 import type { Clock, Timer } from '../../../platform/time/clock.js'
+import { afterPendingInput } from '../../../platform/time/pending-input.js'
 import { type Contestant, Race, type Rivals } from './probe-race.js'
 import type { Probes } from './server-probe.js'
-
-// Captured at load time, so that fake timers installed later by a test affect only the test's own
-// code.
-const { setImmediate } = globalThis
 
 /** A race starts when a call has waited for both of these. */
 const silence = { minMs: 300, roundTrips: 3 }
@@ -125,9 +122,7 @@ export class SilenceMonitor<Connection extends MonitoredConnection> {
   }
 
   #startTimer(delayMs: number): void {
-    // If the event loop was blocked, the timer fires before pending input is read. `setImmediate`
-    // lets the socket read that input before the check runs.
-    this.#timer = this.#deps.clock.after(delayMs, () => setImmediate(() => this.#check()))
+    this.#timer = this.#deps.clock.after(delayMs, () => afterPendingInput(() => this.#check()))
   }
 
   #check(): void {
