@@ -5,6 +5,7 @@ import http2 from 'node:http2'
 import net from 'node:net'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { afterPendingInput } from '../../../../src/platform/time/pending-input.js'
 import { settingsBytes } from '../h2/raw-peer.js'
 import {
   clientTls,
@@ -68,7 +69,7 @@ describe('several addresses', () => {
     expect(await call).toEqual(hello)
     expect(channel.peerAddress).toBe(`${host}:${port}`)
     clock.advance(300) // No call is waiting on the established connection, so its monitoring stops.
-    await new Promise(setImmediate)
+    await new Promise<void>(afterPendingInput)
     expect(clock.pendingCount).toBe(0) // The timeout of the abandoned attempt was canceled with it.
   })
 
