@@ -78,15 +78,14 @@ function selectChanges(response: WatchResponse, state: SelectionState): Selectio
   let transactionEnd = end
   while (all[transactionEnd] && revisionOf(all[transactionEnd]) === revisionOf(all[end - 1]))
     transactionEnd++
-  const seen = withEvents(baseline ?? emptyBaseline(from), all.slice(0, transactionEnd))
   const handled = all.slice(0, end).filter(isWanted)
-  if (handled.length === 0) return { checkpoint: { revision: from, extraEvents, baseline: seen } }
-  const revision = revisionOf(handled.at(-1))
+  // Deletions that `--only put` drops must advance it too, because etcd then reports no progress.
+  const revision = revisionOf(handled.at(-1) ?? all[end - 1])
   const isPartial = revisionOf(all[end]) === revision
   const checkpoint = {
     revision: isPartial ? revision - 1n : revision,
     extraEvents: isPartial ? handled.filter((it) => revisionOf(it) === revision).length : 0,
-    baseline: seen,
+    baseline: withEvents(baseline ?? emptyBaseline(from), all.slice(0, transactionEnd)),
   }
   return { response: events.length > 0 ? { ...response, events } : undefined, checkpoint }
 }

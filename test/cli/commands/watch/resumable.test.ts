@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { type Connection, connect } from '../../../../src/connection/connect.js'
+import type { WatchResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import { createManualClock } from '../../../support/clocks/manual-clock.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
@@ -44,7 +45,9 @@ async function whileRunning<T>(
 }
 
 /** Runs a watch whose --timeout expires as soon as it has handled the server's first response. */
-async function watchUntilTimeout(...args: string[]) {
+const watchUntilTimeout = (...args: string[]) => watchUntil(() => true, ...args)
+
+async function watchUntil(isLast: (response: WatchResponse) => boolean, ...args: string[]) {
   const clock = createManualClock()
   const { code, shown } = await run(['watch', ...args, '--timeout', '1s'], {
     env: { ...longTimeoutEnv, ETCDCTL_ENDPOINTS: server.endpoint },
@@ -54,7 +57,7 @@ async function watchUntilTimeout(...args: string[]) {
       async function* watch(...params: Parameters<Connection['watch']>) {
         for await (const response of real.watch(...params)) {
           yield response
-          clock.advance(1000)
+          if (isLast(response)) clock.advance(1000)
         }
       }
       return { ...real, watch }
@@ -252,6 +255,20 @@ test('--only put saves its last put, and a later deletion is no restore', async 
   const [put] = parseRows(await tsctl(...args, '--only=put'))
   expect(await readFile(state, 'utf8')).toBe(`${put.modRevision}\n`)
   expect(parseRows(await tsctl(...args))).toMatchObject([{ key: 'p/a', event: 'DELETE' }])
+})
+
+test('--only put advances while keys are only deleted, and so survives a compaction', async () => {
+  const state = path.join(dir, 'deletions')
+  const args = ['q/', '--prefix', '--only=put', '--state', state]
+  for (const key of ['q/a', 'q/b', 'q/c']) await etcd.put(key, '1')
+  await watchUntilTimeout(...args)
+  const start = Number(await readFile(state, 'utf8'))
+  for (const key of ['q/a', 'q/b', 'q/c']) await etcd.delete(key)
+  await watchUntil(({ events }) => events.length > 0, ...args)
+  expect(await readFile(state, 'utf8')).toBe(`${start + 3}\n`)
+  await tsctl('compaction', `${start + 2}`)
+  await etcd.put('q/new', '1')
+  expect(await tsctl('watch', ...args, '--count=1')).toContain('q/new')
 })
 
 describe('the command of a watch reads from stdin', () => {
