@@ -115,13 +115,13 @@ export function parseOrigin(
  */
 export async function fetchCounters(
   { connection, call }: RestoreCheckDeps,
-  range: Pick<WatchCreate, 'key' | 'range_end'>,
+  { key, range_end = Buffer.alloc(0) }: WatchCreate,
   earlier: KnownPosition = { clusterId: undefined, revision: 0n },
 ): Promise<{ counters: KnownPosition; evidence: string | undefined }> {
   // Some users may not request the status, and kine has no log.
   const status = await unlessRejected(connection.maintenance.status(call))
   const log = Number(status?.raftAppliedIndex) > 0 ? status : undefined
-  const { header } = await connection.kv.range({ ...range, count_only: true }, call)
+  const { header } = await connection.kv.range({ key, range_end, count_only: true }, call)
   const { cluster_id: id = '0', revision = '0', raft_term: raftTerm = '0' } = header ?? {}
   const counters = {
     clusterId: id === '0' ? undefined : hexId(id),

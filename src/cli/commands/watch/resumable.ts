@@ -135,14 +135,15 @@ async function printUpdates(watch: RunningWatch): Promise<Loss | undefined> {
   return undefined
 }
 
-/** Returns the checkpoint of the listing that follows a loss. Without --initial, it throws. */
+/** Returns the start of the listing that follows a loss, or throws if it needs --initial. */
 async function listAgain(watch: RunningWatch, loss: Loss): Promise<Checkpoint> {
   const { ctx, connection, call, options, checkpoint: lost = startOfListing() } = watch
   const reason = describeLoss(loss, lost)
   const advice = 'use --initial to print the existing keys and watch from there'
-  if (!options.initial && lost.list === undefined) throw new CommandError(`${reason}; ${advice}`)
-  // A restore with --bump-revision looks like a compaction, but keys may have older values again.
   const isCompacted = loss.cause === 'compaction'
+  const restartsListing = lost.list !== undefined && (isCompacted || !watch.state?.hasOrigin)
+  if (!options.initial && !restartsListing) throw new CommandError(`${reason}; ${advice}`)
+  // A restore with --bump-revision looks like a compaction, but keys may have older values again.
   const status = isCompacted && (await unlessRejected(connection.maintenance.status(call)))
   const keepsOlderKeys = status && !hasStartedFromSnapshot(status)
   ctx.warning(`${reason}; keys that were deleted in the meantime may not be reported`)

@@ -80,6 +80,10 @@ export class StateFile implements AsyncDisposable {
     return origin?.checkpoint ?? checkpoint
   }
 
+  get hasOrigin(): boolean {
+    return this.#counters !== undefined
+  }
+
   /** Reads the cluster's counters. Returns the evidence if it was restored since `checkpoint`. */
   async updateCounters(
     deps: RestoreCheckDeps,
@@ -88,8 +92,7 @@ export class StateFile implements AsyncDisposable {
     // A new listing of all keys does not depend on what was before it, and has the revision 0.
     const revision = (checkpoint.baseline ?? checkpoint).revision || (checkpoint.list?.since ?? 0n)
     const earlier = revision > 0n ? this.#counters : undefined
-    const { key, range_end = Buffer.alloc(0) } = this.#request
-    const { counters, evidence } = await fetchCounters(deps, { key, range_end }, earlier)
+    const { counters, evidence } = await fetchCounters(deps, this.#request, earlier)
     if (evidence !== undefined) return evidence
     if (counters.revision < revision)
       return `it is at revision ${counters.revision}, but had reached ${revision}`
@@ -127,12 +130,11 @@ export class StateFile implements AsyncDisposable {
   }
 
   async #writeCheckpoint(content: Buffer): Promise<void> {
-    const files = this.#files
     const { path: file } = this.#claim
     const fitsInPlace = content.length === this.#sizeBytes && content.length <= sectorBytes
     // Another program may have removed or edited the file.
-    if (fitsInPlace && (await files.stat(file))?.size === content.length) {
-      await using handle = await files.open(file, 'write')
+    if (fitsInPlace && (await this.#files.stat(file))?.size === content.length) {
+      await using handle = await this.#files.open(file, 'write')
       await handle.write([content], 0)
     } else {
       await this.#claim.replace(content)

@@ -61,6 +61,29 @@ test('a file that was saved for another cluster leads to a new listing', async (
   expect(await watchOnce('a/', files.state)).toBe('0 a/2')
 })
 
+test('without --initial, a listing that was saved for another cluster fails', async () => {
+  await using files = await createState()
+  await rm(files.state)
+  await watchOnce('a/', files.state)
+  const saved = await readFile(files.state, 'utf8')
+  expect(saved).toContain('/')
+  await files.changeCluster()
+  expect(await tsctl('watch', 'a/', '--prefix', '--count=1', '--state', files.state)).toMatch(
+    /^1 .*restored or replaced.*use --initial/s,
+  )
+  expect(await readFile(files.state, 'utf8')).toBe(saved)
+})
+
+test('without an origin, a listing at a revision that no longer exists starts again', async () => {
+  await using files = await temporaryDir()
+  const state = files.file('state')
+  await writeFile(state, `999/0/${btoa('a/2')}\n`)
+  const args = ['watch', 'a/', '--prefix', '--count=1', '--state', state]
+  const env = { ...longTimeoutEnv, ETCDCTL_ENDPOINTS: server.endpoint }
+  const { code, stdout, stderr } = await run(args, { env, connection: 'real' })
+  expect([code, `${stdout}`, stderr]).toEqual([0, 'PUT\na/1\nv\n', expect.stringContaining('999')])
+})
+
 test.each<[string, (state: string) => Promise<void>, string]>([
   ['missing', rm, '0 a/1'],
   ['empty', (state) => writeFile(state, ''), '0 a/1'],
