@@ -24,12 +24,7 @@ import { type DumpRows, examineDumpRows, renameEncodedFields } from './dump-rows
 import { collectTtls, createEntrySource, type KeyEntry } from './entry-source.js'
 import { formatOfFileName, type InputFormat } from './input-format.js'
 import { KeyBloomFilter } from './key-bloom-filter.js'
-import {
-  getOutputStartPattern,
-  hasAllMetadata,
-  hasRevisionFields,
-  isPlainDumpItem,
-} from './key-lists.js'
+import { getOutputStartPattern, hasRevisionFields, isLoneDumpItem } from './key-lists.js'
 
 /** A JSON Lines file, with the directory that its keys are imported into. */
 type JsonLinesInput = TextInput & {
@@ -115,12 +110,12 @@ async function isJsonLines(text: TextInput, chosen: InputFormat | undefined): Pr
   const has = (...names: string[]): boolean => names.some((name) => fields.includes(name))
   if (!has('key', 'keyBase64')) return false
   if (has('modRevision')) return true
-  const hasSecondLine = !(await lines.next()).done
-  if (hasSecondLine && hasRevisionFields(fields)) return true
+  const hasSecondObject = /^\s*\{/.test((await lines.next()).value ?? '')
+  if (hasSecondObject && hasRevisionFields(fields)) return true
   // An item without a value cannot be imported as a key, so --format may make it settings.
-  if (isPlainDumpItem(row) && (chosen === undefined || has('value'))) return true
+  if (isLoneDumpItem(row) && (chosen === undefined || has('value'))) return true
   if (chosen !== undefined) return false
-  if (hasSecondLine || hasAllMetadata(row)) return true
+  if (hasSecondObject) return true
   // A single line is also a JSON document. If the extension says so, further fields are settings.
   return (
     has('value', 'valueBase64') &&

@@ -99,7 +99,7 @@ const isDumpItem = (item: JsonObject, format: InputFormat | undefined): boolean 
   isEncodedItem(item) || (format === undefined && hasAllMetadata(item))
 
 /** Settings are very unlikely to have all of these fields, so the key need not be base64. */
-export const hasAllMetadata = (item: JsonObject): boolean =>
+const hasAllMetadata = (item: JsonObject): boolean =>
   'key' in item && [item.create_revision, item.mod_revision, item.version].every(isInteger)
 
 /** The gateway quotes its integers, and `scalarFields` returns them as text. */
@@ -114,8 +114,9 @@ const isEncodedItem = (item: JsonObject): boolean =>
 const keyValueFields = ['key', 'create_revision', 'mod_revision', 'version', 'value', 'lease']
 
 /** Tells a single item that may lack some fields from settings that have some of their names. */
-export const isPlainDumpItem = (item: JsonObject): boolean =>
-  isEncodedItem(item) && Object.keys(item).every((name) => keyValueFields.includes(name))
+export const isLoneDumpItem = (item: JsonObject): boolean =>
+  hasAllMetadata(item) ||
+  (isEncodedItem(item) && Object.keys(item).every((name) => keyValueFields.includes(name)))
 
 /** Returns the fields of a mapping, with the text of each scalar. Others have no value. */
 function scalarFields(node: DocumentNode): JsonObject {
@@ -127,9 +128,7 @@ function scalarFields(node: DocumentNode): JsonObject {
 
 /** @throws WrittenProblem if the document is one item of `get -w json`, as from `jq '.kvs[0]'` */
 export function refuseLoneDumpItem(root: MappingNode): void {
-  if (!root.values.has('key')) return
-  const item = scalarFields(root)
-  if (!hasAllMetadata(item) && !isPlainDumpItem(item)) return
+  if (!root.values.has('key') || !isLoneDumpItem(scalarFields(root))) return
   const advice = 'write it on one line, as `jq -c` does, or pass --format to import it as settings'
   throw new WrittenProblem(root.line, `this is one item of \`get -w json\`; ${advice}`)
 }

@@ -237,26 +237,30 @@ describe('an object with `key` and a revision field', () => {
     decoded,
     { ...decoded, create_revision: '2', mod_revision: '2', version: '1' },
     { key: 'L2FwcC9h', ...metadata, value: 'MQ==', note: 'x' },
-  ])('is an item with all the metadata of %j, unless --format is given', async (item) => {
-    const { value: _, ...keyOnly } = item
-    const dir = await mkdtemp(path.join(tmpdir(), 'item-'))
-    onTestFinished(() => rm(dir, { recursive: true }))
-    const file = path.join(dir, 'one.json')
-    await writeFile(file, toLines([item]))
-    await tsctl('del ! --from-key')
-    expect((await tsctl(`import ${file}`)).code).toBe(0)
-    expect(await output('get ! --from-key')).toBe('/app/a\n1\n')
+  ])(
+    'is a key on one line with all the metadata of %j, and otherwise needs --format',
+    async (item) => {
+      const { value: _, ...keyOnly } = item
+      const dir = await mkdtemp(path.join(tmpdir(), 'item-'))
+      onTestFinished(() => rm(dir, { recursive: true }))
+      const file = path.join(dir, 'one.json')
+      await writeFile(file, toLines([item]))
+      for (const flags of ['', ' --format json']) {
+        await tsctl('del ! --from-key')
+        expect((await tsctl(`import ${file}${flags}`)).code).toBe(0)
+        expect(await output('get ! --from-key')).toBe('/app/a\n1\n')
+      }
 
-    for (const [text, format, settings, cause] of [
-      [layouts.indented([item]), 'json', item, /one item .*--format/],
-      [yaml.stringify(item), 'yaml', item, /one item/],
-      [toLines([keyOnly]), 'json', keyOnly, /--keys-only/],
-    ]) {
-      expect(await importText(text)).toEqual(refused(cause))
-      expect(await importText(text, ` --format ${format}`)).toEqual(asSettings(settings))
-    }
-    expect(await importText(toLines([item]), ' --format json')).toEqual(asSettings(item))
-  })
+      for (const [text, format, settings, cause] of [
+        [layouts.indented([item]), 'json', item, /one item .*--format/],
+        [yaml.stringify(item), 'yaml', item, /one item/],
+        [toLines([keyOnly]), 'json', keyOnly, /--keys-only/],
+      ]) {
+        expect(await importText(text)).toEqual(refused(cause))
+        expect(await importText(text, ` --format ${format}`)).toEqual(asSettings(settings))
+      }
+    },
+  )
 
   test.each([
     { kvs: [decoded] },
@@ -280,6 +284,12 @@ describe('an object with `key` and a revision field', () => {
     )
     const result = await importText(lines.join('\n') + end, ' --format json')
     expect(result).toMatchObject({ code: 0, keys })
+  })
+
+  test.each(['/* comment */', '/* comment */\n'])('holds settings before %j', async (end) => {
+    const settings = { key: 'license-1', mod_revision: 3 }
+    for (const flags of ['', ' --format json'])
+      expect(await importText(toLines([settings]) + end, flags)).toEqual(asSettings(settings))
   })
 
   test.each([1, 3])('is a key if it is one of %i lines of a dump', async (count) => {
