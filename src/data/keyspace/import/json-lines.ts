@@ -112,15 +112,13 @@ async function isJsonLines(text: TextInput, chosen: InputFormat | undefined): Pr
   if (has('modRevision')) return true
   const hasSecondObject = /^\s*\{/.test((await lines.next()).value ?? '')
   if (hasSecondObject && hasRevisionFields(fields)) return true
+  const hasValue = has('value', 'valueBase64')
   // An item without a value cannot be imported as a key, so --format may make it settings.
-  if (isLoneDumpItem(row) && (chosen === undefined || has('value'))) return true
+  if (isLoneDumpItem(row) && (chosen === undefined || hasValue)) return true
   if (chosen !== undefined) return false
   if (hasSecondObject) return true
   // A single line is also a JSON document. If the extension says so, further fields are settings.
-  return (
-    has('value', 'valueBase64') &&
-    (format === undefined || format === 'jsonl' || fields.length === 2)
-  )
+  return hasValue && (format === undefined || format === 'jsonl' || fields.length === 2)
 }
 
 /** Yields the lines that are neither blank nor a comment. A line is split at its first CR. */

@@ -100,7 +100,8 @@ const isDumpItem = (item: JsonObject, format: InputFormat | undefined): boolean 
 
 /** Settings are very unlikely to have all of these fields, so the key need not be base64. */
 const hasAllMetadata = (item: JsonObject): boolean =>
-  'key' in item && [item.create_revision, item.mod_revision, item.version].every(isInteger)
+  ('key' in item || 'keyBase64' in item) &&
+  [item.create_revision, item.mod_revision, item.version].every(isInteger)
 
 /** The gateway quotes its integers, and `scalarFields` returns them as text. */
 const isInteger = (field: unknown): boolean =>

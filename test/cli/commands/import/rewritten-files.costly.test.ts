@@ -263,6 +263,14 @@ describe('an object with `key` and a revision field', () => {
   )
 
   test.each([
+    { key: '/app/a', ...metadata, valueBase64: 'MQ==' },
+    { keyBase64: 'L2FwcC9h', ...metadata, valueBase64: 'MQ==' },
+  ])('is a key if the fields of %j name their encoding', async (item) => {
+    const result = await importText(toLines([item]), ' --format json')
+    expect([result.code, result.keys]).toEqual([0, { '/app/a': '1' }])
+  })
+
+  test.each([
     { kvs: [decoded] },
     { at: 'noon', kvs: [decoded] },
     { at: 'noon', header: { cluster_id: 1, member_id: 2 }, kvs: [decoded], count: 1 },
