@@ -8,6 +8,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { httpGet } from '../../../../src/health/http-get.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import { Etcd } from '../../../../src/sdk/client/etcd.js'
+import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import { startSocksProxy } from '../../../support/network/forward-proxies.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { createIssuer, type Template } from '../../../support/network/issue-certificates.js'
@@ -15,6 +16,8 @@ import { needsLinux } from '../../../support/runner/skipping.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { withContexts } from '../../framework/contexts/with-contexts.js'
 import { run } from '../../framework/run.js'
+
+ignoreStalls()
 
 const folder = mkdtempSync(path.join(tmpdir(), 'doctor-certificates-'))
 afterAll(() => rmSync(folder, { recursive: true }))
