@@ -10,10 +10,16 @@ import { rawServer, serve } from '../../protocol/grpc/harness.js'
 import { tlsFixture } from '../../support/network/tls-fixture.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 
+/** The probes get a minute instead of a second, because the machine may be busy. */
+const clock = {
+  ...systemClock,
+  after: (ms: number, run: () => void) => systemClock.after(60 * ms, run),
+}
+
 test('an etcd that closed one connection is not mistaken for another service because it speaks HTTP/1.1', async () => {
   const { address } = await serve({}, { http1: (_request, response) => response.end('{}') })
   const failure = toDialError(address, undefined, { usesTls: false })
-  expect(await diagnoseDialError(failure, { clock: systemClock, tls: undefined })).toMatchObject({
+  expect(await diagnoseDialError(failure, { clock, tls: undefined })).toMatchObject({
     symptom: 'hungUp',
   })
 })
@@ -32,11 +38,6 @@ test.each([
   await using server = await startEmbedded({ storage: 'memory', config })
   const read = (name: string) => readFileSync(tlsFixture(name))
   const tls = { ca: read('ca.crt'), cert: read(cert), key: read(key) }
-  // The probes get a minute instead of a second, because the machine may be busy.
-  const clock = {
-    ...systemClock,
-    after: (ms: number, run: () => void) => systemClock.after(60 * ms, run),
-  }
   const failure = toDialError({ host: '127.0.0.1', port: server.port }, undefined, {
     usesTls: true,
   })
@@ -46,6 +47,6 @@ test.each([
 test('a port that closes every connection is first explained as a forwarded one', async () => {
   const address = { host: '127.0.0.1', port: await rawServer((socket) => socket.destroy()) }
   const failure = toDialError(address, undefined, { usesTls: false })
-  const observation = await diagnoseDialError(failure, { clock: systemClock, tls: undefined })
+  const observation = await diagnoseDialError(failure, { clock, tls: undefined })
   expect(formatExplanation(observation)).toMatch(/forwarded.*--listen-client-urls.*descriptors/)
 })
