@@ -84,7 +84,7 @@ async function untilTimerPending(clock: ManualClock, ms: number): Promise<void> 
 
 test('stops renewing a lease that no longer exists', async () => {
   await using server = await startLeaseServer(respondWithTtl('0'))
-  await using connection = await connected(server.endpoint)
+  await using connection = await connected(server.endpoint, {}, { clock: createManualClock() })
   for await (const _response of connection.keepAlive('5')) throw new Error('there is no lease')
 })
 
@@ -203,7 +203,7 @@ test('waits a full TTL for the first response if the TTL is known', async () => 
 
 test('with once, sends one request and yields one response', async () => {
   await using server = await startLeaseServer(respondWithTtl('60'))
-  await using connection = await connected(server.endpoint)
+  await using connection = await connected(server.endpoint, {}, { clock: createManualClock() })
   const ttls: string[] = []
   for await (const { TTL } of connection.keepAlive('5', { once: true })) ttls.push(TTL)
   expect(ttls).toEqual(['60'])
@@ -212,7 +212,7 @@ test('with once, sends one request and yields one response', async () => {
 
 test('with once, fails if the lease does not exist', async () => {
   await using server = await startLeaseServer(respondWithTtl('0'))
-  await using connection = await connected(server.endpoint)
+  await using connection = await connected(server.endpoint, {}, { clock: createManualClock() })
   const once = async () => {
     for await (const _response of connection.keepAlive('5', { once: true })) break
   }
@@ -242,7 +242,7 @@ test("with once, reports the server's error if the deadline passes just before a
 
 test('an abort stops the renewals without an error', async () => {
   await using server = await startLeaseServer(respondWithTtl('60'))
-  await using connection = await connected(server.endpoint)
+  await using connection = await connected(server.endpoint, {}, { clock: createManualClock() })
   const controller = new AbortController()
   let renewals = 0
   for await (const _response of connection.keepAlive('5', { signal: controller.signal })) {
