@@ -19,6 +19,7 @@ import {
 import { MemberUrlError } from '../../src/protocol/etcd/member-url.js'
 import { toClientError } from '../../src/sdk/client/errors.js'
 import { createManualClock } from '../support/clocks/manual-clock.js'
+import { freePorts } from '../support/network/free-ports.js'
 import { connected, defaults, failure, onManualClock, untilUnreachable } from './connecting.js'
 import { respondInOrder, startFakeServer, status } from './fake-server.js'
 import { timeUntil } from './pass-time.js'
@@ -170,9 +171,8 @@ test('a deadline of 0 expires before anything is sent', async () => {
 })
 
 test('an unreachable server yields a deadline error with the connect error as its cause', async () => {
-  const server = await startFakeServer({})
-  await server[Symbol.asyncDispose]()
-  const { connection, clock } = await onManualClock(server.endpoint)
+  const [port] = await freePorts(1)
+  const { connection, clock } = await onManualClock(`127.0.0.1:${port}`)
   await using _closing = connection
   const failed = failure(connection.kv.range({ key }, { deadlineMs: 5_000 }))
   await untilUnreachable(clock)
@@ -437,10 +437,9 @@ test('a wrong password is a ConnectionError', async () => {
 })
 
 test('the dial timeout also limits authentication', async () => {
-  const server = await startFakeServer({})
-  await server[Symbol.asyncDispose]()
+  const [port] = await freePorts(1)
   const user = { name: 'root', password: 'secret' }
-  const error = await failure(connected(server.endpoint, { user, dialTimeoutMs: 100 }))
+  const error = await failure(connected(`127.0.0.1:${port}`, { user, dialTimeoutMs: 100 }))
   expect(error).toMatchObject({ exitCode: 2, message: 'context deadline exceeded' })
 })
 

@@ -11,6 +11,7 @@ import {
   WatchResponse,
 } from '../../src/protocol/etcd/gen/rpc.js'
 import { createManualClock } from '../support/clocks/manual-clock.js'
+import { freePorts } from '../support/network/free-ports.js'
 import { connected, defaults, failure } from './connecting.js'
 import { respondInOrder, startFakeServer, status, untilAborted } from './fake-server.js'
 
@@ -23,8 +24,9 @@ const renewed = LeaseKeepAliveResponse.encode(
  * Starts a server that sends the first response of watch and keepalive streams and otherwise never
  * responds.
  */
-function startQuietServer() {
+function startQuietServer(port = 0) {
   return startFakeServer({
+    port,
     unary: { 'KV/Range': (_request, call) => untilAborted(call).then(() => Buffer.alloc(0)) },
     streams: {
       'Watch/Watch': async (stream) => {
@@ -89,7 +91,8 @@ test('finished calls and streams leave no listener on any signal', async () => {
 })
 
 test('closing ends operations that wait for a server to come back', async () => {
-  const server = await startQuietServer()
+  const [port] = await freePorts(1)
+  const server = await startQuietServer(port)
   await using connection = await connected(server.endpoint)
   const pendingReads = await startStreams(connection)
   await server[Symbol.asyncDispose]()

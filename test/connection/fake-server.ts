@@ -26,6 +26,8 @@ export interface FakeHandlers {
   /** Handles the probes of a race. Their methods must be in `unary`. By default they are served. */
   probe?: Unary
   maxConcurrentStreams?: number
+  /** A test that stops the server needs one of `freePorts`, which no other test can then take. */
+  port?: number
   streams?: Readonly<Record<string, (stream: ServerStream) => Promise<void>>>
 }
 
@@ -42,6 +44,7 @@ export async function startFakeServer({
   unary,
   streams,
   probe = () => Buffer.alloc(0),
+  port = 0,
   ...limits
 }: FakeHandlers): Promise<FakeServer> {
   const calls: ServerCall[] = []
@@ -70,7 +73,7 @@ export async function startFakeServer({
     clock: systemClock,
   })
   const listenerOptions = { clock: systemClock, log: silentLog, servesHttp2: true }
-  const listener = await Listener.open({ host: '127.0.0.1', port: 0 }, listenerOptions)
+  const listener = await Listener.open({ host: '127.0.0.1', port }, listenerOptions)
   server.serve(listener)
   return {
     endpoint: `127.0.0.1:${listener.port}`,

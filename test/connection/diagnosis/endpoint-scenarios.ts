@@ -89,12 +89,12 @@ const version = '{"etcdserver":"3.6.4","etcdcluster":"3.6.0"}'
 function withCertificate(name: string, host = '127.0.0.1') {
   return async (resources: ScenarioResources): Promise<ScenarioSetup> => {
     const key = await pem('chain/server.key')
-    const start = async (cert: string, port = 0) => {
+    const [port] = await freePorts(1)
+    const start = async (cert: string) => {
       const certs = await pem(`chain/${cert}.crt`, 'chain/intermediate.crt')
       return resources.own(await startServer({ port, tls: { cert: certs, key } }))
     }
     const server = await start(name)
-    const { port } = server
     return {
       flags: [
         ...endpointFlags(`https://${host}:${port}`),
@@ -102,7 +102,7 @@ function withCertificate(name: string, host = '127.0.0.1') {
       ],
       async fixManually() {
         await server.stop()
-        await start('server', port)
+        await start('server')
         return undefined
       },
     }
@@ -395,7 +395,8 @@ export const endpointScenarios: readonly Scenario[] = [
     async setUp(resources) {
       const weekMs = 7 * 24 * 3_600_000
       const file = path.join(await resources.dir(), 'server.crt')
-      const start = async (remainingMs: number, port = 0) => {
+      const [port] = await freePorts(1)
+      const start = async (remainingMs: number) => {
         const nowMs = systemClock.wall() - yearMs + remainingMs
         const tls = createSelfSignedCertificate(['127.0.0.1'], { nowMs, serial: Buffer.of(1) })
         await writeFile(file, tls.cert)
@@ -404,7 +405,7 @@ export const endpointScenarios: readonly Scenario[] = [
       const server = await start(weekMs)
       const byHand = async () => {
         await server.stop()
-        await start(yearMs, server.port)
+        await start(yearMs)
         return undefined
       }
       return {

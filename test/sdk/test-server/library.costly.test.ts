@@ -12,6 +12,7 @@ import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } fro
 import { PutRequest, RangeRequest, RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { type RunningServer, startServer } from '../../../src/sdk/test-server/library.js'
 import { unstoppedServerWarnings } from '../../../src/sdk/test-server/shutdown.js'
+import { freePorts } from '../../support/network/free-ports.js'
 import { openPlainChannel } from '../../support/network/open-plain-channel.js'
 
 let server: RunningServer
@@ -74,10 +75,12 @@ describe('a started server', () => {
   })
 
   test('can be stopped twice, and rejects calls afterwards', async () => {
-    const { port } = server
-    await Promise.all([server.stop(), server.stop()])
+    const [port] = await freePorts(1)
+    const stopped = await startServer({ port })
+    await stopped.client()
+    await Promise.all([stopped.stop(), stopped.stop()])
     await expect(fetch(`http://127.0.0.1:${port}/health`)).rejects.toThrow()
-    await expect(server.reset()).rejects.toThrow(`the one on port ${port} was stopped`)
+    await expect(stopped.reset()).rejects.toThrow(`the one on port ${port} was stopped`)
   })
 
   test('requires authentication if a root password is set', async () => {

@@ -3,6 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { type Message, MessageType } from '../../../src/protocol/etcd/gen/raft.js'
 import type { SnapshotBody } from '../../../src/server/peer/transport.js'
 import { seededRandom, startCuttingProxy } from '../../support/network/cutting-proxy.js'
+import { freePorts } from '../../support/network/free-ports.js'
 import { firstSeeds, repetitions } from '../../support/runner/repetitions.js'
 import {
   connect,
@@ -131,10 +132,9 @@ describe('messages between members', () => {
   })
 
   test('that cannot be sent are reported as unreachable', async () => {
-    const closedMember = await startTestMember({ id: b })
-    await closedMember.transport.close()
+    const [deadPort] = await freePorts(1)
     await using left = await startTestMember({ id: a })
-    left.transport.addPeer(b, [closedMember.url])
+    left.transport.addPeer(b, [`http://127.0.0.1:${deadPort}`])
     left.transport.send([message({})])
     await until(() => left.unreachable.includes(b))
   })

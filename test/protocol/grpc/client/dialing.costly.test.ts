@@ -6,6 +6,7 @@ import net from 'node:net'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { afterPendingInput } from '../../../../src/platform/time/pending-input.js'
+import { freePorts } from '../../../support/network/free-ports.js'
 import { settingsBytes } from '../h2/raw-peer.js'
 import {
   clientTls,
@@ -74,7 +75,7 @@ describe('several addresses', () => {
   })
 
   test('calls move to another address when the current server stops', async () => {
-    const a = await serve({ '/t.S/Echo': echo })
+    const a = await serve({ '/t.S/Echo': echo }, { at: { host, port: await deadPort() } })
     const b = await serve({ '/t.S/Echo': echo })
     const channel = open([a.address, b.address])
     await channel.unary('/t.S/Echo', hello)
@@ -93,7 +94,10 @@ describe('several addresses', () => {
         return request
       },
     })
-    const servers = await Promise.all([0, 1, 2].map((at) => serve({ '/t.S/Echo': counting(at) })))
+    const ports = await freePorts(3)
+    const servers = await Promise.all(
+      ports.map((port, at) => serve({ '/t.S/Echo': counting(at) }, { at: { host, port } })),
+    )
     const addresses = [{ host, port: await deadPort() }, ...servers.map(({ address }) => address)]
     const channel = open(addresses, { isSpread: true })
     const call = () => channel.unary('/t.S/Echo', hello)

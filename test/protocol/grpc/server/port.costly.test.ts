@@ -14,6 +14,7 @@ import {
   ca,
   clientTls,
   collect,
+  deadPort,
   echo,
   echoStream,
   failure,
@@ -341,16 +342,13 @@ describe('close()', () => {
   test('lets calls in flight finish and accepts no new ones', async () => {
     const arrived = gate()
     const release = gate()
-    const { address, server } = await serve({
-      '/t.S/Slow': {
-        kind: 'unary',
-        handle: async (request) => {
-          arrived.open()
-          await release.opened
-          return request
-        },
-      },
-    })
+    const handle = async (request: Buffer) => {
+      arrived.open()
+      await release.opened
+      return request
+    }
+    const at = { host, port: await deadPort() }
+    const { address, server } = await serve({ '/t.S/Slow': { kind: 'unary', handle } }, { at })
     const call = open(address).unary('/t.S/Slow', hello)
     await arrived.opened
     const closed = server.close(60_000)
