@@ -320,14 +320,15 @@ export class Dialer {
     const address = this.#untriedAddresses.shift()
     if (address === undefined) return
     const { clock } = this.#options
+    // This timer is set first, so that it precedes the attempt's second DNS lookup after any stall.
+    if (this.#untriedAddresses.length > 0) {
+      this.#staggerTimer = clock.after(staggerMs, () => this.#tryNext())
+    }
     const connection = this.#open(address)
     const timeout = clock.after(dialTimeoutMs, () =>
       connection.close(this.#noResponseError(connection)),
     )
     this.#attempts.set(connection, timeout)
-    if (this.#untriedAddresses.length > 0) {
-      this.#staggerTimer = clock.after(staggerMs, () => this.#tryNext())
-    }
   }
 
   readonly #observer: SessionObserver = {

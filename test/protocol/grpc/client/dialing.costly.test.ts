@@ -357,6 +357,20 @@ test('a call that times out during the lookup of its address names the DNS', asy
   expect((await call).cause).toMatchObject({ fault: 'noNameServer' })
 })
 
+test('a stall while an attempt is opened does not postpone the next attempt', () => {
+  const clock = new ManualClock()
+  const names: string[] = []
+  const lookup = (name: string) => {
+    if (names.push(name) === 1) clock.advance(80)
+  }
+  const addresses = ['silent.test', 'next.test'].map((name) => ({ host: name, port: 2379 }))
+  open(addresses, { clock, lookup })
+  clock.advance(169)
+  expect(names).toEqual(['silent.test'])
+  clock.advance(1)
+  expect(names).toEqual(['silent.test', 'next.test'])
+})
+
 describe('TLS', () => {
   const at = { host, port: 0, tls: { ...serverTls, requireClientCert: true } }
 
