@@ -69,7 +69,10 @@ for (const program of ['tsctl', 'etcd'] as const)
       await other.stop()
       // Until the leader has noticed the failure, another voter would cost the quorum.
       await eventually('a refusal', async () => {
-        const id = await addLearner().catch(() => undefined)
+        // Within the second of its removal, the learner is refused because of its ID instead.
+        const id = await addLearner().catch((error: Error) => {
+          if (!error.message.includes('unhealthy cluster')) throw error
+        })
         if (id === undefined) return true
         await tsctl.ok(`member remove ${id}`)
       })
