@@ -3,14 +3,11 @@ import { mkdir, writeFile } from 'node:fs/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { recordedFile } from '../../data/snapshot/snapshot-files.js'
 import { temporaryDir } from '../../storage/bbolt/databases.js'
-import { ignoreStalls } from '../../support/clocks/stalls.js'
 import { startCuttingProxy } from '../../support/network/cutting-proxy.js'
 import { freePorts } from '../../support/network/free-ports.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { liveRun } from '../framework/live-run.js'
 import { run } from '../framework/run.js'
-
-ignoreStalls()
 
 let server: EmbeddedServer
 beforeAll(async () => {

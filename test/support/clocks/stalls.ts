@@ -2,7 +2,8 @@
 // tests in which a short timeout must expire in one step but not in another, and for commands with
 // short built-in timeouts, such as `doctor` and `status`.
 //
-// Other processes keep the real time, so a lease on a real etcd still needs a long TTL.
+// Other processes keep the real time, so a lease on a real etcd still needs a long TTL. The wall
+// time continues too, so a lease that runs out after a stall is blamed on a jump of the clock.
 import { beforeAll } from 'vitest'
 import { type Clock, repeatAfter, systemClock } from '../../../src/platform/time/clock.js'
 
