@@ -24,7 +24,7 @@ const mutations: readonly SourceMutation[] = [
     file: `${watch}/baseline.ts`,
     original: '  const newestKey = events.findLast(isLastingPut)',
     replacement: `const put = events.findLast(({ type }) => type === Event_EventType.PUT)
-      if (put?.kv?.mod_revision === kv?.mod_revision) return emptyBaseline(revision)
+      if (put?.kv?.mod_revision === last.kv?.mod_revision) return emptyBaseline(revision)
       const newestKey = events.findLast(isLastingPut)`,
   },
   {
