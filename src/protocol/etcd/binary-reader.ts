@@ -4,7 +4,7 @@
 // once.
 
 import { InvalidDataError } from '../../platform/operating-error.js'
-import { readVarint, readVarint64, varintEnd } from './varint.js'
+import { formatUint64, readVarint, readVarint64, varintEnd } from './varint.js'
 
 const startGroupWireType = 3
 const endGroupWireType = 4
@@ -64,7 +64,9 @@ export class BinaryReader {
   }
 
   uint64Text(): string {
-    return String(this.tryReadSafeInteger() ?? this.uint64())
+    const from = this.pos
+    this.pos = this.findVarintEnd()
+    return formatUint64(this.buf, from, this.pos)
   }
 
   /**

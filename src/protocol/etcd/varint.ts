@@ -83,3 +83,23 @@ export function readVarint64(bytes: Uint8Array, from: number, to: number): bigin
   if (middle === to) return low
   return BigInt.asIntN(64, low | (BigInt(readVarint(bytes, middle, to)) << 49n))
 }
+
+/**
+ * The last two large numbers that were formatted. Every response of a stream repeats the IDs of its
+ * cluster and its member, and converting them through bigints is most of the cost of its header.
+ */
+let newerId = { low: 0, high: 0, text: '0' }
+let olderId = newerId
+
+/** Decodes the varint between `from` and `to` as an unsigned 64-bit integer in decimal. */
+export function formatUint64(bytes: Uint8Array, from: number, to: number): string {
+  const middle = Math.min(to, from + exactBytesMax)
+  const low = readVarint(bytes, from, middle)
+  if (middle === to) return String(low)
+  const high = readVarint(bytes, middle, to)
+  if (low === olderId.low && high === olderId.high) return olderId.text
+  if (low === newerId.low && high === newerId.high) return newerId.text
+  olderId = newerId
+  newerId = { low, high, text: String(BigInt.asUintN(64, readVarint64(bytes, from, to))) }
+  return newerId.text
+}

@@ -62,3 +62,16 @@ test('accepts and rejects the same bytes as the reader of the library', () => {
     { numRuns: repetitions({ always: 400, all: 2000 }) },
   )
 })
+
+test('uint64Text() reads IDs that repeat, and IDs that differ in a single bit', () => {
+  const base = 0xcdf8_1819_4e3a_8c32n
+  const ids = [0n, 2n ** 64n - 1n, base, ...[0n, 48n, 49n, 63n].map((bit) => base ^ (1n << bit))]
+  fc.assert(
+    fc.property(fc.array(fc.constantFrom(...ids), { maxLength: 30 }), (sequence) => {
+      const writer = new BinaryWriter()
+      for (const id of sequence) writer.uint64(id)
+      const reader = new BinaryReader(writer.finish())
+      expect(sequence.map(() => reader.uint64Text())).toEqual(sequence.map(String))
+    }),
+  )
+})

@@ -95,7 +95,10 @@ export function createResultPrinter(
   // A notice describes the output, so it is held until that has been written.
   const notices: Notice[] = []
   const mistakes: string[] = []
+  const hasNotices = (): boolean => notices.length > 0 || mistakes.length > 0
   const printNotices = (report: (text: string) => void = mistake): void => {
+    // A watch calls this for every response.
+    if (!hasNotices()) return
     for (const notice of notices.splice(0)) output.notify(notice)
     for (const text of mistakes.splice(0)) report(text)
   }
@@ -165,7 +168,7 @@ export function createResultPrinter(
       clock: io.clock,
       format: (await loaded.createEventPrinter?.()) ?? ((result) => [loaded.print(result).stdout]),
       hasLines: writeOut === 'simple' || isRowFormat(writeOut),
-      hasNotices: () => notices.length > 0 || mistakes.length > 0,
+      hasNotices,
       printNotices,
     })
   })

@@ -17,7 +17,8 @@ export function* formatEventChunks(
   { before, after }: Envelope,
 ): Generator<Buffer> {
   // Every event leaves space for the end, so that a small response takes a single write.
-  const overheadBytes = maxEventOverheadBytes + Buffer.byteLength(after)
+  // A UTF-16 code unit takes at most three bytes in UTF-8.
+  const overheadBytes = maxEventOverheadBytes + after.length * 3
   let separator = ''
   writer.writeText(before)
   for (const event of events) {
