@@ -62,6 +62,8 @@ export class NoRouteError extends OperatingError {
 /**
  * How many calls confirm that an endpoint leads to only one member. They are concurrent, so they
  * cost one round trip. A proxy that chooses at random between two members passes 1 time in 65,536.
+ * The calls cannot detect a proxy that routes by method or changes its member later, or another
+ * cluster with the same IDs.
  */
 const confirmationCount = 16
 

@@ -34,6 +34,14 @@ export interface Observation {
 
 export const diagnosisTable: Readonly<Record<Symptom, DiagnosisEntry>> = entries
 
+/** A value of the field `problem`. `dataDiffers` has variants, but no entry of its own. */
+export type DiagnosedProblem = Symptom | 'dataDiffers'
+
+/** Returns the name under which scripts see a symptom. */
+export const problemOf = (symptom: Symptom): DiagnosedProblem =>
+  // `variantOf` is only a string, because `Symptom` is derived from the type of the entries.
+  (diagnosisTable[symptom].variantOf ?? symptom) as DiagnosedProblem
+
 /**
  * The texts that replace these placeholders when the fact is missing or empty. Any other
  * placeholder without a fact is left as it is.

@@ -13,6 +13,7 @@ import { displayText } from '../../output/text/display-text.js'
 import { humanSize } from '../../output/text/numbers.js'
 import { formatRanges } from '../snapshot/revision-ranges.js'
 import { type FileFinding, okFileFinding, unmeasuredFileFinding } from './finding.js'
+import type { FileProblem } from './problems.js'
 
 export type Inspection = SnapshotInspection & { readonly comparison?: LogComparison | undefined }
 
@@ -40,7 +41,7 @@ export function replaysOntoOlderDatabase({ database, wal }: SnapshotInspection):
 const readsSnapFiles = (database: DatabaseInfo | undefined): boolean =>
   splitVersion(database?.storageVersion ?? '').minor < 7
 
-const failure = (step: FileFinding['step'], problem: string, seen: string): FileFinding => ({
+const failure = (step: FileFinding['step'], problem: FileProblem, seen: string): FileFinding => ({
   step,
   result: 'failure',
   problem,

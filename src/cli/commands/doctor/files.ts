@@ -17,6 +17,7 @@ import { asksForRecovery, type CheckedPaths } from './checked-paths.js'
 import { type FileFinding, okFileFinding, runFileCheck, unmeasuredFileFinding } from './finding.js'
 import { checkIntegrity } from './integrity.js'
 import { formatReplaceOnMachine } from './other-members.js'
+import type { FileProblem } from './problems.js'
 import { planMemberRecovery } from './recovery.js'
 import {
   checkAlarms,
@@ -84,7 +85,7 @@ async function checkOtherMembers(
   const isPlanned = integrity.some(({ remedy }) => remedy !== undefined)
   if (isPlanned || !(isRequested || hasClusterFlag(ctx))) return []
   const { plan, steps, exclusion } = await planMemberRecovery(ctx, paths)
-  const failure = (problem: string, seen: string): FileFinding[] => [
+  const failure = (problem: FileProblem, seen: string): FileFinding[] => [
     { step: 'members', result: 'failure', problem, seen, remedy: steps },
   ]
   // A plan that compares or restores the members may still need the data in these files.

@@ -3,9 +3,11 @@
 
 import { diagnoseError } from '../../../connection/diagnosis/diagnose-failure.js'
 import {
+  type DiagnosedProblem,
   type DiagnosisStep,
   diagnose,
   type Observation,
+  problemOf,
 } from '../../../connection/diagnosis/diagnosis.js'
 import { isLoginTimeout } from '../../../connection/diagnosis/endpoint-query.js'
 import { serverMessageOf } from '../../../connection/errors.js'
@@ -19,6 +21,7 @@ import {
 } from '../../framework/hints/explain-error.js'
 import { withRouteNotes } from '../../framework/hints/route-notes.js'
 import { quoteForLocalShell } from '../../framework/hints/suggested-command.js'
+import type { ContextProblem, FileProblem } from './problems.js'
 
 export interface Finding {
   readonly step: DiagnosisStep
@@ -26,7 +29,7 @@ export interface Finding {
   readonly endpoint: string
   readonly result: 'ok' | 'warning' | 'failure'
   /** A stable identifier of the problem, for scripts. */
-  readonly problem?: string
+  readonly problem?: DiagnosedProblem
   /** A description of what the check observed. */
   readonly seen: string
   readonly remedy?: string
@@ -62,9 +65,9 @@ export const unmeasuredFinding = (step: DiagnosisStep, reason: string, endpoint 
 
 /** Converts an observed problem to a warning or a failure, with its cause. */
 export function problemFinding(observation: Observation, endpoint = ''): Finding {
-  const { step, symptom, variantOf, cause: description, isWarning } = diagnose(observation)
+  const { step, symptom, cause: description, isWarning } = diagnose(observation)
   const result = isWarning || observation.isTolerated ? 'warning' : 'failure'
-  return { step, endpoint, result, problem: variantOf ?? symptom, seen: description, observation }
+  return { step, endpoint, result, problem: problemOf(symptom), seen: description, observation }
 }
 
 /**
@@ -94,24 +97,25 @@ export function withRemedy({ observation, ...finding }: Finding, ctx: CommandCon
   const refined = withRouteNotes(withLoginCause(observation, ctx), ctx)
   const detailed = withCommandFacts(refined, ctx)
   const { remedy } = diagnose(detailed, quoteForLocalShell)
-  const { symptom, variantOf: problem = symptom, cause: seen } = diagnose(refined)
+  const { symptom, cause: seen } = diagnose(refined)
   return symptom === observation.symptom
     ? { ...finding, remedy }
-    : { ...finding, problem, seen, remedy }
+    : { ...finding, problem: problemOf(symptom), seen, remedy }
 }
 
 /** The result of one `doctor --from` check on a data directory, snapshot or backup. */
-export interface FileFinding
-  extends Pick<Finding, 'result' | 'problem' | 'seen' | 'remedy' | 'isIncomplete'> {
+export interface FileFinding extends Pick<Finding, 'result' | 'seen' | 'remedy' | 'isIncomplete'> {
   readonly step:
     | ('database' | 'log' | 'values' | 'space' | 'access' | 'alarms')
     | ('members' | 'version' | 'upgrade' | 'kubernetes')
+  readonly problem?: FileProblem
 }
 
 /** A `Finding` or a `FileFinding`, as it is printed. */
-export interface FindingRow extends Omit<Finding, 'step' | 'endpoint' | 'observation'> {
+export interface FindingRow extends Omit<Finding, 'step' | 'endpoint' | 'problem' | 'observation'> {
   readonly step: string
   readonly endpoint?: string
+  readonly problem?: DiagnosedProblem | FileProblem | ContextProblem
   /** Set for a warning about something that can be meant, on which --strict does not fail. */
   readonly passesStrict?: true
 }

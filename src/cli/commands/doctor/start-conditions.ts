@@ -16,6 +16,7 @@ import { humanSize } from '../../output/text/numbers.js'
 import type { CheckedPaths } from './checked-paths.js'
 import { type FileFinding, okFileFinding, unmeasuredFileFinding } from './finding.js'
 import { formatCommandOfOthers, readCluster } from './other-members.js'
+import type { FileProblem } from './problems.js'
 import { replaceArgs } from './recovery-steps.js'
 
 export function* checkStartConditions(
@@ -40,7 +41,7 @@ const unchecked = (step: FileFinding['step']): FileFinding =>
 
 function checkSpace(volume: VolumeSpace): FileFinding {
   const { mountPoint, freeBytes, neededBytes } = volume
-  const failure = (problem: string, state: string, remedy: string): FileFinding => {
+  const failure = (problem: FileProblem, state: string, remedy: string): FileFinding => {
     const seen = `the file system at ${mountPoint} ${state}`
     return { step: 'space', result: 'failure', problem, seen, remedy }
   }

@@ -1,6 +1,11 @@
 // This module collects the findings of `top` about a running cluster. It does no I/O.
 
-import { diagnose, diagnosisTable, type Symptom } from '../../../connection/diagnosis/diagnosis.js'
+import {
+  diagnose,
+  diagnosisTable,
+  problemOf,
+  type Symptom,
+} from '../../../connection/diagnosis/diagnosis.js'
 import { assessCluster, type Violation } from '../../../health/cluster-health.js'
 import { quotasOf } from '../../../health/database-space.js'
 import { assessMetrics, countLateHeartbeats } from '../../../health/metrics/assess-metrics.js'
@@ -44,11 +49,8 @@ export function activityFindings(ctx: CommandContext, activity: Activity): TopFi
     ...assessMetrics(members, ctx.clock.wall()),
   ]
   const diagnoses = observations.map((observation) => {
-    const { cause, remedy, variantOf } = diagnose(
-      withCommandFacts(observation, admin),
-      quoteForLocalShell,
-    )
-    return warning(variantOf ?? observation.symptom, cause, remedy)
+    const { cause, remedy } = diagnose(withCommandFacts(observation, admin), quoteForLocalShell)
+    return warning(problemOf(observation.symptom), cause, remedy)
   })
   return [
     ...gapFindings(activity),

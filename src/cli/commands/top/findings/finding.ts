@@ -1,26 +1,38 @@
 // This module defines a finding of `top`: a sentence below its tables, often with a remedy.
+import type { DiagnosedProblem } from '../../../../connection/diagnosis/diagnosis.js'
+import type { MissingMeasurement, TopWarning } from './problems.js'
 
 export interface TopFinding {
   /** A warning is about the cluster. The other kind says what the report lacks. */
   readonly kind: 'warning' | 'missing'
   /** A stable identifier, for scripts. */
-  readonly problem: string
+  readonly problem: DiagnosedProblem | TopWarning | MissingMeasurement
   readonly message: string
   readonly remedy?: string | undefined
   /** Whether the message may start with a key, a path or a command, whose case must not change. */
   readonly startsWithName?: boolean
 }
 
-export const warning = (problem: string, message: string, remedy?: string): TopFinding => ({
+export const warning = (
+  problem: DiagnosedProblem | TopWarning,
+  message: string,
+  remedy?: string,
+): TopFinding => ({
   kind: 'warning',
   problem,
   message,
   remedy,
 })
 
-export const missingFinding = (problem: string, message: string, remedy?: string): TopFinding => ({
-  ...warning(problem, message, remedy),
+export const missingFinding = (
+  problem: MissingMeasurement,
+  message: string,
+  remedy?: string,
+): TopFinding => ({
   kind: 'missing',
+  problem,
+  message,
+  remedy,
 })
 
 export const startingWithName = (finding: TopFinding): TopFinding => ({

@@ -1,0 +1,263 @@
+// What each value of the field `problem` of `doctor` and `top` means. Each group becomes one table
+// of docs/reference/recovery.md, below the comment `<!-- problems: GROUP -->`.
+
+const connection = {
+  badEndpoint: 'No endpoint is a valid address.',
+  noSuchHost: 'The host name does not exist.',
+  noNameServer: 'The DNS lookup failed or timed out.',
+  noSocket: 'The Unix socket does not exist.',
+  forbidden: 'You may not open the Unix socket.',
+  noRoute:
+    'There is no route to an endpoint, or tsctl [cannot reach a member](#reaching-a-member).',
+  proxyDown: 'The proxy in `--proxy-url` cannot be reached.',
+  notProxy: 'The server at `--proxy-url` is not the kind of proxy that the URL names.',
+  proxyLoginFailed: 'The proxy in `--proxy-url` refuses the login.',
+  proxyTargetFailed: 'The proxy in `--proxy-url` does not connect to the endpoint.',
+  refused: 'Nothing listens at the endpoint.',
+  noAnswer: 'The endpoint does not respond. Its machine is down, or a firewall blocks the port.',
+  other: 'The endpoint cannot be reached for another reason, which the field `seen` describes.',
+  silent: 'The endpoint accepts connections, but never responds.',
+  hungUp: 'The endpoint closes the connection without a response.',
+  otherService: 'The endpoint speaks another protocol, so it is not etcd.',
+  peerPort: "The endpoint is etcd's peer port instead of its client port.",
+  httpProxy: 'A proxy in front of etcd does not forward HTTP/2.',
+  badGateway: 'A proxy in front of etcd cannot reach etcd.',
+  gatewayBadRequest: 'A proxy or web server rejected the request as invalid (HTTP status 400).',
+  gatewayDenied: 'A proxy or web server denied access.',
+  gatewaySizeLimit: 'A proxy rejected the request as too large (HTTP status 413).',
+  gatewayRateLimit: 'A proxy limits the rate of requests (HTTP status 429).',
+  gatewayFailed: 'A proxy or web server failed to handle the request.',
+  grpcOnly: 'The endpoint serves only gRPC, and no HTTP paths such as `/metrics`.',
+  noHttp2OverTls: 'The endpoint speaks TLS, but not HTTP/2.',
+  notEtcd: 'The endpoint speaks HTTP/2, but does not respond as etcd does.',
+  unknownRequest: 'The server does not implement a request.',
+  oldServer: 'The server runs etcd 3.4 or older, which no longer receives fixes.',
+}
+
+const tls = {
+  speaksTls: 'The server expects TLS, but tsctl connected without TLS.',
+  speaksPlain: 'The server does not use TLS, but tsctl connected with TLS.',
+  unknownAuthority: "The server's certificate is signed by an unknown CA.",
+  expired: "The server's certificate, or the certificate of its CA, has expired.",
+  notYetValid: "The server's certificate is not valid yet, according to your machine's clock.",
+  wrongName: "The server's certificate is for another name or address.",
+  noNames: "The server's certificate lists no host names.",
+  wrongPurpose: "The server's certificate is valid only for clients.",
+  certificateMissing: 'The server requires a client certificate.',
+  certificateRefused: 'The server refuses your client certificate.',
+  ownExpired: 'Your client certificate has expired.',
+  expiresSoon: 'A server, peer or client certificate has less than 30 days left.',
+  tlsFailed: 'The TLS handshake failed for another reason.',
+  missingFile: 'The file in `--cert`, `--key` or `--cacert` does not exist.',
+  unreadableFile: 'You may not read the file in `--cert`, `--key` or `--cacert`.',
+  unfitFile: 'The file in `--cert` or `--cacert` contains no certificate.',
+  noKeyInFile: 'The file in `--key` contains no readable private key.',
+  keyEncrypted: 'The private key is encrypted.',
+  keyOfAnother: 'The private key does not match the certificate.',
+  noKey: '`--cert` is given without `--key`.',
+  noCertificate: '`--key` is given without `--cert`.',
+}
+
+const login = {
+  authFailed: 'The user name or the password is wrong.',
+  userEmpty: 'The cluster requires a user, but you have not named a user.',
+  passwordMissing: 'The password is missing or empty.',
+  passwordCommandFailed: "The context's password command failed.",
+  invalidAuthToken: 'The cluster does not accept the token.',
+  loginTimeout: 'The login does not finish within `--dial-timeout`.',
+  slowLogin: 'The login takes more than a second, not counting network delay.',
+  authOff: 'You have named a user, but authentication is off.',
+  permissionDenied: 'The user lacks a permission.',
+  rootNeeded: 'A request needs the role root, which the user does not have.',
+  literalProtection:
+    'The context protects a prefix that looks like a pattern or a list, such as `/registry/*`. ' +
+    'tsctl takes that prefix literally.',
+}
+
+const members = {
+  memberDown: 'A member does not respond, or has never joined. The cluster works without it.',
+  noMajority: 'Too few members respond for a quorum.',
+  noLeader: 'The members respond, but have no leader.',
+  memberCutOff: 'A member responds, but has no connection to the leader.',
+  memberStalled: 'A member is behind the leader, and makes no progress.',
+  memberNotServing: 'A member reports its status, but does not serve a linearizable read.',
+  notServing: 'The cluster has a leader, but no member serves a linearizable read.',
+  neverMet: 'A member has not yet connected to the other members of its new cluster.',
+  noClusterBehind: 'The endpoint is a proxy, and the cluster behind the proxy does not respond.',
+  learnerOnly: 'The endpoint is a learner, which cannot serve the request.',
+  severalClusters: 'Your endpoints belong to different clusters.',
+  separateCluster: "Another cluster responds at a member's URL.",
+  membershipDiffers: 'The members have different member lists.',
+  dataDiffers: 'The members have different data.',
+  clockDiffers: "A member's clock differs from your machine's clock by more than 5 seconds.",
+  tooSlow: 'The cluster is reachable, but did not respond in time.',
+  checkFailed: 'A check failed with an unexpected error. `doctor --from` also uses this name.',
+}
+
+const space = {
+  quotaNearlyFull: 'A database uses at least 80% of its quota.',
+  noSpace: 'A database has reached its quota, so the cluster refuses writes.',
+  alarmLeft: 'The database has free space again, but the NOSPACE alarm is still active.',
+  corrupt: 'The CORRUPT alarm is active.',
+  fragmented: 'At least half of a database file is free space, and the file has 100 MB or more.',
+  longHistory: 'The cluster keeps more than a million old revisions.',
+  dataDirLost: 'A `tsctl server` has lost its data directory, and refuses writes.',
+  diskFull: 'The disk of a `tsctl server` is full.',
+  memoryFull: 'The memory of a `tsctl server` is full.',
+}
+
+const backup = {
+  backupStopped: 'The backup [has fallen behind](backup.md#when-a-backup-counts-as-stopped).',
+  backupDamaged: 'A file of the backup is missing or damaged.',
+  backupUnrestorable: 'The newest state of the backup cannot be restored.',
+  backupUnreadable: 'The backup cannot be read.',
+  backupOfOtherHistory: 'The backup belongs to another cluster, or predates a restore.',
+  startedEmpty:
+    'The cluster [has lost the data](backup.md#a-cluster-that-started-empty) that the backup has.',
+}
+
+const latency = {
+  slowRead: 'The test read of `doctor` takes more than 100 ms, not counting network delay.',
+  slowWrite: 'The test write of `doctor` takes more than 100 ms, not counting network delay.',
+  writeStalled:
+    'While `doctor` measured, one test write took more than 500 ms, not counting network delay.',
+  slowDisk:
+    'A member syncs its log slowly. The median is above 16 ms, or the 99th percentile is above ' +
+    '32 ms. For `tsctl server`, the limit of the 99th percentile is 128 ms.',
+  slowCommit:
+    'etcd saves its database slowly. The median is above 64 ms, or the 99th percentile is above ' +
+    '128 ms.',
+  slowPeer:
+    'Round trips between two members are slow. The median is above 102 ms, or the 99th ' +
+    "percentile is above 204 ms. These figures cover the time since the member's start.",
+  frequentElections: 'The leader changes more than 4 times an hour.',
+  leaderChanged: 'The leader changed while `top` measured.',
+  lateHeartbeats: "The leader's heartbeats are late at least once in 10 seconds.",
+  leaderStalls:
+    'This is the same as `lateHeartbeats`, but tsctl found no member that could take over.',
+  slowRequests:
+    "At least one request in 2 seconds exceeds etcd's `--warning-apply-duration`. Neither a slow " +
+    'disk nor late heartbeats explain the delay.',
+  longApply: 'One log entry took more than 819 ms to apply. etcd 3.4 does not report this.',
+  failedProposals: 'A write failed or timed out in Raft.',
+  unavailable: 'The cluster does not serve the watch of `top`, and may have lost its quorum.',
+}
+
+const load = {
+  manyLogins: 'Clients log in more than 3 times a second.',
+  manyLeaseGrants: 'Clients create more than 50 leases a second.',
+  manyKeepAlives: 'Clients renew leases more than 2,000 times a second.',
+  manyReads: 'Clients send more than 10,000 reads a second.',
+  manyWatchRequests: 'Clients create or cancel more than 200 short-lived watches a second.',
+  manyMaintenanceCalls:
+    'Clients compact more than 5 times a second. The limit for defragmentations, hashes or ' +
+    'snapshots is one call in 2 seconds.',
+  manyCalls: 'Clients call another method, such as `MemberList`, more than 200 times a second.',
+  ineffectiveWrites:
+    'More than 1,000 write requests a second change no key, and they make up at least half of ' +
+    'all write requests.',
+  largeReads:
+    'A member sends more than about 10 MB a second to readers. The limit is 2 MB a second if ' +
+    'the average read returns 500 kB or more.',
+  watchFanOut:
+    'A member sends more than about 10 MB a second to watchers, with more than 10 events for ' +
+    'each write.',
+  slowWatchers: 'A member had lagging watchers during the whole measurement.',
+  watcherLeak: 'A member has at least 10,000 watchers, and the number keeps rising.',
+  watchStreamLeak: 'A member has at least 1,000 watch streams, and the number keeps rising.',
+  leaseLeak: 'The cluster has at least 10,000 leases, and the number keeps rising.',
+  stalledSnapshot: 'A client is downloading a snapshot, but has read nothing for 2.5 seconds.',
+  growthNotFreed:
+    '`doctor --for` expects the database to reach its quota within an hour, in spite of ' +
+    'compactions. Measure for at least 5 seconds.',
+  quotaForecast:
+    '`top` expects the database to reach its quota within an hour. Measure for at least 5 seconds.',
+  largeValues: '`top` sees a prefix whose written bytes are mostly in values of 100 kB or more.',
+  hotObject: '`top` sees a Kubernetes object that is written at least 5 times a second.',
+  massDeletion: '`top` sees a revision that deletes at least 10,000 keys.',
+  unchangedWrites: '`top` sees a busy prefix in which at least half of the writes change no value.',
+}
+
+const missing = {
+  noMetrics: "A member's metrics cannot be read.",
+  restarted: 'A member was restarted, so its figures cover only a part of the period.',
+  metricsInterrupted: 'A member did not respond for a part of the period.',
+  noWatch: '`top` cannot watch the keys, for example because the user may not read them.',
+  partlyReadable: '`top` counts only the keys that the user may read.',
+  growthNotWatched: 'The database grows because of keys that `top` does not watch.',
+  watchInterrupted: 'The watch of `top` is interrupted, so some writes were not counted.',
+  behind: '`top` cannot keep up with the writes. After 10 seconds of delay, it skips ahead.',
+  backupIncomplete: 'The backup in `--from` lacks a part of the period.',
+  manyPrefixes: 'More than 2,000 prefixes were written, so the figures of small ones are too low.',
+}
+
+const files = {
+  missingDatabase: 'The database file is missing.',
+  damagedDatabase: 'The database has malformed pages or records.',
+  outdatedDatabase: 'The database is too old for the WAL or for the newest `.snap` file.',
+  damagedLog: 'The WAL is damaged.',
+  shortLog: 'The end of the WAL is missing.',
+  emptyLog: 'The WAL has no entries. This is normal only for a member that was just added.',
+  damagedSnapFile: 'A `.snap` file is missing or damaged, and no older file can replace it.',
+  wrongValues: 'The database does not contain what the requests in the WAL have written.',
+  differentValues:
+    'The database differs from the WAL, but the cause may be harmless. This is a warning.',
+  fullDisk: 'The disk has too little free space. etcd needs up to two new WAL files of 64 MB.',
+  noInodes: 'The file system has no free inodes.',
+  readOnlyDisk: 'The file system is read-only.',
+  wrongOwner: "A file belongs to another user, so etcd's user cannot use the file.",
+  wrongMode: "A file's mode does not let etcd's user use the file.",
+  closedParent: "etcd's user may not enter a parent folder. This is a warning.",
+  proxyDirectory: 'The data directory has a folder `proxy`, so etcd refuses to start.',
+  removedMember: 'The member was removed from its cluster, or the cluster was restored without it.',
+  otherHistory: 'The running members may lack writes that this member has. Do not start it yet.',
+  notCompared: 'The running members respond, but `doctor` could not read their data.',
+  noQuorum: 'The other members have no quorum, so the cluster needs a recovery.',
+  damagedBackup: 'The continuous backup in `--from` has a missing or damaged file.',
+  malformedObject: 'A Kubernetes object is malformed, so Kubernetes cannot list its kind.',
+}
+
+const upgrade = {
+  returningMembers: 'Removed members will reappear in etcd 3.6, and count toward the quorum.',
+  forgottenPromotion:
+    'Promoted members will become learners again in etcd 3.6. If there are two such members, ' +
+    'every member fails with `too many learner members in cluster`.',
+  membersUnknown:
+    'A snapshot lists a learner. If that learner was promoted, it will become a learner again in ' +
+    'etcd 3.6. Check a data directory to find out.',
+  markedRemoved:
+    'The database marks a current member as removed. As soon as any member runs etcd 3.6, the ' +
+    'marked member exits with `the member has been permanently removed`. Replace it on etcd 3.5, ' +
+    'as the remedy describes.',
+  recentMembers:
+    'A member was added on etcd 3.4, and no key was written afterwards. etcd 3.5.26 and later ' +
+    'can then cause `markedRemoved`.',
+  v2Keys:
+    'The member has data of the v2 API. etcd 3.6 will fail with `detected disallowed custom ' +
+    'content in v2store`. Snapshots do not contain that data.',
+  v2Writes:
+    'The WAL has writes of the v2 API. etcd 3.6 will panic with `detected disallowed v2 WAL`.',
+  v2Reads:
+    'The WAL has reads of the v2 API, which cause the same panic. `/health` makes such reads in ' +
+    'etcd 3.4, and in etcd 3.5 with `--enable-v2`.',
+  oldRequests:
+    'The WAL has v2 requests that the members sent on etcd 3.5 or older. etcd 3.7.0 to 3.7.3 ' +
+    'will panic on them. This warning appears only if the cluster runs etcd 3.6.',
+  oldStoredVersion:
+    'A later Kubernetes version cannot read some stored objects. `--from` may also name a ' +
+    'snapshot or a running cluster for this check.',
+}
+
+export const problemMeanings: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  connection,
+  tls,
+  login,
+  members,
+  space,
+  backup,
+  latency,
+  load,
+  missing,
+  files,
+  upgrade,
+}
