@@ -1,6 +1,6 @@
 // Runs the table of an operator's accidents with a data directory, with real processes. The
 // scheduled run repeats it with each release of etcd, and with the single executable. The cells
-// that it skips as unprotected are listed in docs/reference/file-formats.md.
+// that it skips as unprotected are listed in docs/internals/storage-formats.md.
 import { readdir, rename, rm, stat } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
 import { findRelease } from '../../../bench/harness/last-release.js'

@@ -11,8 +11,8 @@
 // - No command removes a restorable state of the retention period.
 // - At the end, a new agent makes the present keys, users and leases restorable within a minute.
 //
-// The model allows the undetectable losses that docs/reference/file-formats.md lists. Power
-// failures are not simulated here; test/data/backup/ tests them.
+// The model allows the undetectable losses that docs/internals/storage-formats.md lists.
+// Power failures are not simulated here; test/data/backup/ tests them.
 import assert from 'node:assert'
 import type { Chain } from '../../../src/data/backup/chain/chain.js'
 import { isRestorable } from '../../../src/data/backup/chain/ranges.js'

@@ -1,5 +1,5 @@
 // This module encodes and reads frames, the units that segments (`.changes` files) and key indexes
-// consist of. docs/reference/file-formats.md has the grammar of segments.
+// consist of. docs/internals/storage-formats.md has the grammar of segments.
 //
 //     size:u32  crc:u32  kind:u8  time:u48  content          size counts everything after crc
 //

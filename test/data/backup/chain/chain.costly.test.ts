@@ -58,7 +58,7 @@ test('a frame is encoded as the manual documents it', () => {
   const time = Date.parse('2026-12-23T14:05:00Z')
   const [put] = changesFrom(2, 'a=b')
   const frame = put && encodeFrame(frameKind.changes, time, encodeRecord(put, 0))
-  const manual = readFileSync('docs/reference/file-formats.md', 'utf8')
+  const manual = readFileSync('docs/internals/storage-formats.md', 'utf8')
   const documented = /^(28000000 6d640553 [\s\S]*?)```/m.exec(manual)?.[1] ?? ''
   const bytes = [...documented.matchAll(/^(?:[0-9a-f]+ )+/gm)].join('').replaceAll(' ', '')
   expect(Buffer.concat(frame ?? []).toString('hex')).toBe(bytes)
