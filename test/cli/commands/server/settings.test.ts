@@ -53,23 +53,48 @@ const zeroIsDefault = Object.values(settings)
 
 const introduction = `# Server flags
 
-\`tsctl server\` takes the settings of etcd 3.5 to 3.7 as flags (\`--name=m1\`), as variables
-(\`ETCD_NAME=m1\`), or as keys of a YAML or JSON file. With \`--config-file\`, only that file is
-read. The tables list each flag with its other names and its nested keys, which are written with
-dots. Defaults are in parentheses. A flag marked † is also accepted as \`--experimental-NAME\`.
+\`tsctl server\` takes the settings of etcd 3.5 to 3.7. You can give a setting in three ways:
 
-An empty value selects the default unless the table says otherwise, because templates often leave
-variables empty. Zero also selects the default for
+| form | example |
+| --- | --- |
+| a flag | \`--name=m1\` |
+| a variable | \`ETCD_NAME=m1\` |
+| a key in the YAML or JSON file of \`--config-file\` | \`name: m1\` |
+
+A flag overrides its variable. With \`--config-file\`, the server ignores all other flags and all
+variables.
+
+The tables below use this notation:
+
+- The default is in parentheses after the meaning.
+- A flag with the mark † is also accepted as \`--experimental-NAME\`.
+- A name without the leading \`--\` is a key of the configuration file. A dot stands for nesting:
+  \`client-transport-security.cert-file\` is the key \`cert-file\` in the section
+  \`client-transport-security\`.
+
+## Empty values and zero
+
+An empty value selects the default, unless the setting's row gives it another meaning.
+
+For these flags, 0 also selects the default:
 ${quoted(zeroIsDefault)} and \`--grpc-keepalive-*\`.
 
-\`--feature-gates\` takes a comma-separated list of \`NAME=true\` or \`NAME=false\`. The supported
-gates are ${quoted([...settingsByGate.keys()].sort(), 'conjunction')}.
+## Quotes and encodings
 
-A file of variables may be written for a shell, for systemd or for \`docker run --env-file\`. The
-server ignores spaces and one pair of quotes around a value, CRLF line ends, and a byte order mark.
-It refuses a name or path that still begins or ends with a space or a quote, also in a flag or a
-configuration file. A configuration file may be in UTF-8, or in UTF-16 with a byte order mark.
-Its lines end with LF or CRLF, or all with CR.
+The server removes spaces and one pair of quotes around the value of a variable, so
+\`ETCD_NAME="m1"\` means \`m1\`. It also ignores CRLF line ends and a byte order mark. One file of
+variables therefore works with a shell, with systemd and with \`docker run --env-file\`.
+
+The server refuses a name or a path that still begins or ends with a space or a quote. This rule
+also applies to flags and to the configuration file.
+
+A configuration file must be in UTF-8, or in UTF-16 with a byte order mark. Its lines may end with
+LF or CRLF. A file in which every line ends with CR works too.
+
+## Feature gates
+
+\`--feature-gates\` takes a comma-separated list of \`NAME=true\` or \`NAME=false\`. The server supports
+the gates ${quoted([...settingsByGate.keys()].sort(), 'conjunction')}.
 `
 
 function pageText(): string {
@@ -89,14 +114,14 @@ function pageText(): string {
     ...groups,
     section(
       'Ignored',
-      'These settings accept any value, and the server logs that they have no effect.',
+      'The server accepts any value for these settings, and logs that they have no effect.',
       head,
       rowsByReason(ignored),
     ),
     section(
       'Refused',
-      'The server refuses to start if one of these has a value, because ignoring it would weaken ' +
-        'access control or split a cluster.',
+      'The server does not start if one of these settings has a value. Ignoring the setting ' +
+        'could weaken access control or split a cluster.',
       head,
       rowsByReason(rejected),
     ),
