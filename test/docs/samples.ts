@@ -8,7 +8,13 @@ import { promisify } from 'node:util'
 import { startEmbedded } from '../support/servers/embedded.js'
 
 export const root = path.join(import.meta.dirname, '../..')
-export const pages = ['client', 'migrate-from-etcd3', 'client-examples', 'testing']
+export const pages = [
+  'guides/client',
+  'guides/migrate-from-etcd3',
+  'guides/client-examples',
+  'guides/testing',
+  'reference/client',
+]
 
 interface Sample {
   page: string
@@ -35,10 +41,10 @@ export async function createSampleProject(): Promise<SampleProject> {
     await symlink(path.join(root, 'node_modules', name), path.join(dir, 'node_modules', name))
   }
   for (const page of pages) {
-    const content = await readFile(path.join(root, `docs/guides/${page}.md`), 'utf8')
+    const content = await readFile(path.join(root, `docs/${page}.md`), 'utf8')
     for (const [, written = ''] of content.matchAll(/```ts\n([\s\S]*?)```/g)) {
       const text = written.replaceAll('127.0.0.1:2379', server.endpoint)
-      const file = path.join(dir, `${page}-${samples.length}`)
+      const file = path.join(dir, `${path.basename(page)}-${samples.length}`)
       samples.push({ page, text, file, isTest: text.includes("from 'vitest'") })
       await writeFile(`${file}.mts`, text)
     }

@@ -5,7 +5,7 @@
 // - At the consumer's revision, the range has another number of keys, or a newer key.
 //
 // A read that the server rejects, for example after a compaction, is no evidence.
-// docs/reference/client.md lists the restores that pass these checks.
+// docs/internals/simulation.md lists the restores that pass these checks.
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import { type RangeRequest, WatchCreateRequest_FilterType } from '../../protocol/etcd/gen/rpc.js'
 import { type KeyRange, rangesOverlap } from '../../protocol/etcd/key-range.js'

@@ -1,5 +1,6 @@
 // This module lists the restores that a watch may miss. Each predicate is one row of the table in
-// docs/reference/client.md, "After a restore". Any other missed restore fails the simulation.
+// docs/internals/simulation.md, "Restores that a watch can miss". Any other missed restore fails
+// the simulation.
 import type { KeyRange } from '../../../src/protocol/etcd/key-range.js'
 import { areSame, type History, isPut, type ModelEvent } from './history.js'
 
