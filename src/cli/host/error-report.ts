@@ -10,7 +10,7 @@ import { hideSecretArguments, shortenArguments } from '../framework/arguments/se
 import { colorizeError, isTsctl } from '../framework/command-run/appearance.js'
 import type { Io, OutputState } from '../framework/command-run/io.js'
 import { explainEmptyFlag } from '../framework/hints/empty-flag.js'
-import { wrapLine } from '../output/notice.js'
+import { noticeLabels, wrapLine } from '../output/notice.js'
 import { escapeForTerminal } from '../output/text/display-text.js'
 import { writeRawStderr } from './output.js'
 
@@ -53,7 +53,8 @@ async function formatError(
   const isFromClient = etcdctlErrorPattern.test(message) && !message.startsWith('etcdserver: ')
   if (isInteractive && explanation !== '' && !isDebug && isFromClient)
     return `Error: ${explanation}`
-  return `${isDebug ? formatCauseChain(error) : formatHint(error)}${explanation}${line}`
+  const preamble = isDebug ? formatCauseChain(error) : formatHint(error, { isInteractive })
+  return `${preamble}${explanation}${line}`
 }
 
 /** Matches RPC and connection errors in the wording of the etcd server or Go's client. */
@@ -74,6 +75,11 @@ const formatCauseChain = (error: unknown): string =>
     .map(({ stack, message }) => `${stack ?? message}\n`)
     .join('')
 
-/** Returns the error's `hint` as a line, or '' if it has none. */
-const formatHint = (error: unknown): string =>
-  error instanceof OperatingError && error.hint !== undefined ? `${error.hint}\n` : ''
+/**
+ * Returns the error's `hint` as a line, or '' if it has none. Like a notice, the hint is labeled
+ * only on a terminal, because scripts may match the start of a line.
+ */
+function formatHint(error: unknown, { isInteractive }: { isInteractive: boolean }): string {
+  if (!(error instanceof OperatingError) || error.hint === undefined) return ''
+  return isInteractive ? `${noticeLabels.hint} ${error.hint}\n` : `${error.hint}\n`
+}

@@ -24,7 +24,7 @@ export interface Notice {
 export const formatPlainNotice = ({ text, command }: Notice): string =>
   command === undefined ? `${text}\n` : `${text}: ${command}\n`
 
-const labels = { warning: 'Warning:', hint: 'Hint:' }
+export const noticeLabels = { warning: 'Warning:', hint: 'Hint:' }
 
 const pipeLabelPattern = /^(warning|note): /i
 
@@ -35,7 +35,7 @@ export function formatTerminalNotice({ kind, text, command }: Notice, width = In
   const body = text.replace(pipeLabelPattern, '')
   const fullText = command === undefined ? body : `${body}:\n${indent}${command}`
   const [sentence, ...details] = escapeForTerminal(fullText).split('\n')
-  return `${[...wrapLine(`${labels[kind]} ${sentence}`, width), ...details].join('\n')}\n`
+  return `${[...wrapLine(`${noticeLabels[kind]} ${sentence}`, width), ...details].join('\n')}\n`
 }
 
 /** Matches text in backticks or in quotes. An apostrophe does not begin a quotation. */

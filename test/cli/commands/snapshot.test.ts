@@ -332,6 +332,16 @@ test.each([
   expect(lastLine(result)).toBe(`Error: ${message}`)
 })
 
+test.each([
+  [['a', '--name=n'], 'list this member'],
+  [['package.json'], 'package.json '],
+  [[recordedFile, '--data-dir=src'], 'choose a new --data-dir'],
+])('the hint of restore %j has a label on a terminal, but not in a pipe', async (argv, start) => {
+  const onTerminal = await run(['snapshot', 'restore', ...argv], { terminal: { columns: 80 } })
+  expect(onTerminal.stderr).toContain(`Hint: ${start}`)
+  expect((await restore(...argv)).stderr).toMatch(new RegExp(`^${start}`))
+})
+
 const pair = 'a=http://10.0.0.1:1,b=http://10.0.0.2:1'
 
 test.each([
