@@ -29,6 +29,7 @@ import {
   type DefinedCommand,
   UsageError,
 } from './framework/command.js'
+import { terminalWidth } from './framework/command-run/appearance.js'
 import type { OutputState } from './framework/command-run/io.js'
 import { createCommandRun } from './framework/command-run.js'
 import { loadCurrentContext } from './framework/contexts/current.js'
@@ -118,7 +119,7 @@ async function runCommandLine(
   if (isLong && name === 'tsctl' && parsed.values.noPager !== true) await pageOutput(io, output)
   if (action.kind === 'help') {
     const { formatHelp } = await import('./framework/manual/help.js')
-    return output.writer.write(await formatHelp(resolved, registry))
+    return output.writer.write(await formatHelp(resolved, registry, terminalWidth(io)))
   }
   const invocation = { argv, resolved, parsed, command: action.command, io, output }
   const prepared = await prepareCommand(invocation)

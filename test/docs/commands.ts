@@ -21,10 +21,10 @@ const preamble = `# Commands
 
 <!-- Made by \`npm run manual\` from the source; changes here are lost. -->
 
-\`tsctl help COMMAND\` prints the same descriptions, often with more examples. The examples of a
-command run in order, on a server that has the keys that they use. The default of a flag follows
-its meaning in parentheses, unless it is empty, false or 0. [Exit codes](exit-codes.md) and [Output
-formats](output-formats.md) apply to all commands.
+\`tsctl help COMMAND\` prints the same descriptions, often with more examples, but without the
+special cases. The examples of a command run in order, on a server that has the keys that they use.
+The default of a flag follows its meaning in parentheses, unless it is empty, false or 0.
+[Exit codes](exit-codes.md) and [Output formats](output-formats.md) apply to all commands.
 `
 
 /** A command, a group of commands or a subcommand. Each has a section on the page. */
@@ -124,12 +124,13 @@ function section(
   if (operands !== '') parts.push(`\`\`\`\ntsctl ${name} ${operands}\n\`\`\`\n`)
   parts.push(...describeFlags(options, sharedRows))
   parts.push(...examples)
-  const notes = page.scriptNotes ?? []
-  if (notes.length > 0) {
-    parts.push(`For scripts:\n\n${notes.map((note) => `- ${note}\n`).join('')}`)
-  }
+  parts.push(...titledList('For scripts', page.scriptNotes))
+  parts.push(...titledList('Special cases', page.specialCases))
   return parts.join('\n')
 }
+
+const titledList = (title: string, items: readonly string[] = []): string[] =>
+  items.length === 0 ? [] : [`${title}:\n\n${items.map((item) => `- ${item}\n`).join('')}`]
 
 /** No guide covers the examples of these commands, so the page shows all of them. */
 const commandsWithAllExamples = ['watch', 'completion']

@@ -4,6 +4,5 @@ import { formatGlobalFlags } from '../framework/manual/help.js'
 
 export const optionsCommand = defineCommand({
   options: () => undefined,
-  run: (ctx) =>
-    ctx.write(`The following options can be passed to any command:\n\n${formatGlobalFlags()}`),
+  run: (ctx) => ctx.write(formatGlobalFlags(ctx.terminalWidth)),
 })

@@ -12,6 +12,7 @@ import {
   resolveCommand,
 } from '../arguments/resolve-command.js'
 import { loadDeclaredColumns } from '../flags/row-flags.js'
+import { helpTopics } from '../manual/topics.js'
 import type { ProgramName } from '../process/program.js'
 
 export interface Candidate {
@@ -64,7 +65,10 @@ export async function findCompletions(
       return { ...base, candidates, mayContinue: true }
     }
     case 'commandName':
-      return { ...base, candidates: commandCandidates(resolved, registry) }
+      return {
+        ...base,
+        candidates: [...commandCandidates(resolved, registry), ...topicCandidates(resolved)],
+      }
     case 'path':
     case 'childCommand':
       return { ...base, candidates: [], allowsFiles: true }
@@ -139,6 +143,12 @@ const flagCandidates = ({ flags }: ResolvedCommand): readonly Candidate[] => [
     description ? { value: `--${name}`, description } : [],
   ),
 ]
+
+/** Returns the topics for the `help` command. As in its overview, etcdutl has none. */
+const topicCandidates = ({ path, program }: ResolvedCommand): readonly Candidate[] =>
+  path.join() === 'help' && program !== 'etcdutl'
+    ? helpTopics.map(({ name, summary }) => ({ value: name, description: summary }))
+    : []
 
 /** Returns the subcommands of a group, and otherwise the commands of the program. */
 function commandCandidates({ node, program }: ResolvedCommand, registry: readonly CommandEntry[]) {

@@ -18,7 +18,9 @@ import { defineCommand, goQuote } from '../command.js'
 import { globalFlags } from '../flags/global-flags.js'
 import { declareProgramFlags } from '../flags/program-flags.js'
 import type { ProgramName } from '../process/program.js'
+import { formatDefinitions, formatLines } from './layout.js'
 import type { Example } from './page.js'
+import { type HelpTopic, helpTopics } from './topics.js'
 
 const programDescription = (program: ProgramName): string =>
   program === 'etcdutl'
@@ -26,14 +28,16 @@ const programDescription = (program: ProgramName): string =>
     : `${program} is a command-line client for etcd with a built-in server.\n` +
       'The manual is in the folder docs/ of its npm package or release archive.'
 
-/** Returns the full help of a command. */
+/** Returns the full help of a command. Its flags are wrapped at `terminalWidth`, if given. */
 export async function formatHelp(
   resolved: ResolvedCommand,
   registry: readonly CommandEntry[],
+  terminalWidth?: number,
 ): Promise<string> {
   // The manual is loaded lazily because the usage text after an error does not need it.
   const { pages } = await import('./pages.js')
-  const page = pages[resolved.path.join(' ')]
+  const name = resolved.path.join(' ')
+  const page = pages[name]
   const description =
     page?.description ?? (resolved.summary || programDescription(resolved.program))
   const [introduction = '', ...paragraphs] = description.split('\n\n')
@@ -43,19 +47,25 @@ export async function formatHelp(
     await formatFields(resolved),
     details === '' ? '' : `\nDetails:\n${details}`,
     notes === '' ? '' : `\nFor scripts:\n${notes}`,
+    page?.specialCases === undefined ? '' : `\n${formatLines(pointerToReference(name))}`,
   ].join('')
-  const hasOptionsCommand = registry.some(({ name }) => name === 'options')
+  const hasOptionsCommand = registry.some((entry) => entry.name === 'options')
   const { program } = resolved
   const list = `a list of global command-line options (applies to all commands)`
   const etcdctlHint = `Use "${program} options" for ${list}.`
-  const hint = program === 'tsctl' ? wrapText(etcdctlHint) : etcdctlHint
+  const hint = program === 'tsctl' ? formatLines(etcdctlHint) : `${etcdctlHint}\n`
+  // The topics describe the client, which etcdutl is not.
+  const topics = resolved.node === undefined && program !== 'etcdutl' ? helpTopics : []
   return [
     `${formatLines(introduction)}\n`,
-    formatUsage(resolved, registry, page?.examples),
+    formatUsage(resolved, registry, { examples: page?.examples, topics, terminalWidth }),
     sections === '' ? '' : `${sections}\n`,
-    hasOptionsCommand ? `${hint}\n` : '',
+    hasOptionsCommand ? hint : '',
   ].join('')
 }
+
+const pointerToReference = (name: string): string =>
+  `Special cases are in docs/reference/commands.md, in the section "${name}".`
 
 /** Returns the sections with the fields that --columns and --where accept. */
 async function formatFields(resolved: ResolvedCommand): Promise<string> {
@@ -74,36 +84,21 @@ async function formatFields(resolved: ResolvedCommand): Promise<string> {
   return section(`--columns${legend}`, lines) + section('--where', comparedLines)
 }
 
-/** The width at which text is wrapped, which is the default width of most terminals. */
-const lineColumnsMax = 80
-
-/** Wraps text at spaces and puts `indent` before each continuation line. */
-function wrapText(text: string, indent = ''): string {
-  let column = indent.length
-  return text
-    .split(' ')
-    .map((word, index) => {
-      const startsLine = index > 0 && column + 1 + word.length > lineColumnsMax
-      column = startsLine ? indent.length + word.length : column + word.length + (index > 0 ? 1 : 0)
-      return `${index === 0 ? '' : startsLine ? `\n${indent}` : ' '}${word}`
-    })
-    .join('')
-}
-
-const formatLines = (text: string, indent = ''): string =>
-  text
-    .split('\n')
-    .map((line) => `${indent}${wrapText(line, indent)}\n`)
-    .join('')
-
 const formatExample = ({ title, commands }: Example): string =>
   `  # ${title}\n${commands.map((line) => `  ${line}\n`).join('')}`
+
+/** What help adds to the usage. */
+interface UsageOptions {
+  readonly examples?: readonly Example[] | undefined
+  readonly topics?: readonly HelpTopic[]
+  readonly terminalWidth?: number | undefined
+}
 
 /** Returns the usage line, subcommands and flags of a command. */
 export function formatUsage(
   resolved: ResolvedCommand,
   registry: readonly CommandEntry[],
-  examples: readonly Example[] = [],
+  { examples = [], topics = [], terminalWidth }: UsageOptions = {},
 ): string {
   const { program, path, node, group } = resolved
   const name = [program, ...path].join(' ')
@@ -124,6 +119,8 @@ export function formatUsage(
     }))
     sections.push(`Available Commands:\n${formatCommandRows(rows)}`)
   }
+  if (topics.length > 0)
+    sections.push(`Help topics (${name} help TOPIC)\n${formatCommandRows(topics)}`)
   const visibleOptions = declaration.options.filter(({ hidden }) => !hidden)
   const isPaged = node?.kind === 'command' && node.isPaged && program === 'tsctl'
   const localRows = [
@@ -131,9 +128,10 @@ export function formatUsage(
     helpRow(path.at(-1) ?? program),
     ...(isPaged ? [noPagerRow] : []),
   ]
-  sections.push(`Flags:\n${formatFlagRows(localRows)}`)
+  sections.push(`Flags:\n${formatFlagRows(localRows, terminalWidth)}`)
   if (parentDeclaration !== undefined && parentDeclaration.options.length > 0) {
-    sections.push(`Global Flags:\n${formatFlagRows(parentDeclaration.options.map(toFlagRow))}`)
+    const inheritedRows = parentDeclaration.options.map(toFlagRow)
+    sections.push(`Global Flags:\n${formatFlagRows(inheritedRows, terminalWidth)}`)
   }
   if (isGroup) {
     sections.push(`Use "${name} [command] --help" for more information about a command.\n`)
@@ -219,32 +217,30 @@ function formatDefault(value: unknown): string | undefined {
   return isZeroValue ? undefined : String(value)
 }
 
-/** Formats flags sorted by name, with their descriptions aligned. */
-function formatFlagRows(rows: readonly FlagRow[]): string {
-  const terms = rows.map(({ short, name, placeholder }) => {
-    const shorthand = short === undefined ? '    ' : `-${short}, `
-    return `  ${shorthand}--${name}${placeholder === undefined ? '' : ` ${placeholder}`}`
-  })
-  const width = Math.max(...terms.map((term) => term.length))
-  return rows
-    .map((flag, index) => ({ flag, term: terms[index] ?? '' }))
-    .sort((a, b) => (a.flag.name < b.flag.name ? -1 : 1))
-    .map(({ flag, term }) => {
-      const defaultSuffix = flag.defaultText === undefined ? '' : ` (default ${flag.defaultText})`
-      return `${term.padEnd(width)}   ${flag.description}${defaultSuffix}\n`
+/** Formats flags sorted by name, with their descriptions aligned and wrapped at `width`. */
+function formatFlagRows(rows: readonly FlagRow[], width: number | undefined): string {
+  const definitions = rows
+    .toSorted((a, b) => (a.name < b.name ? -1 : 1))
+    .map(({ short, name, placeholder, description, defaultText }) => {
+      const shorthand = short === undefined ? '    ' : `-${short}, `
+      const defaultSuffix = defaultText === undefined ? '' : ` (default ${defaultText})`
+      return {
+        term: `  ${shorthand}--${name}${placeholder === undefined ? '' : ` ${placeholder}`}`,
+        description: description + defaultSuffix,
+      }
     })
-    .join('')
+  return formatDefinitions(definitions, width)
 }
 
-/** Formats the global flags for `tsctl options`. */
-export function formatGlobalFlags(): string {
-  return formatFlagRows(
-    globalFlags.map((flag) => {
-      // Show a duration as it is typed (`5s`), not in milliseconds as it is stored.
-      const isDuration = flag.placeholder === 'duration'
-      return { ...flag, defaultText: isDuration ? flag.defaultText : formatDefault(flag.default) }
-    }),
-  )
+/** Returns the text of `tsctl options`. Without a `terminalWidth`, each flag takes one line. */
+export function formatGlobalFlags(terminalWidth: number | undefined): string {
+  const rows = globalFlags.map((flag) => {
+    // Show a duration as it is typed (`5s`), not in milliseconds as it is stored.
+    const isDuration = flag.placeholder === 'duration'
+    return { ...flag, defaultText: isDuration ? flag.defaultText : formatDefault(flag.default) }
+  })
+  const title = 'The following options can be passed to any command:'
+  return `${formatLines(title, '', terminalWidth)}\n${formatFlagRows(rows, terminalWidth)}`
 }
 
 /** Creates the `help` command for the commands in `registry`. */
@@ -253,14 +249,16 @@ export const createHelpCommand = (registry: readonly CommandEntry[]) =>
     isPaged: true,
     declareArgs: (command) => command.argument('[command...]', 'commandName'),
     options: (_flags: unknown, args) => args,
-    async run(ctx, topic) {
-      const { program } = ctx
-      if (topic.join() === 'sources') return ctx.write((await import('./sources.js')).sourcesHelp)
+    async run(ctx, args) {
+      const { program, terminalWidth } = ctx
+      const topic = helpTopics.find(({ name }) => name === args.join())
+      if (topic !== undefined) return ctx.write(await topic.load())
       try {
-        await ctx.write(await formatHelp(await resolveCommand(topic, registry, program), registry))
+        const resolved = await resolveCommand(args, registry, program)
+        await ctx.write(await formatHelp(resolved, registry, terminalWidth))
       } catch (error) {
         if (!(error instanceof UnknownCommandError)) throw error
-        const quotedTopic = topic.map((arg) => `\`${arg}\``).join(' ')
+        const quotedTopic = args.map((arg) => `\`${arg}\``).join(' ')
         const usage = formatUsage(await resolveCommand([], registry, program), registry)
         ctx.writeStderr(`Unknown help topic [${quotedTopic}]\n${usage}`)
       }

@@ -1,7 +1,7 @@
 // This module holds the manual pages of the commands that read, write and watch keys, and of the
 // lease commands. `parsePages` reads this text. Its line markers are `#` command, `-` example
 // title, `<` hidden setup, `$` example command, `!` reason why the example is not run for the docs,
-// and `*` note for scripts.
+// `*` note for scripts, and `+` special case, which only the reference prints.
 export const keyPages = `# get
 Prints keys and their values: a single key, the range from KEY up to but not including RANGE_END,
 or, with --prefix, all keys that begin with KEY.
@@ -10,14 +10,16 @@ or, with --prefix, all keys that begin with KEY.
 $ tsctl get /app/name
 - print only the value
 $ tsctl get /app/name --print-value-only
-- list the keys that begin with /app/, without values
+- get all keys that begin with /app/
 < tsctl put /app/port 80
+$ tsctl get /app/ --prefix
+- list these keys without their values
 $ tsctl get /app/ --prefix --keys-only
+- count keys
+$ tsctl get /app/ --prefix --count-only
 - pretty-print a JSON value
 < tsctl put /limits '{"cpu":2,"zones":["a","b"]}'
 $ tsctl get --decode /limits
-- count keys
-$ tsctl get /app/ --prefix --count-only
 - print fields of the JSON values that meet a condition
 $ tsctl get /limits --columns key,value.zones.0 --where value.cpu=2
 - get the value at an older revision
@@ -27,14 +29,16 @@ $ tsctl get /app/port --rev 4 --print-value-only
 $ tsctl get /limits --raw > limits.json
 - read a setting that may be missing
 $ tsctl get /app/mode --default live
-- test whether any key begins with /jobs/; only the exit code 7 means that none does
+- exit with code 7 if no key begins with /jobs/
 $ tsctl get /jobs/ --prefix --keys-only --limit 1 --exit-code
-* A missing key prints nothing, and the exit code is 0.
-* --raw prints one value without a final newline, whatever ETCDCTL_WRITE_OUT and ETCDCTL_HEX are.
-The exit code is 7 if the key is missing, and 0 if its value is empty. With --columns value.PATH, it
-prints that field, or exits with 7. --default replaces a missing key or field, but no failure.
-* Each key and each value is followed by a newline. If they may contain newlines, use -w jsonl,
+* A missing key prints nothing, and the exit code is 0. With --raw, it is 7.
+* Each key and each value is followed by a newline. If your values contain newlines, use -w jsonl,
 which prints one object per line.
++ --raw prints the value without a final newline. It ignores ETCDCTL_WRITE_OUT and ETCDCTL_HEX. An
+empty value gives exit code 0.
++ With --columns value.PATH, --raw prints that field of a JSON value. A missing field gives exit
+code 7.
++ --default replaces only a missing key or field. If the request fails, the command still fails.
 
 # put
 Stores a value under a key. Without VALUE, it reads the value from standard input, byte for byte.
@@ -43,30 +47,32 @@ $ tsctl put greeting hello
 - store the contents of a file
 < echo mode=live > settings.ini
 $ tsctl put settings < settings.ini
-- store a value that begins with a dash
-$ tsctl put offset -- -1
-- attach the key to a lease, so that it expires unless the lease is renewed
-$ tsctl put --lease=32695410dcc0ca06 worker/1 alive
-- print the previous value
-$ tsctl put greeting goodbye --prev-kv
+- store a key that expires after 30 seconds
+$ tsctl put worker/2 alive --ttl 30s
 - write only if the key does not exist
 < tsctl put owner host-1
 $ tsctl put owner host-2 --if-absent
 - write only if the key still has the value that you read
 $ tsctl put owner host-3 --if-value host-1
-- store a key that expires after 30 seconds
-$ tsctl put worker/2 alive --ttl 30s
+- print the previous value
+$ tsctl put greeting goodbye --prev-kv
+- store a value that begins with a dash
+$ tsctl put offset -- -1
+- attach the key to a lease, so that it expires unless the lease is renewed
+$ tsctl put --lease=32695410dcc0ca06 worker/1 alive
 - register a service for as long as its command runs
 < printf "#!/bin/sh\\necho serving\\n" > serve
 < chmod +x serve
 $ tsctl put worker/3 http://10.0.0.7:80 --while -- ./serve
 * \`OK\` means that a majority of the members have the value on disk.
-* If the condition of --if-absent, --if-rev or --if-value fails, nothing is written and the exit
+* If the condition of --if-absent, --if-rev or --if-value is false, nothing is written and the exit
 code is 7.
-* With --while, the exit code is the command's, or 7 if the command was not started because the key
-exists. A key that is lost in an outage is written again. If this machine fails, the key expires
-after 10 seconds, or after --ttl. If the key has expired and the cluster refuses the user or the
-client certificate, the command is terminated, and the exit code is 1.
+* With --while, tsctl exits with the code of your command.
++ If the key already exists, --while does not start your command, and the exit code is 7.
++ If the machine that runs \`put --while\` fails, the key expires after 10 seconds. --ttl changes
+that time.
++ If the key of --while expires during an outage, tsctl writes the key again. If the cluster then
+rejects the user or the client certificate, tsctl terminates your command and exits with 1.
 
 # del
 Deletes a single key, the range from KEY up to RANGE_END, or, with --prefix, all keys that begin
@@ -74,27 +80,36 @@ with KEY. Prints the number of deleted keys.
 - delete one key
 < tsctl put a 1
 $ tsctl del a
-- delete all keys that begin with tmp/, and print them
+- list the keys that begin with tmp/, without deleting them
 < tsctl put tmp/x 1
 < tsctl put tmp/y 2
+$ tsctl del tmp/ --prefix --dry-run
+- delete these keys, and print them with their values
 $ tsctl del tmp/ --prefix --prev-kv
 - delete the keys whose JSON value meets a condition
 < tsctl put /jobs/1 '{"state":"done"}'
 < tsctl put /jobs/2 '{"state":"running"}'
 $ tsctl del /jobs/ --prefix --where value.state=done
 * Deleting a missing key prints 0, and the exit code is 0.
-* With --where, --name or --regex, the keys are deleted in batches, not at one revision. A key that
-has changed since it was read stays, and the exit code is 7. A value that lacks the field stays too.
++ With --where, --name or --regex, tsctl first reads the keys, and then deletes them in batches. The
+deletion is therefore not atomic. If another client changes a key in between, that key is kept, and
+the exit code is 7.
++ --where keeps a key whose value lacks the field of the condition.
 
 # txn
-Reads a transaction from standard input in three sections: the comparisons, the requests to run if
-all of them succeed, and the requests to run otherwise. An empty line ends each section. The
-transaction is applied atomically, at a single revision.
+Runs a transaction atomically: if all comparisons are true, one list of requests runs, and otherwise
+another list. Pass the transaction as flags or on standard input.
 
 A comparison has the form FIELD("KEY") OPERATOR "VALUE". The fields are value, version, create, mod
 and lease, and the operators are =, !=, < and >. The requests are get, put and del, with their
-flags. Each --then or --else takes one request, in which a value with spaces needs quotes.
-- create a key only if it does not exist
+flags.
+
+Standard input has three sections: the comparisons, the requests for success, and the requests for
+failure. An empty line ends each section.
+- change two keys together, but only if the value of a is 1
+< tsctl put a 1
+$ tsctl txn --if 'value("a") = "1"' --then 'put a 2' --then 'put b 2'
+- from standard input: create a key if it is missing, or else read it
 $ tsctl txn <<END
 $ create("leader") = "0"
 $
@@ -103,18 +118,13 @@ $
 $ get leader
 $
 $ END
-- run it again, now that the key exists
-$ tsctl txn <<END
-$ create("leader") = "0"
-$
-$ put leader host-2
-$
-$ get leader
-$
-$ END
-* The first line of the output is SUCCESS or FAILURE. After a failed comparison, the exit code is 0,
-but 7 if there is an --if and no --else.
+- try to create the key again, which gives exit code 7
+$ tsctl txn --if 'create("leader") = "0"' --then 'put leader host-2'
+* The first line of the output is SUCCESS or FAILURE. FAILURE gives exit code 0, unless you use --if
+without --else. The exit code is then 7.
 * Invalid input exits with code 3 and changes nothing.
+* Each --then or --else takes one request. A value with spaces needs its own quotes, as in --then
+'put a "b c"'.
 
 # compaction
 Discards the history of all keys before a revision. Current values are kept. The freed space is
@@ -134,29 +144,12 @@ $ tsctl get a --rev 2
 
 # watch
 Prints changes to a key, a range or, with --prefix, all keys that begin with KEY, until it is
-interrupted. After a lost connection or a quick restart, it resumes without losing or repeating
-events. As in etcdctl, it exits with 5 if its member has no leader for some seconds. With --state,
-it reports that outage and waits, and exits with 5 only if --timeout ends the wait.
-
-If a command follows \`--\`, it is run for each event, with ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY,
-ETCD_WATCH_VALUE and ETCD_WATCH_REVISION set. As in etcdctl, the first three include quotes. For
-the keys of --initial, the revision is that at which they were read. With
-\`-w jsonl\`, the command also receives the event on standard input as a line of JSON, and a
-variable that is too large for the system (128 KiB on Linux) is left unset.
-
-With --state, the watch resumes where its previous run stopped; give each watch its own file. After
-a kill or a failed command, the last events may be repeated. If the saved revision is compacted, it
-exits with 1, or with --initial continues and warns that it may miss deletions. The same
-happens if it finds that the cluster was restored. A missing or empty file means a first run. To
-wait for a cluster that is unavailable from the start, add --timeout.
-
-With -i, each line of standard input is \`progress\` or \`watch KEY\`. A line takes only --prefix,
---rev, --prev-kv and --progress-notify. --decode and --where go on the command line.
-
-With --where, other events are not printed or counted, and run no command. A deletion has no value:
-value.state=done omits deletions, and value.state!=done includes them.
+interrupted. It reconnects without losing or repeating events.
 - watch all keys under /app/
 $ tsctl watch /app/ --prefix
+! runs until interrupted
+- include past changes since revision 100
+$ tsctl watch /app/ --prefix --rev 100
 ! runs until interrupted
 - show which fields of JSON values change
 $ tsctl watch /app/ --prefix --diff --decode
@@ -164,17 +157,39 @@ $ tsctl watch /app/ --prefix --diff --decode
 - show events with timestamps in a table
 $ tsctl watch /app/ --prefix --time -w table
 ! runs until interrupted
-- include past changes since revision 100
-$ tsctl watch /app/ --prefix --rev 100
-! runs until interrupted
-- reload a program when its settings change
+- run a command after each change
 $ tsctl watch settings -- pkill -HUP nginx
 ! runs until interrupted
 - pass each event to a program, and resume after a restart
 $ tsctl watch jobs/ --prefix --initial --state jobs.rev -w jsonl -- ./work
 ! runs until interrupted
-* Each event is three lines: PUT or DELETE, the key, and the value (empty for DELETE).
-* A compacted --rev gives exit code 5. A command that fails ends the watch with exit code 1.
+* Each event is three lines: PUT or DELETE, the key, and the value.
+* A command after \`--\` gets the event in ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY, ETCD_WATCH_VALUE
+and ETCD_WATCH_REVISION. If the command fails, the watch exits with 1.
+* The exit code is 5 if --rev is compacted, or if the member loses its leader.
++ The value of a DELETE event is an empty line.
++ The watch resumes after a lost connection, and after a quick restart of its member.
++ As in etcdctl, the watch exits with 5 once its member has had no leader for some seconds. With
+--state, the watch reports the outage and waits instead. If --timeout ends that wait, the exit code
+is 5.
++ To wait for a cluster that is unavailable when the watch starts, add --timeout.
++ As in etcdctl, the values of ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY and ETCD_WATCH_VALUE include
+quotes. For the keys of --initial, ETCD_WATCH_REVISION is the revision at which tsctl read the keys.
++ With \`-w jsonl\`, your command also gets the event on standard input, as one line of JSON. Use
+this for large values: a variable that exceeds the system's limit (128 KiB on Linux) is then left
+unset.
++ With --state, the watch resumes where its previous run stopped. Give each watch its own file. A
+missing or empty file means that this is the first run.
++ After the watch was killed or your command failed, --state may repeat the last events.
++ A watch with --state cannot resume if the saved revision is compacted, or if the cluster was
+restored. The watch then exits with 1. With --initial, it continues instead, and warns that it may
+have missed deletions.
++ An event that does not match --where is not printed, does not count for --count, and does not run
+your command.
++ A deletion has no value. \`--where value.state=done\` therefore omits deletions, and
+\`--where value.state!=done\` includes them.
++ With -i, each line of standard input is \`progress\` or \`watch KEY\`. Such a line accepts only
+--prefix, --rev, --prev-kv and --progress-notify. Put --decode and --where on the command line.
 
 # edit
 Opens the value of a key in the editor set by VISUAL or EDITOR, and stores the result when the
@@ -212,14 +227,18 @@ $ tsctl wait jobs/ --prefix --deleted --where value.state=running
 * The exit code is 7 if the timeout expires.
 
 # lease
-A lease is a timer on the server. Keys that are attached to it (\`put --lease\`) are deleted when it
-expires. A program renews its lease while it runs, so its keys are deleted if it dies.
-- create a lease of 60 seconds
-$ tsctl lease grant 60
-- renew it until Ctrl-C
-$ tsctl lease keep-alive 32695410dcc0ca06
+A lease is a timer on the server. When it expires, its keys are deleted. A program renews its lease
+while it runs, so its keys disappear if it dies.
 - list the leases with their remaining time and keys
 $ tsctl lease list --columns id,ttl,keys
+- create a lease of 60 seconds, and print its ID
+$ tsctl lease grant 60
+- attach a key to the lease
+$ tsctl put worker/1 alive --lease 32695410dcc0ca06
+- renew the lease until Ctrl-C
+$ tsctl lease keep-alive 32695410dcc0ca06
+- end the lease now, and delete its keys
+$ tsctl lease revoke 32695410dcc0ca06
 
 # lease grant
 Creates a lease that expires after TTL seconds, and prints its ID.

@@ -9,6 +9,7 @@
 //     $ tsctl get a     a shell command line, as typed
 //     ! runs forever    the reason why the example is not run for the docs
 //     * A sentence.     a note for scripts: exit codes, and what is printed where
+//     + A sentence.     a special case, which only the reference prints; help points to it
 //
 // Examples are ordered from the simplest to the most useful, and run in that order against one
 // initially empty server. Those of a group, such as `lease`, are shown only in the help.
@@ -18,6 +19,7 @@ export interface ManualPage {
   readonly description: string
   readonly examples?: readonly Example[]
   readonly scriptNotes?: readonly string[]
+  readonly specialCases?: readonly string[]
 }
 
 export interface Example {
@@ -40,11 +42,13 @@ function parsePage(text: string): ManualPage {
   const description: string[] = []
   const examples: Example[] = []
   const scriptNotes: string[] = []
-  for (const line of text.replace(/(?<=.)\n(?=.)(?![-<$!*]( |$))/gm, ' ').split('\n')) {
-    const [, marker, rest = ''] = /^([-<$!*])(?: (.*))?$/.exec(line) ?? []
+  const specialCases: string[] = []
+  for (const line of text.replace(/(?<=.)\n(?=.)(?![-<$!*+]( |$))/gm, ' ').split('\n')) {
+    const [, marker, rest = ''] = /^([-<$!*+])(?: (.*))?$/.exec(line) ?? []
     const example = examples.at(-1)
     if (marker === undefined) description.push(line)
     else if (marker === '*') scriptNotes.push(rest)
+    else if (marker === '+') specialCases.push(rest)
     else if (marker === '-') examples.push({ title: rest, setupCommands: [], commands: [] })
     else if (marker === '<') example?.setupCommands.push(rest)
     else if (marker === '$') example?.commands.push(rest)
@@ -54,5 +58,6 @@ function parsePage(text: string): ManualPage {
     description: description.join('\n').trim(),
     examples,
     ...(scriptNotes.length > 0 && { scriptNotes }),
+    ...(specialCases.length > 0 && { specialCases }),
   }
 }

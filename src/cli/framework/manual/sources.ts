@@ -2,7 +2,7 @@
 export const sourcesHelp = `With --from, a command reads one of these sources:
 
   1800                    the cluster at revision 1800
-  20m, 14:05, yesterday   the cluster at that time; needs a context with --backup
+  20m, 14:05, yesterday   the cluster at that time, if its context has --backup
   backup.db               a snapshot file
   backup.db@1800          an older revision in a snapshot file
   /backup/prod            the newest state in a continuous backup

@@ -127,9 +127,12 @@ $ tsctl completion powershell | Out-String | Invoke-Expression
 Lists the global flags, which every command accepts. The help of a command does not repeat them.
 
 # help
-Prints the description, flags and examples of a command.
+Prints the description, flags and examples of a command. It also has the topics \`environment\`,
+\`exit-codes\` and \`sources\`.
 - show help for a subcommand
 $ tsctl help lease grant
+- list the environment variables
+$ tsctl help environment
 
 # server
 Runs one member of an etcd-compatible cluster, with nothing else to install. It accepts etcd's

@@ -1,5 +1,6 @@
 // These tests check that the manual pages and the commands correspond one to one, and how help lays
 // them out. The documentation tests check their content, together with docs/reference/commands.md.
+import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { registry } from '../../../../src/cli/commands/registry.js'
 import { resolveCommand } from '../../../../src/cli/framework/arguments/resolve-command.js'
@@ -29,6 +30,32 @@ test('every help shows one example and the start of the next in 24 rows of 80 co
     if (!expected.every((text = '') => screen.includes(text))) hidden.push(name)
   }
   expect(hidden).toEqual([])
+})
+
+test.each([
+  ['get', ['--print-value-only', '--prefix', '--keys-only', '--count-only']],
+  ['put', ['put greeting hello', '< settings.ini', '--ttl', '--if-absent']],
+  ['del', ['del a', '--prefix --dry-run', '--where']],
+  ['watch', ['--prefix', '--rev', '--diff', ' -- ']],
+  ['txn', ['--if', '--then', '<<END', '\n  END\n']],
+  ['lease', ['lease grant', '--lease', 'lease keep-alive', 'lease revoke']],
+])('the examples on the first screen of help %s show %j', async (name, uses) => {
+  const rows = (await helpOf(name)).match(/.{1,80}\n?|\n/g) ?? []
+  const [, examples = ''] = rows.slice(0, 24).join('').split('Examples:')
+  expect(uses.filter((use) => !examples.includes(use))).toEqual([])
+})
+
+test('special cases are only in the reference, and help says where', async () => {
+  const file = new URL('../../../../docs/reference/commands.md', import.meta.url)
+  const reference = readFileSync(file, 'utf8')
+  expect(pages.watch?.specialCases).toBeDefined()
+  for (const [name, { specialCases = [] }] of Object.entries(pages)) {
+    const help = (await helpOf(name)).replace(/\s+/g, ' ')
+    expect(help.includes(`commands.md, in the section "${name}"`)).toBe(specialCases.length > 0)
+    expect(specialCases.filter((text) => help.includes(text))).toEqual([])
+    const missing = specialCases.filter((text) => !reference.includes(`- ${text}\n`))
+    expect(missing, `run \`npm run manual -- ${name.split(' ')[0]}\``).toEqual([])
+  }
 })
 
 test('every help has the rest of its description after the flags', async () => {

@@ -1,0 +1,90 @@
+// This module describes the exit codes. `tsctl help exit-codes` prints the descriptions, and
+// `npm run manual` writes them into docs/reference/exit-codes.md. Links are relative to that page.
+import type { ExitCode } from '../../../platform/process/exit-codes.js'
+import { formatLabeled, formatLines, withoutLinks } from './layout.js'
+
+interface ExitCodeDescription {
+  readonly meaning: string
+  /** The situations that give the code, if `meaning` does not name them all. */
+  readonly cases?: readonly string[]
+}
+
+/** The type makes a new exit code need a description. */
+export const exitCodeDescriptions: Readonly<
+  Record<(typeof ExitCode)[keyof typeof ExitCode], ExitCodeDescription>
+> = {
+  0: { meaning: 'The command succeeded. A missing key is not an error for `get` or `del`.' },
+  1: {
+    meaning:
+      'The command failed, and no other code applies. Typical causes are a refused connection, ' +
+      'a timeout, a rejected request and an unknown flag.',
+  },
+  2: {
+    meaning: 'The login failed. A few commands use this code for [other failures](#code-2) too.',
+    cases: [
+      'The server rejected the login, or no server responded to the login.',
+      '`wait`, `watch --timeout` or `lease keep-alive --strict` reached no server.',
+      '`lease list`, `lease timetolive` or `lease keep-alive --once` failed.',
+      '`tsctl server` could not parse a flag.',
+    ],
+  },
+  3: {
+    meaning:
+      'The input of `txn` or `watch -i` is invalid. `check` uses this code if the prefix for ' +
+      'its test keys is not empty.',
+  },
+  4: { meaning: 'A flag such as `-w`, `--sort-by` or `--where` has an unsupported value.' },
+  5: {
+    meaning: 'The command [did not finish](#code-5).',
+    cases: [
+      'The server canceled a watch, for example because its revision was compacted.',
+      '`snapshot save` saved nothing.',
+      'You interrupted a prompt, a restore, or a bulk change such as `import`.',
+    ],
+  },
+  6: { meaning: 'Standard output could not be written, for example because the disk is full.' },
+  7: {
+    meaning: 'The [result is negative](#code-7), for example because a condition was false.',
+    cases: [
+      'The condition of a write was false, as with `put --if-absent` or `txn --if`.',
+      '`get --raw` did not find the key or the field.',
+      '`diff --exit-code` found a difference.',
+      'A command such as `get` or `ls` had `--exit-code`, and ' +
+        '[found nothing](output-formats.md#counts-and-exit-codes).',
+      '`rollback`, `copy` or `import` had `--exit-code`, and ' +
+        '[skipped a key](#rollback-copy-and-import).',
+      'Another client changed a key while `rollback`, `copy`, `import` or `del --where` ran.',
+      '`wait`, `lock --wait` or `status --wait` timed out.',
+      '`watch --timeout` ended before `--count` events had arrived.',
+      '`status --count` found too few members.',
+      "`snapshot save --keep` found that the cluster's revision is lower than in an earlier " +
+        'snapshot.',
+      'A change needed a confirmation, and did not get it.',
+      'The context [forbids the change](../guides/contexts.md#guard-a-cluster), because it is ' +
+        'read-only or protects the key.',
+    ],
+  },
+  128: { meaning: 'Arguments are missing or invalid, flags conflict, or a TLS file is unusable.' },
+}
+
+const introduction = "etcdctl's commands keep their exit codes, and tsctl adds code 7."
+
+const notes = [
+  'A write that timed out may still have been applied.',
+  '`env`, `lock`, `put --while` and `run` exit with the code of their child command.',
+  'Set TSCTL_STRICT=all in a script, so that a likely mistake gives exit code 1.',
+]
+
+/** Returns the text of `tsctl help exit-codes`. */
+export function formatExitCodesHelp(): string {
+  const codes = Object.entries(exitCodeDescriptions).flatMap(([code, { meaning, cases = [] }]) => [
+    formatLabeled(`  ${code.padEnd(5)}`, withoutLinks(meaning)),
+    ...cases.map((text) => formatLabeled('       - ', withoutLinks(text))),
+  ])
+  return [
+    formatLines(introduction),
+    codes.join(''),
+    `For scripts:\n${notes.map((note) => formatLabeled('  - ', note)).join('')}`,
+    formatLines('docs/reference/exit-codes.md has the details.'),
+  ].join('\n')
+}

@@ -1,0 +1,27 @@
+// This module lists the help topics, which are the pages of `tsctl help` that describe no command.
+// The overview, the `help` command and completion all read this list.
+
+export interface HelpTopic {
+  readonly name: string
+  readonly summary: string
+  /** Returns the text. It is loaded lazily, because the usage after an error needs none of it. */
+  load(): Promise<string>
+}
+
+export const helpTopics: readonly HelpTopic[] = [
+  {
+    name: 'environment',
+    summary: 'The environment variables that tsctl reads and sets',
+    load: async () => (await import('./environment.js')).formatEnvironmentHelp(),
+  },
+  {
+    name: 'exit-codes',
+    summary: 'The meaning of each exit code',
+    load: async () => (await import('./exit-codes.js')).formatExitCodesHelp(),
+  },
+  {
+    name: 'sources',
+    summary: 'The revisions, backups and clusters that --from can read',
+    load: async () => (await import('./sources.js')).sourcesHelp,
+  },
+]
