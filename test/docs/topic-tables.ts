@@ -1,0 +1,50 @@
+// Generates the parts of the reference that `tsctl help exit-codes` and `tsctl help environment`
+// print too. A page marks each part with a pair of comments, which name it.
+import { type VariableGroup, variableGroups } from '../../src/cli/framework/manual/environment.js'
+import { exitCodeDescriptions } from '../../src/cli/framework/manual/exit-codes.js'
+
+export const topicPages: readonly URL[] = ['exit-codes.md', 'contexts.md'].map(
+  (name) => new URL(`../../docs/reference/${name}`, import.meta.url),
+)
+
+const formatTable = (header: readonly string[], rows: readonly (readonly string[])[]): string =>
+  [header, header.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |\n`).join('')
+
+function formatGroup({ title, introduction, variables }: VariableGroup): string {
+  const rows = variables.map(([names, meaning]) => [
+    names.map((name) => `\`${name}\``).join(', '),
+    meaning,
+  ])
+  const paragraph = introduction === undefined ? '' : `${introduction}\n\n`
+  return `### ${title}\n\n${paragraph}${formatTable(['variable', 'meaning'], rows)}`
+}
+
+const codes = Object.entries(exitCodeDescriptions)
+
+/** The text of each part, by its name. */
+export const generatedParts: ReadonlyMap<string, string> = new Map([
+  [
+    'exit codes',
+    formatTable(
+      ['code', 'meaning'],
+      codes.map(([code, { meaning }]) => [code, meaning]),
+    ),
+  ],
+  ...codes.flatMap(([code, { cases }]): [string, string][] =>
+    cases === undefined ? [] : [[`code ${code}`, cases.map((text) => `- ${text}\n`).join('')]],
+  ),
+  ['variables', variableGroups.map(formatGroup).join('\n')],
+])
+
+export const startMarker = (name: string): string => `<!-- ${name}: made by \`npm run manual\` -->`
+
+/** Returns `page` with the current text in each marked part. */
+export function withTopicTables(page: string): string {
+  let text = page
+  for (const [name, part] of generatedParts) {
+    const start = startMarker(name)
+    const pattern = new RegExp(`${start}\n.*?<!-- end -->`, 's')
+    text = text.replace(pattern, () => `${start}\n\n${part}\n<!-- end -->`)
+  }
+  return text
+}
