@@ -70,8 +70,8 @@ const login = {
   permissionDenied: 'The user lacks a permission.',
   rootNeeded: 'A request needs the role root, which the user does not have.',
   literalProtection:
-    'The context protects a prefix that looks like a pattern or a list, such as `/registry/*`. ' +
-    'tsctl takes that prefix literally.',
+    'A protected prefix of the context looks like a pattern or a list, such as `/registry/*`. ' +
+    'tsctl does not expand it, so it protects only keys that begin with exactly that text.',
 }
 
 const members = {
@@ -134,7 +134,8 @@ const latency = {
   leaderChanged: 'The leader changed while `top` measured.',
   lateHeartbeats: "The leader's heartbeats are late at least once in 10 seconds.",
   leaderStalls:
-    'This is the same as `lateHeartbeats`, but tsctl found no member that could take over.',
+    "The leader's heartbeats are late at least once in 10 seconds. Unlike with " +
+    '`lateHeartbeats`, tsctl found no other member to suggest as the new leader.',
   slowRequests:
     "At least one request in 2 seconds exceeds etcd's `--warning-apply-duration`. Neither a slow " +
     'disk nor late heartbeats explain the delay.',
@@ -150,8 +151,8 @@ const load = {
   manyReads: 'Clients send more than 10,000 reads a second.',
   manyWatchRequests: 'Clients create or cancel more than 200 short-lived watches a second.',
   manyMaintenanceCalls:
-    'Clients compact more than 5 times a second. The limit for defragmentations, hashes or ' +
-    'snapshots is one call in 2 seconds.',
+    'Clients compact more than 5 times a second. Or they request a defragmentation, a hash or a ' +
+    'snapshot more often than once in 2 seconds.',
   manyCalls: 'Clients call another method, such as `MemberList`, more than 200 times a second.',
   ineffectiveWrites:
     'More than 1,000 write requests a second change no key, and they make up at least half of ' +
@@ -172,7 +173,9 @@ const load = {
     'compactions. Measure for at least 5 seconds.',
   quotaForecast:
     '`top` expects the database to reach its quota within an hour. Measure for at least 5 seconds.',
-  largeValues: '`top` sees a prefix whose written bytes are mostly in values of 100 kB or more.',
+  largeValues:
+    '`top` sees a prefix that gets values of 100 kB or more. These values make up at least half ' +
+    'of the bytes written to the prefix.',
   hotObject: '`top` sees a Kubernetes object that is written at least 5 times a second.',
   massDeletion: '`top` sees a revision that deletes at least 10,000 keys.',
   unchangedWrites: '`top` sees a busy prefix in which at least half of the writes change no value.',
@@ -184,11 +187,14 @@ const missing = {
   metricsInterrupted: 'A member did not respond for a part of the period.',
   noWatch: '`top` cannot watch the keys, for example because the user may not read them.',
   partlyReadable: '`top` counts only the keys that the user may read.',
-  growthNotWatched: 'The database grows because of keys that `top` does not watch.',
+  growthNotWatched:
+    'The database grows, but the cause is writes to keys that `top` does not watch.',
   watchInterrupted: 'The watch of `top` is interrupted, so some writes were not counted.',
   behind: '`top` cannot keep up with the writes. After 10 seconds of delay, it skips ahead.',
   backupIncomplete: 'The backup in `--from` lacks a part of the period.',
-  manyPrefixes: 'More than 2,000 prefixes were written, so the figures of small ones are too low.',
+  manyPrefixes:
+    'Clients wrote to more than 2,000 prefixes. `top` cannot track so many, so its figures for ' +
+    'the less active prefixes are too low.',
 }
 
 const files = {
@@ -201,7 +207,9 @@ const files = {
   damagedSnapFile: 'A `.snap` file is missing or damaged, and no older file can replace it.',
   wrongValues: 'The database does not contain what the requests in the WAL have written.',
   differentValues:
-    'The database differs from the WAL, but the cause may be harmless. This is a warning.',
+    'The database differs from what the requests in the WAL should have written. A write may be ' +
+    'lost, or etcd may have rejected a request, for example for lack of a permission. This is a ' +
+    'warning.',
   fullDisk: 'The disk has too little free space. etcd needs up to two new WAL files of 64 MB.',
   noInodes: 'The file system has no free inodes.',
   readOnlyDisk: 'The file system is read-only.',
@@ -210,7 +218,9 @@ const files = {
   closedParent: "etcd's user may not enter a parent folder. This is a warning.",
   proxyDirectory: 'The data directory has a folder `proxy`, so etcd refuses to start.',
   removedMember: 'The member was removed from its cluster, or the cluster was restored without it.',
-  otherHistory: 'The running members may lack writes that this member has. Do not start it yet.',
+  otherHistory:
+    'This stopped member may have writes that the running members lack. Do not start the ' +
+    'stopped member yet.',
   notCompared: 'The running members respond, but `doctor` could not read their data.',
   noQuorum: 'The other members have no quorum, so the cluster needs a recovery.',
   damagedBackup: 'The continuous backup in `--from` has a missing or damaged file.',
@@ -230,8 +240,8 @@ const upgrade = {
     'marked member exits with `the member has been permanently removed`. Replace it on etcd 3.5, ' +
     'as the remedy describes.',
   recentMembers:
-    'A member was added on etcd 3.4, and no key was written afterwards. etcd 3.5.26 and later ' +
-    'can then cause `markedRemoved`.',
+    'A member was added on etcd 3.4, and no key was written afterwards. After an upgrade, etcd ' +
+    '3.5.26 and later may mark that member as removed (see `markedRemoved`).',
   v2Keys:
     'The member has data of the v2 API. etcd 3.6 will fail with `detected disallowed custom ' +
     'content in v2store`. Snapshots do not contain that data.',
@@ -241,11 +251,12 @@ const upgrade = {
     'The WAL has reads of the v2 API, which cause the same panic. `/health` makes such reads in ' +
     'etcd 3.4, and in etcd 3.5 with `--enable-v2`.',
   oldRequests:
-    'The WAL has v2 requests that the members sent on etcd 3.5 or older. etcd 3.7.0 to 3.7.3 ' +
-    'will panic on them. This warning appears only if the cluster runs etcd 3.6.',
+    'The WAL has v2 requests that etcd itself made while the cluster ran etcd 3.5 or older. ' +
+    'etcd 3.7.0 to 3.7.3 will panic on them. This warning appears only if the cluster runs etcd ' +
+    '3.6.',
   oldStoredVersion:
-    'A later Kubernetes version cannot read some stored objects. `--from` may also name a ' +
-    'snapshot or a running cluster for this check.',
+    'Some Kubernetes objects are stored in an API version that a later Kubernetes release ' +
+    'cannot read. This check also works if `--from` names a snapshot or a running cluster.',
 }
 
 export const problemMeanings: Readonly<Record<string, Readonly<Record<string, string>>>> = {
