@@ -134,8 +134,9 @@ const latency = {
   leaderChanged: 'The leader changed while `top` measured.',
   lateHeartbeats: "The leader's heartbeats are late at least once in 10 seconds.",
   leaderStalls:
-    "The leader's heartbeats are late at least once in 10 seconds. Unlike with " +
-    '`lateHeartbeats`, tsctl found no other member to suggest as the new leader.',
+    "The leader's heartbeats are late at least once in 10 seconds, and tsctl cannot suggest " +
+    'another member as the leader. If tsctl can suggest a member, it reports `lateHeartbeats` ' +
+    'instead.',
   slowRequests:
     "At least one request in 2 seconds exceeds etcd's `--warning-apply-duration`. Neither a slow " +
     'disk nor late heartbeats explain the delay.',
@@ -207,9 +208,9 @@ const files = {
   damagedSnapFile: 'A `.snap` file is missing or damaged, and no older file can replace it.',
   wrongValues: 'The database does not contain what the requests in the WAL have written.',
   differentValues:
-    'The database differs from what the requests in the WAL should have written. A write may be ' +
-    'lost, or etcd may have rejected a request, for example for lack of a permission. This is a ' +
-    'warning.',
+    'The database does not match the WAL, but the cause may be harmless, so this is only a ' +
+    'warning. Either a write is lost, or etcd rejected a request in the WAL, for example because ' +
+    'the user lacked a permission.',
   fullDisk: 'The disk has too little free space. etcd needs up to two new WAL files of 64 MB.',
   noInodes: 'The file system has no free inodes.',
   readOnlyDisk: 'The file system is read-only.',
