@@ -225,7 +225,7 @@ export const strictFlag: GlobalFlag = {
     'strict',
     'strict',
     false,
-    'exit with code 1 at a likely mistake; --strict=all also refuses dangerous lines',
+    'exit with 1 at a likely mistake; --strict=all also refuses dangerous commands',
   ),
   parse(text) {
     try {
