@@ -3,6 +3,7 @@ import { fstatSync } from 'node:fs'
 import path from 'node:path'
 import type { FileHandle, Files } from '../../platform/files/files.js'
 import { hasErrorCode } from '../../platform/operating-error.js'
+import { systemRandom } from '../../platform/random.js'
 import { rethrowWithPath } from '../../platform/system-error.js'
 import { Claim, hiddenSibling, lockSuffix, tempSuffix } from './claim.js'
 import { findInheritedOwner } from './owner.js'
@@ -101,7 +102,20 @@ export async function createFileAnew(file: string, files: Files): Promise<FileHa
     if (!hasErrorCode(error, 'EEXIST')) throw error
     if ((await files.stat(file))?.isDirectory)
       rethrowWithPath(file)(Object.assign(Object(error), { code: 'EISDIR' }))
-    await files.remove(file)
+    await files.remove(process.platform === 'win32' ? await moveAside(file, files) : file)
     return files.open(file, 'create')
   }
+}
+
+/**
+ * Gives `file` a unique name, and returns that. On Windows, a removed file can keep its name until
+ * its last handle is closed, so a stalled run would keep the next one from creating the file.
+ */
+async function moveAside(file: string, files: Files): Promise<string> {
+  const aside = hiddenSibling(file, `.${systemRandom.bytes(4).toString('hex')}${tempSuffix}`)
+  await files.rename(file, aside).catch((error: unknown) => {
+    // The other run may just have committed or removed its file.
+    if (!hasErrorCode(error, 'ENOENT')) rethrowWithPath(file)(error)
+  })
+  return aside
 }

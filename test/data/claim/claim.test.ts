@@ -11,6 +11,7 @@ import {
   createMacOsFiles,
   createWindowsFiles,
   symlinkOrSkip,
+  usePlatform,
 } from '../../support/programs/other-systems.js'
 import { needsLinux, needsRoot } from '../../support/runner/skipping.js'
 
@@ -62,6 +63,35 @@ describe('a target', () => {
     await replace(file('short/first'))
     expect(await fs.readFile(file('a/real'), 'utf8')).toBe('new')
     expect(await refusalOf(file('short/first'), [file('a/real')])).toBe('isProtected')
+  })
+})
+
+describe('on Windows, a claim without a lock', () => {
+  test('replaces a temporary file that a stalled run holds open', async () => {
+    usePlatform('win32')
+    await using tempDir = await temporaryDir()
+    // Windows defers the removal of an open file until that file is closed.
+    const pendingRemovals: string[] = []
+    const remove = async (file: string) => void pendingRemovals.push(file)
+    const options = { files: { ...files, remove }, unlockedSuffix: '.part' }
+    await using stalled = await FileClaim.acquire(tempDir.file('f'), options)
+    await using later = await FileClaim.acquire(tempDir.file('f'), options)
+    await expect(stalled.commit()).rejects.toMatchObject({ refusal: 'inUse' })
+    await stalled.release()
+    for (const file of pendingRemovals) await files.remove(file)
+    await later.replace(Buffer.from('new'))
+    expect(await fs.readdir(tempDir.dir)).toEqual(['f'])
+  })
+
+  test('succeeds if the other run commits its temporary file meanwhile', async () => {
+    usePlatform('win32')
+    await using tempDir = await temporaryDir()
+    const options = { files, unlockedSuffix: '.part' }
+    await using earlier = await FileClaim.acquire(tempDir.file('f'), options)
+    const rename = (from: string, to: string) => earlier.commit().then(() => files.rename(from, to))
+    const racing = { ...options, files: { ...files, rename } }
+    await using _later = await FileClaim.acquire(tempDir.file('f'), racing)
+    expect(await files.list(tempDir.dir)).toEqual(['f', 'f.part'])
   })
 })
 

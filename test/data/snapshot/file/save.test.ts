@@ -65,7 +65,8 @@ test('of two overlapping runs, the earlier one leaves the file of the later one 
       yield* blobsOf(snapshot)
     }
     const saved = saveSnapshot(blobs(), file, { files })
-    await opened
+    // A run that cannot open its file never reads the stream.
+    await Promise.race([opened, saved])
     return { saved, resume }
   }
   const [earlier, later] = [await startPaused(), await startPaused()]
