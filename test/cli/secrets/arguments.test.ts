@@ -5,6 +5,7 @@ import { titleWithoutSecrets } from '../../../src/cli/framework/arguments/secret
 import { resolveSettings } from '../../../src/cli/framework/flags/settings.js'
 import { formatSuggestedCommand } from '../../../src/cli/framework/hints/suggested-command.js'
 import { tlsFixture } from '../../support/network/tls-fixture.js'
+import { isWindows } from '../../support/programs/other-systems.js'
 import { run } from '../framework/run.js'
 import { mark } from './mark.js'
 
@@ -44,6 +45,6 @@ test('a private key that is given as text is in no setting and no suggested comm
   expect(shown).not.toContain('PRIVATE')
   const settings = resolveSettings({ parsed: { explicitFlags: new Set(), values: {} }, env })
   expect(formatSuggestedCommand(['ls'], { settings, env })).toBe(
-    'tsctl --endpoints 127.0.0.1:2379 ls',
+    isWindows ? 'tsctl --endpoints "127.0.0.1:2379" ls' : 'tsctl --endpoints 127.0.0.1:2379 ls',
   )
 })

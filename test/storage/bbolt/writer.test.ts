@@ -15,6 +15,7 @@ import {
   saveDatabase,
   type WriteOptions,
 } from '../../../src/storage/bbolt/writer.js'
+import { privateFileMode } from '../../support/programs/other-systems.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import {
   bucketsArbitrary,
@@ -96,7 +97,7 @@ test('the file has mode 0600, replaces the previous file and leaves no temporary
   await writeFile(tempDir.file('db.tmp.1'), 'left by a crash')
   await saveDatabase(tempDir.file('db'), [{ name: 'a', items: [] }], { files })
   await saveDatabase(tempDir.file('db'), [{ name: 'b', items: numberedItems(1, 1) }], { files })
-  expect((await stat(tempDir.file('db'))).mode & 0o777).toBe(0o600)
+  expect((await stat(tempDir.file('db'))).mode & 0o777).toBe(privateFileMode)
   expect(await files.list(tempDir.dir)).toEqual(['db'])
   const database = await openDatabase(tempDir.file('db'), { files })
   expect(database.bucketNames).toEqual(['b'])

@@ -11,6 +11,7 @@ import {
   formatSuggestedCommand,
 } from '../../../../src/cli/framework/hints/suggested-command.js'
 import { tlsFixture } from '../../../support/network/tls-fixture.js'
+import { isWindows } from '../../../support/programs/other-systems.js'
 import { run } from '../run.js'
 import { withContexts } from './with-contexts.js'
 
@@ -29,8 +30,12 @@ afterAll(() => contexts[Symbol.dispose]())
 
 type Env = Record<string, string>
 
+/** The quotation mark of a printed command, which is for PowerShell on Windows. */
+const quote = isWindows ? '"' : "'"
+const argPattern = new RegExp(`${quote}[^${quote}]*${quote}|\\S+`, 'g')
+
 async function resolve(line: string, variables: Env = {}) {
-  const args = (line.match(/'[^']*'|\S+/g) ?? []).map((arg) => arg.replaceAll("'", ''))
+  const args = (line.match(argPattern) ?? []).map((arg) => arg.replaceAll(quote, ''))
   const env = { ...contexts.env, ...variables }
   const parsed = parseCommandLine(args, globalFlags)
   const context = (await loadCurrentContext({ parsed, env, program: 'tsctl' }))()

@@ -1,4 +1,5 @@
 // Tests that the cost of a timeline grows neither with the age of its backup nor with its own.
+import path from 'node:path'
 import { expect, test } from 'vitest'
 import {
   mergeObservations,
@@ -24,7 +25,7 @@ async function createLoader(folder, { isBusy }) {
   }
   const deps = { isCluster: false, folder, live: { observations: [] }, path: '' }
   const loader = new TimelineLoader({ files, clock: { now: () => state.now } }, deps)
-  const names = (await store.list()).map(({ name }) => `${folder}/${name}`)
+  const names = (await store.list()).map(({ name }) => path.join(folder, name))
   const load = () => loader.load({ revision: async () => (isBusy ? 303 : 4) })
   return { state, load, segments: names.filter((name) => name.endsWith('.changes')) }
 }
