@@ -93,7 +93,8 @@ LF or CRLF. A file in which every line ends with CR works too.
 
 ## Feature gates
 
-\`--feature-gates\` takes a comma-separated list of \`NAME=true\` or \`NAME=false\`. The server supports
+\`--feature-gates\` takes a comma-separated list of \`NAME=true\` or \`NAME=false\`. \
+The server supports
 the gates ${quoted([...settingsByGate.keys()].sort(), 'conjunction')}.
 `
 
