@@ -30,6 +30,7 @@ jobs:
           - simulations
           - secrets
           - install
+          - wine
           - bare-machine
           - chaos
           - diagnosis
@@ -60,7 +61,15 @@ jobs:
           apt-get update -qq
           apt-get install -y -qq busybox-static chromium haproxy hyperfine iproute2 nginx procps strace tmux
         env: { DEBIAN_FRONTEND: noninteractive }
-      - if: startsWith(matrix.step, 'executable') || contains(fromJSON('["suite", "install", "kubernetes"]'), matrix.step)
+      - if: matrix.step == 'wine'
+        name: Install Wine, and let the step fail instead of being skipped without it
+        run: |
+          apt-get install -y -qq wine wine64 binutils-mingw-w64-x86-64
+          echo INTEROP=required >> "$GITHUB_ENV"
+        env: { DEBIAN_FRONTEND: noninteractive }
+      - if: >-
+          startsWith(matrix.step, 'executable') ||
+          contains(fromJSON('["suite", "install", "wine", "kubernetes"]'), matrix.step)
         uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with: { init-shell: none }
       - if: startsWith(matrix.step, 'executable') || contains(fromJSON('["suite", "install"]'), matrix.step)

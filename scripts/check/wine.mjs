@@ -20,8 +20,10 @@ const prefix = fs.mkdtempSync(path.join(os.tmpdir(), 'tsctl-wine-'))
 // Paths on Windows often contain a space.
 const checkout = path.join(prefix, 'drive_c', 'my projects', 'tsctl')
 const outputOf = (file, ...args) => execFileSync(file, args, { cwd: root, encoding: 'utf8' }).trim()
+/** INTEROP=required would demand programs that the job on Windows does not have either. */
+const isInherited = ([name]) => !/^(npm_|INTEROP$)/i.test(name)
 const env = {
-  ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !/^npm_/i.test(name))),
+  ...Object.fromEntries(Object.entries(process.env).filter(isInherited)),
   CI: 'true',
   // This selects the tests that start no process or server.
   USING: 'nothing',

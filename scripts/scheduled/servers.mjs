@@ -1,11 +1,12 @@
 // This module obtains the programs that CI and the scheduled run test against: the releases of
-// etcd, its benchmark tool, kine and Kubernetes.
+// etcd, its benchmark tool, kine, Kubernetes and Node for Windows.
 //
 // Servers that are already in the folder, as 3.6.18/etcd, etcdctl and etcdutl or kine-0.17.6/kine,
 // are used as they are.
 import { spawnSync } from 'node:child_process'
 import {
   copyFileSync,
+  cpSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -19,6 +20,8 @@ export const etcdReleases = { 3.5: '3.5.37', 3.6: '3.6.18', 3.7: '3.7.5' }
 const kineRelease = '0.17.6'
 const benchmarkToolRelease = '3.7.3'
 const kubernetesRelease = '1.34'
+/** This is the oldest major version that tsctl supports. */
+const windowsNodeRelease = '20'
 
 export class MissingGoError extends Error {}
 
@@ -81,15 +84,36 @@ export function ensureKubernetes(serversDir) {
   return ensureFolder(dir, (workDir, binDir) => {
     const prefix = path.join(workDir, 'env')
     const packages = ['server', 'client'].map((name) => `kubernetes-${name}=${kubernetesRelease}`)
-    const args = ['create', '-y', '-q', '-p', prefix, '-c', 'conda-forge', ...packages]
-    const { error, status, stderr } = spawnSync('micromamba', args, { encoding: 'utf8' })
-    if (error?.code === 'ENOENT')
-      throw new Error(`micromamba is not installed; install it, or put Kubernetes into ${dir}`)
-    if (status !== 0)
-      throw new Error(`micromamba ${args.join(' ')} failed:\n${error?.message ?? stderr}`)
+    installFromCondaForge(packages, { prefix, alternative: `put Kubernetes into ${dir}` })
     for (const name of ['kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubectl'])
       copyFileSync(path.join(prefix, 'bin', name), path.join(binDir, name))
   })
+}
+
+/**
+ * Returns the folder with node.exe and npm.cmd, which it downloads from conda-forge if necessary.
+ *
+ * @param {string} serversDir
+ * @returns {string}
+ */
+export function ensureWindowsNode(serversDir) {
+  const dir = path.join(serversDir, `node-windows-${windowsNodeRelease}`)
+  return ensureFolder(dir, (workDir, binDir) => {
+    const prefix = path.join(workDir, 'env')
+    const args = ['--platform', 'win-64', `nodejs=${windowsNodeRelease}`]
+    installFromCondaForge(args, { prefix, alternative: `put Node for Windows into ${dir}` })
+    cpSync(prefix, binDir, { recursive: true })
+  })
+}
+
+/** `alternative` says what a user can do instead of installing micromamba. */
+function installFromCondaForge(packageArgs, { prefix, alternative }) {
+  const args = ['create', '-y', '-q', '-p', prefix, '-c', 'conda-forge', ...packageArgs]
+  const { error, status, stderr } = spawnSync('micromamba', args, { encoding: 'utf8' })
+  if (error?.code === 'ENOENT')
+    throw new Error(`micromamba is not installed; install it, or ${alternative}`)
+  if (status !== 0)
+    throw new Error(`micromamba ${args.join(' ')} failed:\n${error?.message ?? stderr}`)
 }
 
 /** Builds beside `dir` and then renames, so that an interrupted build is not taken as complete. */

@@ -7,8 +7,10 @@ import {
   ensureEtcd,
   ensureKine,
   ensureKubernetes,
+  ensureWindowsNode,
   etcdReleases,
 } from './servers.mjs'
+import { findWineProblem } from './wine.mjs'
 
 const npmRun = (script, ...args) => ['npm', 'run', '--silent', script, '--', ...args.map(String)]
 
@@ -117,6 +119,11 @@ export function defineSteps({ seed, isShort, serversDir }) {
       name: 'containers',
       findSkipReason: findDockerProblem,
       prepare: () => [script('check/containers')],
+    },
+    {
+      name: 'wine',
+      findSkipReason: findWineProblem,
+      prepare: () => [{ argv: npmRun('check:wine', ensureWindowsNode(serversDir)) }],
     },
     {
       name: 'bare-machine',

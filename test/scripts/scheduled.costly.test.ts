@@ -1,9 +1,9 @@
 // Tests how the scheduled run handles its steps, and that its workflow runs all of them.
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { parse } from 'yaml'
 import { formatResults, runSteps } from '../../scripts/scheduled/run-steps.mjs'
 import { etcdReleases } from '../../scripts/scheduled/servers.mjs'
@@ -66,6 +66,30 @@ test('the workflow has a job for each step', () => {
     run: 'npm run test:scheduled -- containers',
     env: { INTEROP: 'required' },
   })
+})
+
+test('the step wine names what is missing, and uses a Node that is already downloaded', () => {
+  const dir = mkdtempSync(path.join(tmpdir(), 'servers-'))
+  onTestFinished(() => {
+    vi.unstubAllEnvs()
+    rmSync(dir, { recursive: true })
+  })
+  vi.stubEnv('PATH', dir)
+  const steps = defineSteps({ seed: '1', isShort: false, serversDir: dir })
+  const step = steps.find(({ name }) => name === 'wine')
+  for (const program of ['wine', 'wineserver', 'x86_64-w64-mingw32-ld']) {
+    expect(step?.findSkipReason?.()).toBe(`${program} is not installed`)
+    // Node stands in for the program, because it also accepts --version.
+    symlinkSync(process.execPath, path.join(dir, program))
+  }
+  expect(step?.findSkipReason?.()).toBeUndefined()
+
+  const nodeDir = path.join(dir, 'node-windows-20')
+  expect(() => step?.prepare()).toThrow(`install it, or put Node for Windows into ${nodeDir}`)
+  mkdirSync(nodeDir)
+  expect(step?.prepare()).toEqual([
+    { argv: ['npm', 'run', '--silent', 'check:wine', '--', nodeDir] },
+  ])
 })
 
 test('without Go, the newest etcd is used if it is built, and otherwise reported as missing', () => {
