@@ -9,28 +9,31 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { liveRun } from '../cli/framework/live-run.js'
 import { run } from '../cli/framework/run.js'
 import { connected } from '../connection/connecting.js'
-import { listCommandNames } from '../support/command-names.js'
+import {
+  commandsWithoutCluster,
+  expectLineForEach,
+  listCommandNames,
+} from '../support/command-names.js'
 import { startEmbedded } from '../support/servers/embedded.js'
 import { describeWithKine, startKine } from '../support/servers/real-kine.js'
 import { type Case, cases, setUpLines } from './command-cases.js'
 
 const otherCommands = [
-  // These use no server, or their own.
-  ...['version', 'options', 'help', 'completion', 'server', 'run'],
-  ...['snapshot hashkv', 'snapshot restore', 'snapshot status', 'snapshot verify'],
-  ...['context import', 'context list', 'context remove', 'context set', 'context show'],
-  'context use',
-  // These read a backup, which kine cannot have.
-  ...['backup status', 'backup verify', 'backup prune'],
+  ...commandsWithoutCluster,
+  // This reads a backup, which kine cannot have.
+  'backup verify',
   // This needs a terminal. It shares its model with `ui`, which
   // test/connection/kine/kine.costly.test.ts runs.
   'browse',
 ]
 
 test('every command has a case', async () => {
-  const names = await listCommandNames()
-  const hasCase = (name: string) => cases.some(({ line }) => `${line} `.startsWith(`${name} `))
-  expect(names.filter((name) => !hasCase(name)).sort()).toEqual([...otherCommands].sort())
+  expectLineForEach(await listCommandNames(), {
+    lines: [...cases.map(({ line }) => line), ...otherCommands],
+    remedy:
+      'add a line to `cases` in test/conformance/command-cases.ts, or add the command to ' +
+      '`commandsWithoutCluster` in test/support/command-names.ts',
+  })
 })
 
 /** A server under test, with its second server and its folder. */

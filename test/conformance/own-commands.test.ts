@@ -4,10 +4,14 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { registry } from '../../src/cli/commands/registry.js'
 import { liveRun } from '../cli/framework/live-run.js'
 import { run } from '../cli/framework/run.js'
 import { ignoreStalls } from '../support/clocks/stalls.js'
+import {
+  commandsWithoutCluster,
+  expectLineForEach,
+  listOwnCommandNames,
+} from '../support/command-names.js'
 import { startEmbedded } from '../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
 import { startWebUiServer } from '../support/servers/web-ui-server.js'
@@ -46,7 +50,7 @@ const commands: readonly [line: string, output: string][] = [
   ['mirror promote app standby --to URL', '1 key is identical'],
 ]
 
-/** The commands that the table above omits, with the reason. */
+/** The commands that contact a cluster but that the table above omits, with the reason. */
 const omitted: Readonly<Record<string, string>> = {
   'backup follow': 'it runs before the table',
   'mirror follow': 'it runs before the table',
@@ -55,22 +59,13 @@ const omitted: Readonly<Record<string, string>> = {
   ui: 'it has its own test below',
   browse: 'it has its own test below',
   'member replace': 'test/cli/commands/member/replace.test.ts runs it on an etcd cluster',
-  context: 'it contacts no server',
-  server: 'it is a server',
 }
 
 test('every command of our own is listed', async () => {
-  const names: string[] = []
-  for (const { name, isTsctlOnly, load } of registry) {
-    const node = await load()
-    if (name in omitted) continue
-    if (node.kind !== 'group') names.push(...(isTsctlOnly ? [name] : []))
-    else
-      for (const [child, entry] of Object.entries(node.commands))
-        if (isTsctlOnly || entry.isTsctlOnly) names.push(`${name} ${child}`)
-  }
-  const isRun = (name: string) => commands.some(([line]) => `${line} `.startsWith(`${name} `))
-  expect(names.filter((name) => !(name in omitted) && !isRun(name))).toEqual([])
+  expectLineForEach(await listOwnCommandNames(), {
+    lines: [...commands.map(([line]) => line), ...Object.keys(omitted), ...commandsWithoutCluster],
+    remedy: 'add a line to `commands` in test/conformance/own-commands.test.ts',
+  })
 })
 
 type Server = AsyncDisposable & { endpoint: string }

@@ -1,13 +1,17 @@
 // These tests run every command that etcdctl lacks with the --write-out formats, and the scheduled
 // tier tries every pair. Each format must be printed or refused, unless the command is listed as an
-// exception. A new command fails the first test until it is added to one of the lists.
+// exception. test/conformance and test/cli/output check the formats of etcdctl's commands.
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parse as parseYaml } from 'yaml'
-import { registry } from '../../../src/cli/commands/registry.js'
 import { type FormatName, formatNames } from '../../../src/cli/output/result.js'
+import {
+  expectLineForEach,
+  listCommandNames,
+  listOwnCommandNames,
+} from '../../support/command-names.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { startSyntheticBackup } from '../../support/synthetic-backup.js'
@@ -59,23 +63,9 @@ const summaryLines = [
 /** The commands without data that need a terminal or a child, or cannot be repeated. */
 const commandsWithoutData = [
   ...['edit', 'env', 'browse', 'ui', 'backup follow', 'context remove', 'context import'],
-  ...['mirror follow', 'mirror promote', 'auth token'],
+  ...['mirror follow', 'mirror promote', 'auth token', 'member replace'],
   ...['server', 'run'], // These reject all global flags.
 ]
-
-/** The commands that behave as in etcdctl, which test/conformance and test/cli/output check. */
-const etcdctlCommands = `
-  get, put, del, txn, compaction, watch, defrag, move-leader, make-mirror, lock, elect, version,
-  completion, options, help, alarm list, alarm disarm, endpoint health, endpoint status,
-  endpoint hashkv, lease grant, lease keep-alive, lease list, lease revoke, lease timetolive,
-  member add, member list, member promote, member remove, member replace, member update,
-  snapshot save, snapshot status, snapshot restore, snapshot hashkv, snapshot verify, auth disable,
-  auth enable, auth status, user add, user delete, user get, user grant-role, user list,
-  user passwd, user revoke-role, role add, role delete, role get, role grant-permission, role list,
-  role revoke-permission, check datascale, check perf, downgrade cancel, downgrade enable,
-  downgrade validate`
-  .split(',')
-  .map((name) => name.trim())
 
 let server: EmbeddedServer
 const folder = mkdtempSync(path.join(tmpdir(), 'tsctl-write-out-'))
@@ -112,19 +102,14 @@ afterAll(async () => {
   rmSync(folder, { recursive: true })
 })
 
-test('every command is tested below or listed as an exception', async () => {
-  const names: string[] = []
-  for (const { name, load } of registry) {
-    const node = await load()
-    if (node.kind === 'command') names.push(name)
-    else names.push(...Object.keys(node.commands).map((subcommand) => `${name} ${subcommand}`))
-  }
-  const lines = [...printingLines.map(([line]) => line), ...summaryLines]
-  const exceptions = [...commandsWithoutData, ...etcdctlCommands]
-  const isTested = (name: string): boolean =>
-    lines.some((line) => `${line} `.startsWith(`${name} `))
-  expect(names.filter((name) => !isTested(name) && !exceptions.includes(name))).toEqual([])
-  expect(names).toEqual(expect.arrayContaining(exceptions))
+test('every command that etcdctl lacks is tested below or listed as an exception', async () => {
+  expectLineForEach(await listOwnCommandNames(), {
+    lines: [...printingLines.map(([line]) => line), ...summaryLines, ...commandsWithoutData],
+    remedy:
+      'add a line to `printingLines` or `summaryLines` in ' +
+      'test/cli/commands/write-out.costly.test.ts',
+  })
+  expect(await listCommandNames()).toEqual(expect.arrayContaining(commandsWithoutData))
 })
 
 const isStructure = (value: unknown): boolean => typeof value === 'object' && value !== null

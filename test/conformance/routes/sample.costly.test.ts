@@ -3,13 +3,13 @@
 import { expect, test } from 'vitest'
 import { seededRandom } from '../../server/raft/seeded-random.js'
 import { ignoreStalls } from '../../support/clocks/stalls.js'
-import { listCommandNames } from '../../support/command-names.js'
+import { commandsWithoutCluster, listCommandNames } from '../../support/command-names.js'
 import { mustWork, testCell, withoutLogin } from './cells.js'
 import { selectLoginCells } from './login-cells.js'
 import { canUseRoute, logins, noLogin, sources } from './logins.js'
 import { allRoutes, basicRoutes } from './routes.js'
 import type { Scenario } from './scenario.js'
-import { commandsWithoutCluster, scenarios } from './table.js'
+import { scenarios } from './table.js'
 
 // The UIs, `top` and `member replace` have short timeouts that no flag sets.
 ignoreStalls()
@@ -17,7 +17,10 @@ ignoreStalls()
 test('every command has a scenario or contacts no cluster', async () => {
   const covered = scenarios.flatMap(({ commands }) => commands)
   const uncovered = (await listCommandNames()).filter((name) => !covered.includes(name))
-  expect(uncovered.sort()).toEqual([...commandsWithoutCluster].sort())
+  const remedy =
+    'run a new command in a scenario of test/conformance/routes/scenarios/ and name it in its ' +
+    '`commands`, or add it to `commandsWithoutCluster` in test/support/command-names.ts'
+  expect(uncovered.sort(), remedy).toEqual([...commandsWithoutCluster].sort())
 })
 
 const seed = Number(process.env.SEED ?? 1)

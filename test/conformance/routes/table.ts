@@ -24,12 +24,3 @@ export const scenarios: readonly Scenario[] = [
   ...reportScenarios,
   ...uiScenarios,
 ]
-
-export const commandsWithoutCluster = [
-  ...['version', 'options', 'help', 'completion'],
-  // These start a server of their own.
-  ...['server', 'run'],
-  ...['snapshot hashkv', 'snapshot restore', 'snapshot status', 'snapshot verify'],
-  ...['backup prune', 'backup status'],
-  ...['import', 'list', 'remove', 'set', 'show', 'use'].map((name) => `context ${name}`),
-]

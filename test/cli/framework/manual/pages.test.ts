@@ -14,7 +14,8 @@ test('every command has a manual page, and every page has a command', async () =
     const subcommands = definition.kind === 'group' ? Object.keys(definition.commands) : []
     names.push(name, ...subcommands.map((subcommand) => `${name} ${subcommand}`))
   }
-  expect(Object.keys(pages).sort()).toEqual(names.sort())
+  const remedy = 'each command needs a page, `# NAME`, in a file of src/cli/framework/manual/'
+  expect(Object.keys(pages).sort(), remedy).toEqual(names.sort())
 })
 
 const helpOf = async (name: string): Promise<string> =>

@@ -357,7 +357,10 @@ test('every command with --from or --to is tested', async () => {
   }
   // `browse` needs a terminal, and opens its source with the same function as `ui`.
   const tested = [...Object.keys({ ...readers, ...writers }), 'ui --from', 'browse --from']
-  expect(found.sort()).toEqual(tested.filter((name) => name.includes('--')).sort())
+  const remedy =
+    'list each such flag in `readers` or `writers` in ' +
+    'test/cli/framework/sources/location.costly.test.ts'
+  expect(found.sort(), remedy).toEqual(tested.filter((name) => name.includes('--')).sort())
 })
 
 describe('a copy onto its own prefix', () => {

@@ -14,6 +14,7 @@ import { columnTitle } from '../../../../src/cli/output/columns/column.js'
 import { resultColumns } from '../../../../src/cli/output/columns/result-columns.js'
 import { loadFormat } from '../../../../src/cli/output/format.js'
 import { validNames } from '../../../../src/cli/output/selection/select-rows.js'
+import { expectLineForEach, listCommandNames } from '../../../support/command-names.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { startSyntheticBackup } from '../../../support/synthetic-backup.js'
 import { lastLine, run } from '../../framework/run.js'
@@ -141,16 +142,15 @@ async function columnsOf(line: string) {
 const allLines = [...reads, ...previews, ...writes, ...Object.keys(sampledKinds), ...withoutRows]
 
 test('every command that declares rows is listed', async () => {
-  const missing: string[] = []
-  for (const { name, load } of registry) {
-    const node = await load()
-    const subcommands = node.kind === 'group' ? Object.keys(node.commands) : ['']
-    for (const command of subcommands.map((it) => `${name} ${it}`.trim())) {
-      const isListed = allLines.some((line) => `${line} `.startsWith(`${command} `))
-      if (!isListed && (await declarationOf(command.split(' ')))) missing.push(command)
-    }
-  }
-  expect(missing).toEqual([])
+  const withRows: string[] = []
+  for (const name of await listCommandNames())
+    if (await declarationOf(name.split(' '))) withRows.push(name)
+  expectLineForEach(withRows, {
+    lines: allLines,
+    remedy:
+      'add a line to `reads`, `previews` or `writes` in ' +
+      'test/cli/output/selection/commands.costly.test.ts',
+  })
 })
 
 /** Returns the fields that a command's help lists for --columns, by the flags that it names. */
