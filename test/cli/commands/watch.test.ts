@@ -1,13 +1,15 @@
 // Tests `watch`: its arguments and environment variables, output and exit codes, interactive
 // sessions, and its behavior on a real etcd.
 import { once } from 'node:events'
+import { existsSync } from 'node:fs'
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { Writable } from 'node:stream'
-import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest'
 import type { WatchCreate } from '../../../src/connection/connect.js'
 import { type DeepPartial, WatchResponse } from '../../../src/protocol/etcd/gen/rpc.js'
+import { eventually } from '../../support/servers/cluster.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
 import { type LiveRun, liveRun } from '../framework/live-run.js'
 import { lastLine, type RunOptions, run } from '../framework/run.js'
@@ -189,6 +191,31 @@ test('runs the command once for each event, with the event in its environment', 
   } finally {
     await rm(dir, { recursive: true })
   }
+})
+
+test.each([
+  ['SIGTERM', 143, 'a\n'],
+  ['SIGUSR1', 5, 'a\nb\n'],
+] as const)('after its command has handled %s, watch exits with %i', async (signal, code, keys) => {
+  const dir = await mkdtemp(path.join(tmpdir(), 'watch-'))
+  onTestFinished(() => rm(dir, { recursive: true }))
+  const file = path.join(dir, 'seen')
+  const started = path.join(dir, 'started')
+  // Only the first command waits for the signal. Every command succeeds.
+  const script = `
+    const key = JSON.parse(process.env.ETCD_WATCH_KEY)
+    process.on('${signal}', () => process.exit())
+    fs.appendFileSync(${JSON.stringify(file)}, key + '\\n')
+    if (key === 'a') {
+      setInterval(() => {}, 1000)
+      fs.writeFileSync(${JSON.stringify(started)}, '')
+    }`
+  const { connection } = fakeWatchConnection(created, { events: [put('a', '1'), put('b', '2')] })
+  const connect = async () => ({ ...connection(), close: async () => {} })
+  const watch = liveRun(['watch', 'a', '--', process.execPath, '-e', script], {}, { connect })
+  await eventually('the command to start', async () => existsSync(started) || undefined)
+  watch.interrupt(signal)
+  expect([await watch.code, await readFile(file, 'utf8')]).toEqual([code, keys])
 })
 
 test('with -w jsonl, a command gets an event that is too large for a variable', async () => {

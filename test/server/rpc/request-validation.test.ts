@@ -104,6 +104,12 @@ const invalidRequests: [string, () => Promise<unknown>, EtcdErrorCode][] = [
   ],
   ['a txn compare without a key', () => txn({ compare: [{ key: empty }] }), 'emptyKey'],
   ['a txn put without a key', () => txn({ success: [{ request_put: { value } }] }), 'emptyKey'],
+  ['a txn range without a key', () => txn({ failure: [{ request_range: {} }] }), 'emptyKey'],
+  [
+    'a txn range with an invalid sort order',
+    () => txn({ success: [{ request_range: { key, sort_order: 7 as 0 } }] }),
+    'invalidSortOption',
+  ],
   ['an empty txn operation', () => txn({ failure: [{}] }), 'keyNotFound'],
 ]
 

@@ -659,6 +659,27 @@ test('watchers survive a snapshot from the leader and receive its new events', (
   expect(takeLines(stream)).toEqual(['0 @10 a=10'])
 })
 
+test('after a snapshot from the leader, an idle watcher continues at the next revision', () => {
+  const hub = hubWithHistory()
+  const stream = new WatchStream(hub)
+  stream.create({ key: bytes('a') })
+  takeBatches(stream)
+  const { store: ahead } = hubWithHistory()
+  for (const store of [hub.store, ahead]) put(store, 'other', '6')
+  for (const value of ['7', '8']) put(ahead, 'a', value)
+  // A watcher that still needed revision 6 would be canceled.
+  compact(ahead, 7)
+  const records = [...ahead.records()].map(({ main, sub, tombstone, encoded }) =>
+    bucketRecord(encodeRevision(main, sub, tombstone), encoded),
+  )
+  hub.store.restore(records, {
+    source: 'db',
+    scheduledCompactRevision: 7,
+    finishedCompactRevision: 7,
+  })
+  expect(takeLines(stream)).toEqual(['0 @8 a=7 a=8'])
+})
+
 test('a snapshot from the leader does not count the memory of watchers again', () => {
   const hub = new WatchHub(new Store())
   const stream = new WatchStream(hub)
