@@ -3,11 +3,11 @@
 // occur.
 
 import { readdirSync, readFileSync } from 'node:fs'
+import { readOpenFileLimit } from '../../platform/process/open-file-limit.js'
 import { AlarmType } from '../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../protocol/etcd/ids.js'
 import { etcdVersion } from '../../protocol/etcd/version.js'
 import { majorMinor } from '../../protocol/etcd/version-numbers.js'
-import { readOpenFileLimit } from '../../protocol/grpc/server/connection-limiter.js'
 import { defaultQuotaBytes } from '../config.js'
 import type { ServiceDeps } from '../rpc/service-deps.js'
 import type { MetricsRegistry, Sample } from './registry.js'

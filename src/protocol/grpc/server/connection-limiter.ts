@@ -2,8 +2,8 @@
 // Each connection needs a file descriptor, but the server also needs descriptors to open its next
 // write-ahead log segment and checkpoint file. It would fail if clients used up all descriptors, so
 // some are reserved and excess connections are rejected.
-import { readFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
+import { readOpenFileLimit } from '../../../platform/process/open-file-limit.js'
 
 /**
  * The number of descriptors that clients cannot use. etcd reserves the same number, and refuses to
@@ -70,17 +70,3 @@ export class ConnectionLimiter {
 
 /** The limiter that all listeners of this process share. */
 export const connectionLimiter = new ConnectionLimiter()
-
-/**
- * Returns the number of files and sockets that this process may have open, or undefined if the
- * limit is unknown.
- */
-export function readOpenFileLimit(): number | undefined {
-  try {
-    const limits = readFileSync('/proc/self/limits', 'utf8')
-    const [, softLimit] = /^Max open files\s+(\d+)/m.exec(limits) ?? []
-    return softLimit === undefined ? undefined : Number(softLimit)
-  } catch {
-    return undefined
-  }
-}
