@@ -51,8 +51,11 @@ const counters = ['revision', 'raftTerm', 'appliedIndexOffset'] as const
 
 export const emptyRevision = 1
 
-/** Before its first write, a cluster applies a membership, an election and a member's URLs. */
-const startupEntriesMin = 3
+/**
+ * Before its first write, a cluster applies at least an election and a member's URLs. etcd also
+ * applies its membership, but a single member of the bundled server does not.
+ */
+const startupEntriesMin = 2
 
 /** A busy member reports an index that is older than its revision, by at most this share. */
 const indexLagMax = 0.1

@@ -1,6 +1,10 @@
 // Tests what the ID and the counters of a cluster show about its history.
 import { expect, test } from 'vitest'
-import { findDiscontinuity, hasStartedFromSnapshot } from '../../src/connection/cluster-position.js'
+import {
+  findDiscontinuity,
+  hasStartedEmpty,
+  hasStartedFromSnapshot,
+} from '../../src/connection/cluster-position.js'
 import { StatusResponse } from '../../src/protocol/etcd/gen/rpc.js'
 
 const earlier = { clusterId: 'a1', revision: 100, raftTerm: 3n, appliedIndexOffset: 20 }
@@ -24,3 +28,18 @@ test.each([
   const status = StatusResponse.fromPartial({ header: { revision }, raftIndex: '10' })
   expect(hasStartedFromSnapshot(status)).toBe(expected)
 })
+
+test.each([
+  ['the bundled server after one write', 2, 3, true],
+  ['the bundled server after nine writes', 10, 11, true],
+  ['etcd after one write', 2, 5, true],
+  ['the bundled server, restored at revision 2', 2, 2, false],
+  ['etcd, restored at revision 10', 10, 4, false],
+])(
+  '%s, at revision %i and index %i, has started empty: %s',
+  (_, revision, appliedIndex, expected) => {
+    expect(hasStartedEmpty({ revision, appliedIndexOffset: appliedIndex - revision })).toBe(
+      expected,
+    )
+  },
+)
