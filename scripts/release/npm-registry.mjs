@@ -2,7 +2,6 @@
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import fs from 'node:fs'
-import { run } from './programs.mjs'
 /** @import { Release } from './release.mjs' */
 
 /**
@@ -30,13 +29,34 @@ export function publishPackage(release) {
   if (published === undefined) {
     const otherTag = isPrerelease ? 'next' : 'backport'
     const flags = ['--access=public', `--tag=${isLatest(release) ? 'latest' : otherTag}`]
-    return run('npm', ['publish', tarball, ...flags])
+    return upload(id, [tarball, ...flags])
   }
   const digest = createHash('sha512').update(fs.readFileSync(tarball)).digest('base64')
   if (published !== `sha512-${digest}`) {
     throw new Error(`${id} is already published with other contents; release a new version`)
   }
   console.log(`${id} is already published with the same contents`)
+}
+
+/**
+ * npm hides a new version while it scans it, and meanwhile rejects a second upload with 409. The
+ * contents of the first upload cannot be compared until then, so the release must not continue.
+ * @type {(id: string, args: string[]) => void}
+ */
+function upload(id, args) {
+  const { status, stdout } = spawnSync('npm', ['publish', ...args, '--json'], {
+    encoding: 'utf8',
+    stdio: ['ignore', 'pipe', 'inherit'],
+    // The result lists every file of the package.
+    maxBuffer: Number.POSITIVE_INFINITY,
+  })
+  if (status === 0) return console.log(`${id} is uploaded; npm shows it after scanning it`)
+  const { error } = stdout ? parseViewOutput(stdout) : {}
+  if (error?.code !== 'E409') throw new Error(`cannot publish ${id}: ${error?.summary ?? status}`)
+  throw new Error(
+    `npm is still scanning an earlier upload of ${id}, which can take 15 minutes or more; ` +
+      `wait until \`npm view ${id}\` shows it, and then run this job again`,
+  )
 }
 
 /**

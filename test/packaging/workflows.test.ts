@@ -31,6 +31,19 @@ test('every job first sets up Node with the action that pins npm', () => {
   expect(runs.steps.at(-1).run).toMatch(/^npm install --global npm@\d+\.\d+\.\d+$/)
 })
 
+test('a job that installs the programs of the tests has Go and micromamba for them', () => {
+  const jobs = [ci, release, scheduled].flatMap((workflow) => Object.values(workflow.jobs))
+  const installing = jobs.filter(({ steps = [] }) =>
+    steps.some(({ run = '' }) => /\.ci\/(run|install-programs)\b/.test(run)),
+  )
+  expect(installing).toContain(release.jobs.suite)
+  for (const { steps } of installing) {
+    expect(steps.map(({ uses }) => uses?.split('@')[0])).toEqual(
+      expect.arrayContaining(['actions/setup-go', 'mamba-org/setup-micromamba']),
+    )
+  }
+})
+
 test('a release needs no stored secret', () => {
   expect(JSON.stringify(release)).not.toContain('secrets.')
 })

@@ -15,6 +15,15 @@ test('the package is published once, and other contents under its version are re
   expect(uploads).toHaveLength(1)
 })
 
+test('while npm scans the upload, a second attempt says to wait, and succeeds later', async () => {
+  const { step, registry } = await createRelease()
+  registry.isScanning = true
+  expect(await step('publish package')).toMatchObject({ code: 0 })
+  expect(await step('publish package')).toMatchObject(failure('npm is still scanning'))
+  registry.isScanning = false
+  expect(await step('publish package')).toMatchObject({ code: 0 })
+})
+
 test('without the placeholder on npm, the error names that step', async () => {
   const { step, uploads } = await createRelease({})
   expect(await step('publish package')).toMatchObject(failure('publish the placeholder'))

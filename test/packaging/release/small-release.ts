@@ -52,21 +52,24 @@ export async function createRelease({ latest }: { latest?: string } = { latest: 
   pack('the first build')
 
   const uploads = []
+  const registry = { isScanning: false }
   const runNode = await startFakeRegistry(({ method, headers }, body) => {
     if (method === 'PUT') {
       if (headers.authorization !== 'Bearer npm-token') return [403, {}]
+      if (uploads.length > 0) return [409, { error: 'the version is staged' }]
       uploads.push(JSON.parse(body))
     }
     if (latest === undefined) return [404, {}]
-    const versions = { [latest]: { name, version: latest }, ...uploads[0]?.versions }
-    return [200, { name, versions, 'dist-tags': { latest, ...uploads[0]?.['dist-tags'] } }]
+    const shown = registry.isScanning ? undefined : uploads[0]
+    const versions = { [latest]: { name, version: latest }, ...shown?.versions }
+    return [200, { name, versions, 'dist-tags': { latest, ...shown?.['dist-tags'] } }]
   })
   const step = (line: string, overrides = {}) =>
     runNode(['scripts/release/main.mjs', ...line.split(' '), `--folder=${folder}`], {
       ...env,
       ...overrides,
     })
-  return { release, step, pack, read, uploads }
+  return { release, step, pack, read, uploads, registry }
 }
 
 export const failure = (text: string) => ({ code: 1, stderr: expect.stringContaining(text) })
