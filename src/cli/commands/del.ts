@@ -1,5 +1,7 @@
 // `del <key> [range_end]` deletes a key or a range of keys. Two arguments are easily mistaken for
 // two keys, so a range without --range is deleted only after a warning and a two-second delay.
+//
+// A plain `del KEY` does not run this code: see `fast-path/commands.ts`.
 
 import type { KeyRange } from '../../protocol/etcd/key-range.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'

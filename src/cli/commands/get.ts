@@ -1,6 +1,8 @@
 // `get <key> [range_end]` prints a key or a range of keys from a server or another source. The
 // response is left in its protobuf encoding if the output format can print that directly, so that
 // the speed of a large read is limited by the network and not by decoding.
+//
+// A plain `get KEY` does not run this code: see `fast-path/commands.ts`.
 
 import {
   RangeRequest_SortOrder as SortOrder,

@@ -1,5 +1,7 @@
 // `tsctl member` lists the members of the cluster, and adds, removes, replaces, updates and
 // promotes them.
+//
+// A plain `member list` does not run this code: see `fast-path/commands.ts`.
 
 import type { Connection } from '../../connection/connect.js'
 import { isLeaderStatus } from '../../protocol/etcd/leader-status.js'

@@ -1,5 +1,7 @@
 // `tsctl put <key> [<value>]` stores one key. If the value is omitted, all of standard input is
 // used as the value, so `cat file | tsctl put k` keeps binary files intact.
+//
+// A plain `put KEY VALUE` does not run this code: see `fast-path/commands.ts`.
 
 import type { DeepPartial, PutRequest } from '../../protocol/etcd/gen/rpc.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
