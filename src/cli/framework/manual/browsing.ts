@@ -23,6 +23,8 @@ $ tsctl ls /app --from backup.db
 Prints the keys at and under PREFIX that match all conditions. Regular expressions have JavaScript's
 syntax, and ^ and $ match at every line break.
 
+To match only at the start of a value, begin the expression with (?s)^(?<!.)
+
 With --deleted, it searches the cluster's history and the context's backup.
 - match the last path segment of the key
 < tsctl put /app/db/host db1
