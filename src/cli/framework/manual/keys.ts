@@ -125,6 +125,7 @@ without --else. The exit code is then 7.
 * Invalid input exits with code 3 and changes nothing.
 * Each --then or --else takes one request. A value with spaces needs its own quotes, as in --then
 'put a "b c"'.
+* A request cannot span lines. Inside double quotes, write a line break as \\n and a quote as \\".
 
 # compaction
 Discards the history of all keys before a revision. Current values are kept. The freed space is
@@ -165,16 +166,21 @@ $ tsctl watch jobs/ --prefix --initial --state jobs.rev -w jsonl -- ./work
 ! runs until interrupted
 * Each event is three lines: PUT or DELETE, the key, and the value.
 * A command after \`--\` gets the event in ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY, ETCD_WATCH_VALUE
-and ETCD_WATCH_REVISION. If the command fails, the watch exits with 1.
+and ETCD_WATCH_REVISION. The first three are in double quotes, with escapes such as \\n. If the
+command fails, the watch exits with 1.
+* If no server is reachable at the start, a plain watch keeps trying. With --timeout, it gives up
+after that time, and exits with 2.
 * The exit code is 5 if --rev is compacted, or if the member loses its leader.
 + The value of a DELETE event is an empty line.
 + The watch resumes after a lost connection, and after a quick restart of its member.
 + As in etcdctl, the watch exits with 5 once its member has had no leader for some seconds. With
 --state, the watch reports the outage and waits instead. If --timeout ends that wait, the exit code
 is 5.
-+ To wait for a cluster that is unavailable when the watch starts, add --timeout.
-+ As in etcdctl, the values of ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY and ETCD_WATCH_VALUE include
-quotes. For the keys of --initial, ETCD_WATCH_REVISION is the revision at which tsctl read the keys.
++ With --user, the watch exits with 2 if no server is reachable at the start. To make it wait for a
+server, add --timeout.
++ With --initial, the watch begins with a read. If no server responds within --command-timeout, the
+exit code is 1.
++ For the keys of --initial, ETCD_WATCH_REVISION is the revision at which tsctl read the keys.
 + With \`-w jsonl\`, your command also gets the event on standard input, as one line of JSON. Use
 this for large values: a variable that exceeds the system's limit (128 KiB on Linux) is then left
 unset.
@@ -250,6 +256,8 @@ $ tsctl lease grant 60
 Revokes a lease immediately and deletes its keys.
 - revoke a lease and delete its keys
 $ tsctl lease revoke 32695410dcc0ca06
+* Commands take a lease ID in hexadecimal, but \`-w json\` prints it in decimal. To get the
+hexadecimal ID of a key's lease, run \`get KEY --columns lease\`.
 
 # lease timetolive
 Prints the remaining TTL of a lease in seconds.

@@ -177,7 +177,9 @@ $ tsctl run --load-keys /app=app.yaml -- tsctl get /app/mode
 Acquires the lock NAME and runs a command. Without a command, it prints the lock's key and holds the
 lock until it is interrupted. The lock is compatible with those of etcdctl and Go clients.
 
-The lock has a lease of --ttl seconds, so it is released after that time if this machine fails.
+The lock has a lease of --ttl seconds, so it is released after that time if this machine fails. It
+excludes only other clients that acquire the same lock, and does not prevent anyone from writing
+keys.
 - run a job on only one machine at a time
 $ tsctl lock nightly -- echo working
 - give up if another machine is running the job
