@@ -31,7 +31,7 @@ test('every command has a case', async () => {
   expectLineForEach(await listCommandNames(), {
     lines: [...cases.map(({ line }) => line), ...otherCommands],
     remedy:
-      'add a line to `cases` in test/conformance/command-cases.ts, or add the command to ' +
+      'add a line to a list in test/conformance/command-cases.ts, or add the command to ' +
       '`commandsWithoutCluster` in test/support/command-names.ts',
   })
 })

@@ -61,8 +61,8 @@ promote\` to make it a voting member later.
 $ tsctl member add host-2 --learner --peer-urls=http://10.0.0.2:2380
 - add it in a script that may run again
 $ tsctl member add host-2 --learner --peer-urls=http://10.0.0.2:2380 --if-absent
-* \`--columns id\` prints only the member's ID, in hexadecimal, as other commands take it. \`-w json\`
-prints IDs in decimal, unless you add --hex.
+* \`--columns id\` prints only the member's ID, in hexadecimal, as other commands take it.
+\`-w json\` prints IDs in decimal, unless you add --hex.
 * The lines that begin with ETCD_ can be sourced by the shell that starts the member.
 * --if-absent accepts a member that has exactly these peer URLs, and this name or none yet, whether
 or not it is a learner. The exit code is 1 if another member has the name or one of the URLs.

@@ -165,7 +165,8 @@ $ tsctl snapshot restore backup.db --data-dir later.etcd --start-revision clock
 $ tsctl snapshot restore backup.db --data-dir /var/lib/etcd --replace --start-revision clock
 ! needs a stopped member
 * The error "snapshot missing hash" means that the file is an incomplete snapshot, or a copy of a
-member's database. Use --skip-hash-check only for such a copy. \`snapshot verify\` checks either file.
+member's database. Use --skip-hash-check only for such a copy. \`snapshot verify\` checks either
+file.
 * Without --replace, a data directory that is not empty is refused; the exit code is then 1.
 * If the data directory has no member but a direct subfolder has one, as /var/lib/etcd/default on
 Debian, --replace names that subfolder in a warning. While that member is in use, the restore is
