@@ -3,7 +3,7 @@
 
 import { probes } from '../../src/connection/channel/probes.js'
 import { silentLog } from '../../src/platform/log.js'
-import { systemClock } from '../../src/platform/time/clock.js'
+import { type Clock, systemClock } from '../../src/platform/time/clock.js'
 import { Listener } from '../../src/protocol/grpc/server/listener.js'
 import {
   createGrpcServer,
@@ -28,6 +28,11 @@ export interface FakeHandlers {
   maxConcurrentStreams?: number
   /** A test that stops the server needs one of `freePorts`, which no other test can then take. */
   port?: number
+  /**
+   * Measures the deadlines of calls. If the client has a manual clock, pass one that stands still.
+   * Otherwise the server ends a call in real time, which a slow machine can reach first.
+   */
+  clock?: Clock
   streams?: Readonly<Record<string, (stream: ServerStream) => Promise<void>>>
 }
 
@@ -45,6 +50,7 @@ export async function startFakeServer({
   streams,
   probe = () => Buffer.alloc(0),
   port = 0,
+  clock = systemClock,
   ...limits
 }: FakeHandlers): Promise<FakeServer> {
   const calls: ServerCall[] = []
@@ -70,7 +76,7 @@ export async function startFakeServer({
     receiveMaxBytes: 2 ** 21,
     keepalive: { minTimeMs: 0, permitWithoutStream: true, timeMs: 0, timeoutMs: 0 },
     log: silentLog,
-    clock: systemClock,
+    clock,
   })
   const listenerOptions = { clock: systemClock, log: silentLog, servesHttp2: true }
   const listener = await Listener.open({ host: '127.0.0.1', port }, listenerOptions)

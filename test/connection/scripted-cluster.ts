@@ -68,6 +68,7 @@ export async function startScriptedCluster(setting: ClusterSetting = {}) {
       return encode(codecs[`${name}Response`], { ...(await handle(request)), header: header() })
     }
     const server = await startFakeServer({
+      clock: createManualClock(),
       async probe(bytes) {
         requests.push(`${index} probe`)
         if (bytes.length > 0) await awaitQuorum()

@@ -37,6 +37,7 @@ function startServer(...logins: readonly (string | Error | Promise<string>)[]) {
   const respond = (_request: Buffer, { metadata }: FakeServer['calls'][number]) =>
     metadata.token?.startsWith('stale') ? never : Buffer.alloc(0)
   return startFakeServer({
+    clock: createManualClock(),
     unary: {
       async 'Auth/Authenticate'() {
         const token = await logins[Math.min(count++, logins.length - 1)]

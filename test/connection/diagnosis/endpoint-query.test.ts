@@ -33,6 +33,7 @@ async function startMember({ loginMs = 0, listMs = 0, statusMs = 0, hasLeader = 
     }
   const open = { needsUser: false }
   const server = await startFakeServer({
+    clock: createManualClock(),
     unary: {
       'Auth/Authenticate': method(rpc.AuthenticateResponse, loginMs, { token: 'a.b.c' }, open),
       'KV/Txn': method(rpc.TxnResponse, 0, {}, open),
