@@ -52,10 +52,12 @@ const counters = ['revision', 'raftTerm', 'appliedIndexOffset'] as const
 export const emptyRevision = 1
 
 /**
- * Before its first write, a cluster applies at least an election and a member's URLs. etcd also
- * applies its membership, but a single member of the bundled server does not.
+ * Before its first write, a cluster applies a membership, an election and a member's URLs. A single
+ * member of the bundled server applies only two entries, so its first nine writes hide an empty
+ * start. A lower number would refuse an etcd that was restored from a snapshot of one write, which
+ * has the same revision and index.
  */
-const startupEntriesMin = 2
+const startupEntriesMin = 3
 
 /** A busy member reports an index that is older than its revision, by at most this share. */
 const indexLagMax = 0.1

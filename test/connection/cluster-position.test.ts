@@ -30,11 +30,11 @@ test.each([
 })
 
 test.each([
-  ['the bundled server after one write', 2, 3, true],
-  ['the bundled server after nine writes', 10, 11, true],
+  ['the bundled server without a write', 1, 2, true],
+  ['the bundled server after ten writes', 11, 12, true],
   ['etcd after one write', 2, 5, true],
   ['the bundled server, restored at revision 2', 2, 2, false],
-  ['etcd, restored at revision 10', 10, 4, false],
+  ['etcd, restored at revision 2', 2, 3, false],
 ])(
   '%s, at revision %i and index %i, has started empty: %s',
   (_, revision, appliedIndex, expected) => {
