@@ -144,7 +144,7 @@ const flagCandidates = ({ flags }: ResolvedCommand): readonly Candidate[] => [
   ),
 ]
 
-/** Returns the topics for the `help` command. As in its overview, etcdutl has none. */
+/** Returns the topics for the `help` command. As in its overview, etcdutl lists none. */
 const topicCandidates = ({ path, program }: ResolvedCommand): readonly Candidate[] =>
   path.join() === 'help' && program !== 'etcdutl'
     ? helpTopics.map(({ name, summary }) => ({ value: name, description: summary }))

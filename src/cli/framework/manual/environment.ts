@@ -64,7 +64,7 @@ const outputVariables: VariableGroup = {
       'The value `1` keeps colors in a pipe, but only for commands that etcdctl does not have. ' +
         'The value `0` turns colors off.',
     ],
-    [['TERM'], 'The value `dumb` turns off colors and the pager.'],
+    [['TERM'], 'The value `dumb` turns off the pager, and colors that are not forced.'],
     [
       ['PAGER'],
       'On a terminal, this program shows the output of `help`, `diff`, `find` and `history`. ' +
@@ -189,7 +189,8 @@ const childVariables: VariableGroup = {
     [['ETCD_LOCK_KEY', 'ETCD_LOCK_REV'], '`lock` passes the key and the revision of the lock.'],
     [
       ['ETCDCTL_ENDPOINTS', 'TSCTL_SERVER_URL'],
-      '`run` passes the address of its temporary server.',
+      '`run` passes the address of its temporary server. It removes the variables that describe ' +
+        'another cluster, such as `ETCDCTL_USER` and `TSCTL_CONTEXT`.',
     ],
     [
       ['TSCTL_JOB'],

@@ -17,12 +17,13 @@ export const exitCodeDescriptions: Readonly<
   1: {
     meaning:
       'The command failed, and no other code applies. Typical causes are a refused connection, ' +
-      'a timeout, a rejected request and an unknown flag.',
+      'a timeout, a rejected request, an unknown flag, and a value that a flag cannot parse.',
   },
   2: {
     meaning: 'The login failed. A few commands use this code for [other failures](#code-2) too.',
     cases: [
-      'The server rejected the login, or no server responded to the login.',
+      'The server rejected the login, or no server responded to the login. `doctor` and ' +
+        '`endpoint health` exit with 1 instead, and `snapshot save` exits with 5.',
       '`wait`, `watch --timeout` or `lease keep-alive --strict` reached no server.',
       '`lease list`, `lease timetolive` or `lease keep-alive --once` failed.',
       '`tsctl server` could not parse a flag.',
@@ -33,7 +34,7 @@ export const exitCodeDescriptions: Readonly<
       'The input of `txn` or `watch -i` is invalid. `check` uses this code if the prefix for ' +
       'its test keys is not empty.',
   },
-  4: { meaning: 'A flag such as `-w`, `--sort-by` or `--where` has an unsupported value.' },
+  4: { meaning: '`-w`, `--where`, or a flag such as `get --sort-by` has an unsupported value.' },
   5: {
     meaning: 'The command [did not finish](#code-5).',
     cases: [
@@ -46,7 +47,9 @@ export const exitCodeDescriptions: Readonly<
   7: {
     meaning: 'The [result is negative](#code-7), for example because a condition was false.',
     cases: [
-      'The condition of a write was false, as with `put --if-absent` or `txn --if`.',
+      'The condition of a write was false, as with `put --if-absent`, or with a `txn --if` that ' +
+        'has no `--else`.',
+      '`auth can-i` found that the user lacks the permission.',
       '`get --raw` did not find the key or the field.',
       '`diff --exit-code` found a difference.',
       'A command such as `get` or `ls` had `--exit-code`, and ' +
@@ -54,17 +57,24 @@ export const exitCodeDescriptions: Readonly<
       '`rollback`, `copy` or `import` had `--exit-code`, and ' +
         '[skipped a key](#rollback-copy-and-import).',
       'Another client changed a key while `rollback`, `copy`, `import` or `del --where` ran.',
-      '`wait`, `lock --wait` or `status --wait` timed out.',
+      '`wait` or `status --wait` timed out, or another client held the lock until `lock --wait` ' +
+        'ended.',
       '`watch --timeout` ended before `--count` events had arrived.',
       '`status --count` found too few members.',
       "`snapshot save --keep` found that the cluster's revision is lower than in an earlier " +
         'snapshot.',
+      '`snapshot save --salvage` could not make an exact copy.',
+      'A mirror agent [stopped to protect its copy](mirror.md).',
       'A change needed a confirmation, and did not get it.',
       'The context [forbids the change](../guides/contexts.md#guard-a-cluster), because it is ' +
         'read-only or protects the key.',
     ],
   },
-  128: { meaning: 'Arguments are missing or invalid, flags conflict, or a TLS file is unusable.' },
+  128: {
+    meaning:
+      'The number of arguments is wrong, flags conflict, or a TLS file is unusable. Most invalid ' +
+      'arguments give this code too, but some give 1, as in etcdctl.',
+  },
 }
 
 const introduction = "etcdctl's commands keep their exit codes, and tsctl adds code 7."
