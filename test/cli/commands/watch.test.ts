@@ -194,19 +194,18 @@ test('runs the command once for each event, with the event in its environment', 
 })
 
 test.each([
-  ['SIGTERM', 143, 'a\n'],
-  ['SIGUSR1', 5, 'a\nb\n'],
-] as const)('after its command has handled %s, watch exits with %i', async (signal, code, keys) => {
+  ['SIGTERM', 143, 'run\n'],
+  ['SIGUSR1', 5, 'run\nrun\n'],
+] as const)('after its command has handled %s, watch exits with %i', async (signal, code, runs) => {
   const dir = await mkdtemp(path.join(tmpdir(), 'watch-'))
   onTestFinished(() => rm(dir, { recursive: true }))
   const file = path.join(dir, 'seen')
   const started = path.join(dir, 'started')
   // Only the first command waits for the signal. Every command succeeds.
   const script = `
-    const key = JSON.parse(process.env.ETCD_WATCH_KEY)
     process.on('${signal}', () => process.exit())
-    fs.appendFileSync(${JSON.stringify(file)}, key + '\\n')
-    if (key === 'a') {
+    fs.appendFileSync(${JSON.stringify(file)}, 'run\\n')
+    if (!fs.existsSync(${JSON.stringify(started)})) {
       setInterval(() => {}, 1000)
       fs.writeFileSync(${JSON.stringify(started)}, '')
     }`
@@ -215,7 +214,7 @@ test.each([
   const watch = liveRun(['watch', 'a', '--', process.execPath, '-e', script], {}, { connect })
   await eventually('the command to start', async () => existsSync(started) || undefined)
   watch.interrupt(signal)
-  expect([await watch.code, await readFile(file, 'utf8')]).toEqual([code, keys])
+  expect([await watch.code, await readFile(file, 'utf8')]).toEqual([code, runs])
 })
 
 test('with -w jsonl, a command gets an event that is too large for a variable', async () => {
