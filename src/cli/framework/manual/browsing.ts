@@ -63,6 +63,8 @@ $ tsctl du /app
 < tsctl put /app/log short
 < tsctl snapshot save backup.db
 $ tsctl du /app --from backup.db -w table
+* There is no row with the total. For the total of /app/, run \`du\` on its parent, and read the row
+app/. \`--columns bytes\` prints exact numbers.
 
 # browse
 Opens a terminal UI for keys, their values and their history. Press ? to list the shortcuts.

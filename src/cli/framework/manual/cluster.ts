@@ -52,6 +52,7 @@ $ tsctl member list -w table
 - print plain text for a script
 $ tsctl member list
 * A member that was added but has not started yet is \`unstarted\` and has no name.
+* \`-w json\` prints IDs in decimal. Add --hex to get the hexadecimal IDs that other commands take.
 
 # member add
 Adds a member to the cluster and prints the settings to start it with. With --learner, the new
@@ -167,6 +168,8 @@ $ tsctl defrag --cluster --compact 0 --disarm
 $ tsctl defrag --data-dir /var/lib/etcd
 ! needs a data directory
 * The exit code is 1 if any endpoint fails. The other endpoints are still defragmented.
+* Without --rolling, a member has --command-timeout to finish, by default 5 seconds. After that,
+the error is "context deadline exceeded". For a large database, pass --command-timeout 5m.
 * A member that --min-free skips is not a failure. One whose free space is unknown is defragmented.
 * --compact N first does \`compaction --keep N --physical\`, unless --rolling finds a member
 unhealthy. On etcd 3.4, the free space is unknown after it.
@@ -181,6 +184,9 @@ Transfers leadership to another member, for example before you stop the leader. 
 include the current leader, or a load balancer in front of it.
 - transfer leadership before shutting down the leader's machine
 $ tsctl move-leader m2
+! needs a cluster of three
+- list the IDs of the members that can take over
+$ tsctl endpoint status --cluster --where isLeader=false --where isLearner=false --columns id
 ! needs a cluster of three
 
 # downgrade

@@ -15,6 +15,8 @@ $ tsctl get /app/name --print-value-only
 $ tsctl get /app/ --prefix
 - list these keys without their values
 $ tsctl get /app/ --prefix --keys-only
+- list every key in the cluster
+$ tsctl get "" --prefix --keys-only
 - count keys
 $ tsctl get /app/ --prefix --count-only
 - pretty-print a JSON value
@@ -34,6 +36,7 @@ $ tsctl get /jobs/ --prefix --keys-only --limit 1 --exit-code
 * A missing key prints nothing, and the exit code is 0. With --raw, it is 7.
 * Each key and each value is followed by a newline. If your values contain newlines, use -w jsonl,
 which prints one object per line.
+* Keys and values are printed as raw bytes. To see unprintable bytes, use -w table or --hex.
 + --raw prints the value without a final newline. It ignores ETCDCTL_WRITE_OUT and ETCDCTL_HEX. An
 empty value gives exit code 0.
 + With --columns value.PATH, --raw prints that field of a JSON value. A missing field gives exit
@@ -264,7 +267,7 @@ Prints the remaining TTL of a lease in seconds.
 - show the remaining TTL and the attached keys
 < tsctl put --lease=32695410dcc0ca06 worker/1 alive
 $ tsctl lease timetolive 32695410dcc0ca06 --keys
-* An expired lease prints "already expired", and the exit code is 0.
+* An expired lease prints "already expired", and the exit code is 0. With --exit-code, it is 7.
 
 # lease list
 Prints the IDs of all leases. On a terminal, -w table adds the remaining time and the first keys.
@@ -277,4 +280,6 @@ $ tsctl lease list --columns id,grantedTtl,keys
 Renews a lease until the command is interrupted or the lease expires.
 - renew once
 $ tsctl lease keep-alive --once 32695410dcc0ca06
+* If the lease has expired or does not exist, the command prints "expired or revoked", and exits
+with 0. With --once, the exit code is then 2.
 `
