@@ -5,6 +5,7 @@ import { describe, expect, test } from 'vitest'
 import { parseConfigFile } from '../../../../src/cli/commands/server/config-file.js'
 import {
   allSettings,
+  type Setting,
   type SettingDescription,
   settingsByGate,
   type UnsupportedSetting,
@@ -62,7 +63,7 @@ const introduction = `# Server flags
 | a key in the YAML or JSON file of \`--config-file\` | \`name: m1\` |
 
 A flag overrides its variable. With \`--config-file\`, the server ignores all other flags and all
-variables.
+\`ETCD_*\` variables.
 
 The tables below use this notation:
 
@@ -74,10 +75,16 @@ The tables below use this notation:
 
 ## Empty values and zero
 
-An empty value selects the default, unless the setting's row gives it another meaning.
+An empty variable selects the default. So does an empty value in the configuration file.
+
+An empty flag does not always select the default. For example, \`--snapshot-count=\` is an error, and
+\`--data-dir=\` keeps the data in memory only. To get the default, omit the flag.
 
 For these flags, 0 also selects the default:
-${quoted(zeroIsDefault)} and \`--grpc-keepalive-*\`.
+${quoted(zeroIsDefault, 'conjunction')}.
+
+If \`--grpc-keepalive-interval\` or \`--grpc-keepalive-timeout\` is 0, both flags get their defaults.
+\`--grpc-keepalive-min-time=0\` selects 5 minutes.
 
 ## Quotes and encodings
 
@@ -85,8 +92,9 @@ The server removes spaces and one pair of quotes around the value of a variable,
 \`ETCD_NAME="m1"\` means \`m1\`. It also ignores CRLF line ends and a byte order mark. One file of
 variables therefore works with a shell, with systemd and with \`docker run --env-file\`.
 
-The server refuses a name or a path that still begins or ends with a space or a quote. This rule
-also applies to flags and to the configuration file.
+The server refuses a value that still begins or ends with a space or a quote, if that value is the
+member's name, a directory or a TLS file. This rule also applies to flags and to the configuration
+file.
 
 A configuration file must be in UTF-8, or in UTF-16 with a byte order mark. Its lines may end with
 LF or CRLF. A file in which every line ends with CR works too.
@@ -96,15 +104,35 @@ LF or CRLF. A file in which every line ends with CR works too.
 \`--feature-gates\` takes a comma-separated list of \`NAME=true\` or \`NAME=false\`. \
 The server supports
 the gates ${quoted([...settingsByGate.keys()].sort(), 'conjunction')}.
+If you enable \`LeaseCheckpointPersist\`, you must also enable \`LeaseCheckpoint\`.
 `
+
+/** The defaults that `resolveServerConfig` derives from other settings, by flag name. */
+const derivedDefaults: Readonly<Record<string, string>> = {
+  'data-dir': '`NAME.etcd`, where NAME is the value of `--name`',
+  'advertise-client-urls': 'the URLs of `--listen-client-urls`',
+  'initial-cluster': 'this member alone, from `--name` and `--initial-advertise-peer-urls`',
+}
+
+/** The limits of a setting that its help text leaves out, by flag name. */
+const remarks: Readonly<Record<string, string>> = {
+  'max-cluster-version': 'limits only a cluster with several members',
+}
+
+function meaningOf(setting: Setting): string {
+  const remark = remarks[setting.flag]
+  const about = remark === undefined ? setting.about : `${setting.about}; ${remark}`
+  const fixedDefault = formatDefault(setting)
+  const defaultText = derivedDefaults[setting.flag] ?? (fixedDefault && `\`${fixedDefault}\``)
+  return defaultText ? `${about} (${defaultText})` : about
+}
 
 function pageText(): string {
   const groups = Object.entries(settingGroups).map(([title, group]) => {
-    const rows = Object.values(group).map((setting) => {
-      const defaultText = formatDefault(setting)
-      const meaning = defaultText ? `${setting.about} (\`${defaultText}\`)` : setting.about
-      return [namesOf(setting, helpPlaceholder(setting)), meaning]
-    })
+    const rows = Object.values(group).map((setting) => [
+      namesOf(setting, helpPlaceholder(setting)),
+      meaningOf(setting),
+    ])
     return section(title, '', ['setting', 'meaning'], rows)
   })
   const head = ['settings', 'reason']
@@ -115,7 +143,8 @@ function pageText(): string {
     ...groups,
     section(
       'Ignored',
-      'The server accepts any value for these settings, and logs that they have no effect.',
+      'The server accepts any value for these settings, and logs that they have no effect. It ' +
+        'logs nothing for a value that matches its behavior, such as `--enable-v2=false`.',
       head,
       rowsByReason(ignored),
     ),
