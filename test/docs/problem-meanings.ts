@@ -26,7 +26,7 @@ const connection = {
   gatewayDenied: 'A proxy or web server denied access.',
   gatewaySizeLimit: 'A proxy rejected the request as too large (HTTP status 413).',
   gatewayRateLimit: 'A proxy limits the rate of requests (HTTP status 429).',
-  gatewayFailed: 'A proxy or web server failed to handle the request.',
+  gatewayFailed: 'A proxy or web server failed to handle the request (HTTP status 500).',
   grpcOnly: 'The endpoint serves only gRPC, and no HTTP paths such as `/metrics`.',
   noHttp2OverTls: 'The endpoint speaks TLS, but not HTTP/2.',
   notEtcd: 'The endpoint speaks HTTP/2, but does not respond as etcd does.',
@@ -46,7 +46,9 @@ const tls = {
   certificateMissing: 'The server requires a client certificate.',
   certificateRefused: 'The server refuses your client certificate.',
   ownExpired: 'Your client certificate has expired.',
-  expiresSoon: 'A server, peer or client certificate has less than 30 days left.',
+  expiresSoon:
+    'A server, peer or client certificate has less than 30 days left. ' +
+    'An expired peer certificate has this name too.',
   tlsFailed: 'The TLS handshake failed for another reason.',
   missingFile: 'The file in `--cert`, `--key` or `--cacert` does not exist.',
   unreadableFile: 'You may not read the file in `--cert`, `--key` or `--cacert`.',
@@ -110,7 +112,7 @@ const backup = {
   backupStopped: 'The backup [has fallen behind](backup.md#when-a-backup-counts-as-stopped).',
   backupDamaged: 'A file of the backup is missing or damaged.',
   backupUnrestorable: 'The newest state of the backup cannot be restored.',
-  backupUnreadable: 'The backup cannot be read.',
+  backupUnreadable: 'The backup cannot be read, or has no data yet.',
   backupOfOtherHistory: 'The backup belongs to another cluster, or predates a restore.',
   startedEmpty:
     'The cluster [has lost the data](backup.md#a-cluster-that-started-empty) that the backup has.',
@@ -154,7 +156,9 @@ const load = {
   manyMaintenanceCalls:
     'Clients compact more than 5 times a second. Or they request a defragmentation, a hash or a ' +
     'snapshot more often than once in 2 seconds.',
-  manyCalls: 'Clients call another method, such as `MemberList`, more than 200 times a second.',
+  manyCalls:
+    'Clients call another method, such as `MemberList`, more than 200 times a second. ' +
+    'Puts, deletes, transactions, locks and campaigns do not count.',
   ineffectiveWrites:
     'More than 1,000 write requests a second change no key, and they make up at least half of ' +
     'all write requests.',
@@ -168,7 +172,9 @@ const load = {
   watcherLeak: 'A member has at least 10,000 watchers, and the number keeps rising.',
   watchStreamLeak: 'A member has at least 1,000 watch streams, and the number keeps rising.',
   leaseLeak: 'The cluster has at least 10,000 leases, and the number keeps rising.',
-  stalledSnapshot: 'A client is downloading a snapshot, but has read nothing for 2.5 seconds.',
+  stalledSnapshot:
+    'A client is downloading a snapshot from etcd, but has read nothing for 2.5 seconds. ' +
+    'A download from `tsctl server` is not reported.',
   growthNotFreed:
     '`doctor --for` expects the database to reach its quota within an hour, in spite of ' +
     'compactions. Measure for at least 5 seconds.',
@@ -223,7 +229,9 @@ const files = {
     'This stopped member may have writes that the running members lack. Do not start the ' +
     'stopped member yet.',
   notCompared: 'The running members respond, but `doctor` could not read their data.',
-  noQuorum: 'The other members have no quorum, so the cluster needs a recovery.',
+  noQuorum:
+    'The other members have no quorum, so the cluster needs a recovery. ' +
+    '`doctor` reports this only with `--member-dir` or `--lost`.',
   damagedBackup: 'The continuous backup in `--from` has a missing or damaged file.',
   malformedObject: 'A Kubernetes object is malformed, so Kubernetes cannot list its kind.',
 }
@@ -234,8 +242,8 @@ const upgrade = {
     'Promoted members will become learners again in etcd 3.6. If there are two such members, ' +
     'every member fails with `too many learner members in cluster`.',
   membersUnknown:
-    'A snapshot lists a learner. If that learner was promoted, it will become a learner again in ' +
-    'etcd 3.6. Check a data directory to find out.',
+    'A snapshot of etcd 3.5 or older lists a learner. If that learner was promoted, it will ' +
+    'become a learner again in etcd 3.6. Check a data directory to find out.',
   markedRemoved:
     'The database marks a current member as removed. As soon as any member runs etcd 3.6, the ' +
     'marked member exits with `the member has been permanently removed`. Replace it on etcd 3.5, ' +
