@@ -136,7 +136,7 @@ const s3Variables: VariableGroup = {
       'The value `true` makes tsctl ignore the endpoint URLs in AWS variables and profiles.',
     ],
     [['AWS_CA_BUNDLE'], 'This PEM file replaces the trusted certificates for S3.'],
-    [['AWS_MAX_ATTEMPTS'], 'A request is attempted at most this many times.'],
+    [['AWS_MAX_ATTEMPTS'], 'A request for credentials is attempted at most this many times.'],
     [
       ['AWS_ROLE_ARN', 'AWS_ROLE_SESSION_NAME', 'AWS_WEB_IDENTITY_TOKEN_FILE'],
       'tsctl assumes this role with a web identity, as on EKS.',

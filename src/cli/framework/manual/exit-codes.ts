@@ -24,17 +24,18 @@ export const exitCodeDescriptions: Readonly<
     cases: [
       'The server rejected the login, or no server responded to the login. `doctor` and ' +
         '`endpoint health` exit with 1 instead, and `snapshot save` exits with 5.',
-      '`wait`, `watch --timeout` or `lease keep-alive --strict` reached no server.',
+      '`wait --timeout`, `watch --timeout` or `lease keep-alive --strict` reached no server.',
+      '`--endpoints` is empty.',
       '`lease list`, `lease timetolive` or `lease keep-alive --once` failed.',
       '`tsctl server` could not parse a flag.',
     ],
   },
   3: {
     meaning:
-      'The input of `txn` or `watch -i` is invalid. `check` uses this code if the prefix for ' +
-      'its test keys is not empty.',
+      'The input of `txn` or `watch -i` is invalid, although an unknown flag in a line of ' +
+      '`watch -i` gives 128. `check` uses this code if the prefix for its test keys is not empty.',
   },
-  4: { meaning: '`-w`, `--where`, or a flag such as `get --sort-by` has an unsupported value.' },
+  4: { meaning: '`-w`, `--where`, `get --sort-by` or `get --order` has an unsupported value.' },
   5: {
     meaning: 'The command [did not finish](#code-5).',
     cases: [
@@ -56,7 +57,8 @@ export const exitCodeDescriptions: Readonly<
         '[found nothing](output-formats.md#counts-and-exit-codes).',
       '`rollback`, `copy` or `import` had `--exit-code`, and ' +
         '[skipped a key](#rollback-copy-and-import).',
-      'Another client changed a key while `rollback`, `copy`, `import` or `del --where` ran.',
+      'Another client changed a key that `rollback`, `copy`, `import` or `del --where` was ' +
+        'about to write or delete.',
       '`wait` or `status --wait` timed out, or another client held the lock until `lock --wait` ' +
         'ended.',
       '`watch --timeout` ended before `--count` events had arrived.',
