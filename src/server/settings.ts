@@ -141,10 +141,14 @@ const cluster = withFlags({
    * If enabled, the leader writes the remaining TTL of long leases to the Raft log, so that the
    * next leader can resume from it.
    */
-  leaseCheckpoint: toggle(false, 'preserve the remaining TTL of leases across leader changes', {
-    flag: 'experimental-enable-lease-checkpoint',
-    gate: 'LeaseCheckpoint',
-  }),
+  leaseCheckpoint: toggle(
+    false,
+    'save the remaining TTL of leases every 5 minutes, for the next leader',
+    {
+      flag: 'experimental-enable-lease-checkpoint',
+      gate: 'LeaseCheckpoint',
+    },
+  ),
   /** This setting exists for compatibility: this server always persists lease checkpoints. */
   leaseCheckpointPersist: toggle(false, 'also persist the remaining TTL of leases to disk', {
     flag: 'experimental-enable-lease-checkpoint-persist',

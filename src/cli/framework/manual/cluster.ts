@@ -52,6 +52,7 @@ $ tsctl member list -w table
 - print plain text for a script
 $ tsctl member list
 * A member that was added but has not started yet is \`unstarted\` and has no name.
+* The list does not show the leader. Use \`status\`, or \`endpoint status --cluster\`.
 * \`-w json\` prints IDs in decimal. Add --hex to get the hexadecimal IDs that other commands take.
 
 # member add
@@ -126,6 +127,8 @@ is the size that the database would have after \`defrag\`. For scripts that expe
 etcdctl 3.4 or 3.5, set TSCTL_STATUS_COLUMNS=3.5.
 - print a table
 $ tsctl endpoint status -w table
+* An endpoint that does not respond is left out of the output, even with -w json. It is named on
+standard error, and the command fails. \`endpoint health -w json\` lists every endpoint.
 
 # endpoint hashkv
 Prints a hash of all keys and their history up to a revision. Members at the same revision must have

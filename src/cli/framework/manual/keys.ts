@@ -253,6 +253,8 @@ $ tsctl lease revoke 32695410dcc0ca06
 Creates a lease that expires after TTL seconds, and prints its ID.
 - create a one-minute lease
 $ tsctl lease grant 60
+* You cannot watch a lease, but you can watch its keys. When the lease ends, each key gets a DELETE
+event.
 * The ID is the second field of the output. With --columns id, it is the whole output.
 
 # lease revoke

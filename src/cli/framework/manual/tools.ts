@@ -15,6 +15,8 @@ Copies all keys, or those that begin with --prefix, to another cluster, and then
 change until it is interrupted. The destination is an endpoint or a context name. Leases are not
 copied. The number of copied keys is printed every 30 seconds. For a copy that resumes after a
 restart and shows its lag, use \`mirror follow\`.
+
+In the source cluster, the user needs only the permission to read the prefix.
 - mirror /app/ to another cluster
 $ tsctl make-mirror --prefix /app/ other.example.com:2379
 ! runs until interrupted
