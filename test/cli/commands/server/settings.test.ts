@@ -77,14 +77,14 @@ The tables below use this notation:
 
 An empty variable selects the default. So does an empty value in the configuration file.
 
-An empty flag does not always select the default. For example, \`--snapshot-count=\` is an error, and
-\`--data-dir=\` keeps the data in memory only. To get the default, omit the flag.
+An empty flag does not always select the default. For example, \`--snapshot-count=\` is an error,
+and \`--data-dir=\` keeps the data in memory only. To get the default, omit the flag.
 
 For these flags, 0 also selects the default:
 ${quoted(zeroIsDefault, 'conjunction')}.
 
-If \`--grpc-keepalive-interval\` or \`--grpc-keepalive-timeout\` is 0, both flags get their defaults.
-\`--grpc-keepalive-min-time=0\` selects 5 minutes.
+If \`--grpc-keepalive-interval\` or \`--grpc-keepalive-timeout\` is 0, both flags get their
+defaults. \`--grpc-keepalive-min-time=0\` selects 5 minutes.
 
 ## Quotes and encodings
 
