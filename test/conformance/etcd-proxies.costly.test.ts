@@ -4,7 +4,12 @@
 import { describe, expect, test } from 'vitest'
 import { repetitions } from '../support/runner/repetitions.js'
 import { startEmbedded } from '../support/servers/embedded.js'
-import { describeWithEtcd, startGrpcProxy, startTcpGateway } from '../support/servers/real-etcd.js'
+import {
+  describeWithEtcd,
+  proxiedRenewal,
+  startGrpcProxy,
+  startTcpGateway,
+} from '../support/servers/real-etcd.js'
 import { etcdctl, type Tool, tsctl } from './tools.js'
 
 type Env = Record<string, string>
@@ -37,8 +42,9 @@ async function expectWorkingKey(tool: Tool, env: Env, key: string): Promise<void
 
 async function expectLeaseRenewal(env: Env): Promise<void> {
   const run = commandRunner(tsctl, env)
-  const [, lease] = (await run('lease grant 600')).split(' ')
-  expect(await run(`lease keep-alive --once ${lease}`)).toContain('keepalived')
+  const { ttl, timeoutFlag } = proxiedRenewal
+  const [, lease] = (await run(`lease grant ${ttl}`)).split(' ')
+  expect(await run(`lease keep-alive --once ${lease} ${timeoutFlag}`)).toContain('keepalived')
 }
 
 const startServer = () => startEmbedded({ storage: 'memory', config: { bcryptCost: 4 } })

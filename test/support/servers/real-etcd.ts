@@ -131,6 +131,13 @@ export interface EtcdProxy extends AsyncDisposable {
   readonly endpoint: string
 }
 
+/**
+ * A test that waits for a renewal through grpc-proxy needs this TTL and this timeout. The proxy
+ * discards the member's response if it arrives before the proxy has counted the request, which
+ * happens on a busy machine. It then responds after its next renewal, a third of the TTL later.
+ */
+export const proxiedRenewal = { ttl: '90', timeoutFlag: '--command-timeout=90s' } as const
+
 /** Starts etcd's own proxy (`etcd grpc-proxy start`) in front of a cluster. */
 export const startGrpcProxy = (cluster: string, tls?: ServerTlsFiles): Promise<EtcdProxy> =>
   startProxy('grpc-proxy', cluster, tls && serverTlsFlags(tls))

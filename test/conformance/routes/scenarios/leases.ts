@@ -1,6 +1,7 @@
 // The scenarios of leases, and of the commands that hold one.
 import { expect } from 'vitest'
 import { eventually } from '../../../support/servers/cluster.js'
+import { proxiedRenewal } from '../../../support/servers/real-etcd.js'
 import { type Scenario, withoutRenewals } from '../scenario.js'
 import type { Trial } from '../trial.js'
 import { appLease, timePattern, writeAppKeys } from './app-keys.js'
@@ -25,8 +26,10 @@ export const leaseScenarios: readonly Scenario[] = [
       await trial.tsctl('lease list')
       await trial.tsctl('lease grant 600')
       await trial.tsctl(`lease timetolive ${appLease} --keys`, { varying: timePattern })
-      await trial.tsctl(`lease keep-alive ${appLease} --once`)
-      const keepAlive = trial.start(`lease keep-alive ${appLease}`)
+      const { ttl, timeoutFlag } = proxiedRenewal
+      await trial.direct.lease.leaseGrant({ ID: `${0x5a}`, TTL: ttl })
+      await trial.tsctl(`lease keep-alive 5a --once ${timeoutFlag}`)
+      const keepAlive = trial.start(`lease keep-alive 5a ${timeoutFlag}`)
       await keepAlive.waitForOutput(/keepalived/)
       await trial.kill(keepAlive)
       await trial.tsctl(`lease revoke ${appLease}`)
