@@ -20,6 +20,7 @@ import { MemberUrlError } from '../../src/protocol/etcd/member-url.js'
 import { toClientError } from '../../src/sdk/client/errors.js'
 import { createManualClock } from '../support/clocks/manual-clock.js'
 import { freePorts } from '../support/network/free-ports.js'
+import { loopbackTurn } from '../support/network/loopback-turn.js'
 import { connected, defaults, failure, onManualClock, untilUnreachable } from './connecting.js'
 import { respondInOrder, startFakeServer, status } from './fake-server.js'
 import { timeUntil } from './pass-time.js'
@@ -99,7 +100,7 @@ test('a write that is rejected for lack of a leader is retried until its deadlin
     isSettled = true
   })
   while (!isSettled) {
-    await new Promise(setImmediate)
+    await loopbackTurn()
     if (clock.pending().some((ms) => ms <= 500)) clock.advance(100)
   }
   expect(await long).not.toBeInstanceOf(Error)

@@ -1,7 +1,7 @@
-// This module advances a manual clock beside real sockets whose two ends are in this process. Such
-// a socket delivers in the next turn of the event loop, so the results do not depend on the
-// machine.
+// This module advances a manual clock beside real sockets whose two ends are in this process. It
+// lets those sockets deliver before each step, so the results do not depend on the machine.
 import type { ManualClock } from '../support/clocks/manual-clock.js'
+import { loopbackTurn } from '../support/network/loopback-turn.js'
 
 /** This is enough for a new connection, a call and its response, several times over. */
 const turnsToSettle = 30
@@ -10,7 +10,7 @@ const turnsToSettle = 30
 const timeMaxMs = 120_000
 
 async function settle(): Promise<void> {
-  for (let turn = 0; turn < turnsToSettle; turn++) await new Promise(setImmediate)
+  for (let turn = 0; turn < turnsToSettle; turn++) await loopbackTurn()
 }
 
 export async function passTime(clock: ManualClock, durationMs: number): Promise<void> {

@@ -7,7 +7,6 @@ import { CompactionRemover, startAutoCompaction } from '../../src/server/compact
 import { MemberStats } from '../../src/server/metrics/member-stats.js'
 import { recordsPerStep } from '../../src/storage/mvcc/compaction.js'
 import { Store } from '../../src/storage/mvcc/store.js'
-import { timeUntil } from '../connection/pass-time.js'
 import { createManualClock } from '../support/clocks/manual-clock.js'
 
 const minute = 60_000
@@ -87,6 +86,10 @@ test('the removal of many records pauses, so that requests are served in between
   const removal = new CompactionRemover(store, platform, new MemberStats(platform, 100)).remove()
   await new Promise(setImmediate)
   expect(store.canRemoveCompacted).toBe(true)
-  await timeUntil(platform.clock, removal)
+  while (store.canRemoveCompacted) {
+    platform.clock.advance(minute)
+    await new Promise(setImmediate)
+  }
+  await removal
   expect(store.recordCount).toBe(1)
 })

@@ -12,6 +12,7 @@ import {
   WatchResponse,
 } from '../../../src/protocol/etcd/gen/rpc.js'
 import type { ServerStream } from '../../../src/protocol/grpc/server/server.js'
+import { loopbackTurn } from '../../support/network/loopback-turn.js'
 import { connected, onManualClock } from '../connecting.js'
 import { respondInOrder, startFakeServer, status, untilAborted } from '../fake-server.js'
 
@@ -176,7 +177,7 @@ test('an idle watch requests progress and resumes after the reported revision', 
   clock.advance(60_000)
   while (server.creates.length < 2) {
     clock.advance(10)
-    await new Promise(setImmediate)
+    await loopbackTurn()
   }
   expect(server.creates.map((create) => create?.start_revision)).toEqual(['0', '31'])
   await connection.close()
@@ -229,7 +230,7 @@ test('an old server’s progress does not move the position, however late it is 
   await watch.requestProgress()
   while (server.creates.length < 2) {
     clock.advance(10)
-    await new Promise(setImmediate)
+    await loopbackTurn()
   }
   expect(server.creates.map((create) => create?.start_revision)).toEqual(['0', '11'])
   await connection.close()

@@ -9,6 +9,7 @@ import { hexId } from '../../../src/protocol/etcd/ids.js'
 import { createMessageEncoder, encodeFramed } from '../../../src/server/peer/message-stream.js'
 import { createManualClock } from '../../support/clocks/manual-clock.js'
 import { freePorts } from '../../support/network/free-ports.js'
+import { loopbackTurn } from '../../support/network/loopback-turn.js'
 import {
   clusterId,
   raftMessage,
@@ -387,7 +388,7 @@ describe('a snapshot sent to a disconnected peer', () => {
     await dial(member)
     while (member.transport.activeSince(b) === undefined) {
       clock.advance(100)
-      await new Promise((resolve) => setImmediate(resolve))
+      await loopbackTurn()
     }
     return { end: member, clock, snapshotResponse }
   }
@@ -418,7 +419,7 @@ async function advanceUntilDialed(
 ): Promise<void> {
   while (!isDialed()) {
     clock.advance(stepMs)
-    await new Promise((resolve) => setImmediate(resolve))
+    await loopbackTurn()
   }
 }
 
