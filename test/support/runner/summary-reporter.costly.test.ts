@@ -47,6 +47,7 @@ test('a run fails if -t selects no test', () => {
 test('a run prints failures and the reasons of skipped tests, and nothing of passed ones', () => {
   const { status, stdout, stderr } = runSmallSuite()
   expect(stderr).toContain('expected 1 to be 2')
+  expect(stdout).toMatch(/× wrong.*\n +expected 1 to be 2/)
   expect(stdout).toContain('output of a failed test')
   expect(stdout).not.toMatch(/quiet|output of a passed test/)
   expect(stdout.match(/^\d+ skipped: .*/gm)).toEqual([

@@ -36,7 +36,11 @@ export class SummaryReporter extends DefaultReporter {
   }
 
   protected override printTestCase(state: ReturnType<TestModule['state']>, test: TestCase): void {
-    if (test.result().state === 'failed') super.printTestCase(state, test)
+    const result = test.result()
+    if (result.state !== 'failed') return
+    super.printTestCase(state, test)
+    // The full report comes at the end, which a job that exceeds its timeout never reaches.
+    for (const { message } of result.errors) this.log(`       ${message}`)
   }
 
   override reportTestSummary(files: RunnerTestFile[], errors: unknown[], leakCount: number): void {
