@@ -18,7 +18,10 @@ import {
   createOutputWriter,
   OutputClosed,
 } from '../../../src/cli/framework/terminal/output-writer.js'
-import { DescriptorOutput } from '../../../src/platform/streams/descriptor-output.js'
+import {
+  DescriptorOutput,
+  type WriteAsync,
+} from '../../../src/platform/streams/descriptor-output.js'
 import { programArgv } from '../../support/programs/program.js'
 import { needsLinux } from '../../support/runner/skipping.js'
 
@@ -34,6 +37,44 @@ test('writes everything in order, after the existing content', async () => {
   closeSync(descriptor)
   expect(readFileSync(file, 'utf8')).toBe(`before\n${chunks.join('')}`)
   await rm(dir, { recursive: true })
+})
+
+/** Returns an output whose background writes finish only when the test calls `finish`. */
+function createHeldOutput() {
+  const attempts: string[] = []
+  let onWritten: Parameters<WriteAsync>[2] | undefined
+  const writeAsync: WriteAsync = (_, data, done) => {
+    attempts.push(Buffer.from(data).toString())
+    onWritten = done
+  }
+  const output = new DescriptorOutput(-1, { isTTY: false, immediateBytesMax: 0, writeAsync })
+  const finish = (error: Error | null = null, count = attempts.at(-1)?.length ?? 0) =>
+    onWritten?.(error, count)
+  return { output, attempts, finish }
+}
+
+test('joins the lines that have waited, in whole lines up to the atomic size of a pipe', () => {
+  const { output, attempts, finish } = createHeldOutput()
+  const lines = [...'abcdefg'].map((letter) => `${letter.repeat(999)}\n`)
+  const written: string[] = []
+  for (const line of lines) output.write(line, () => written.push(line))
+  finish()
+  finish(null, 3950)
+  expect(written).toEqual(lines.slice(0, 1))
+  finish()
+  const rest = `${lines[4]?.slice(-50)}${lines[5]}${lines[6]}`
+  expect(attempts).toEqual([lines[0], lines.slice(1, 5).join(''), rest])
+  expect([written, output.writableLength]).toEqual([lines, 0])
+})
+
+test('reports the failure of a joined write for each of its lines', () => {
+  const { output, finish } = createHeldOutput()
+  const results: unknown[] = []
+  for (const line of ['a\n', 'b\n', 'c\n']) output.write(line, (error) => results.push(error))
+  const failure = new Error('broken pipe')
+  finish()
+  finish(failure)
+  expect(results).toEqual([undefined, failure, failure])
 })
 
 test.each([
