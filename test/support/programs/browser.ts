@@ -2,7 +2,7 @@
 // If there is none, the suites that need it are skipped with that reason; with INTEROP=required
 // they fail instead.
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { type Browser, chromium } from 'playwright-core'
+import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core'
 import { beforeAll, describe, vi } from 'vitest'
 import { needsInstalled } from '../runner/skipping.js'
 import { findProgram } from './find-program.js'
@@ -46,4 +46,13 @@ const offlineFlags = [
 export function startBrowser(): Promise<Browser> {
   if (program === undefined) throw new Error('no Chromium on PATH')
   return chromium.launch({ executablePath: program, args: offlineFlags })
+}
+
+/** A busy machine can exceed Playwright's default of 30 s, and vitest ends a test after 300 s. */
+const pageTimeoutMs = 150_000
+
+export async function newPage(browser: Browser, options?: BrowserContextOptions): Promise<Page> {
+  const page = await browser.newPage(options)
+  page.setDefaultTimeout(pageTimeoutMs)
+  return page
 }

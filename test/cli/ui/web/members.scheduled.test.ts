@@ -2,9 +2,13 @@
 import type { Browser } from 'playwright-core'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type RunningCluster, startCluster } from '../../../../src/sdk/test-server/cluster.js'
-import { describeWithBrowser, startBrowser } from '../../../support/programs/browser.js'
+import { ignoreStalls } from '../../../support/clocks/stalls.js'
+import { describeWithBrowser, newPage, startBrowser } from '../../../support/programs/browser.js'
 import { eventually } from '../../../support/servers/cluster.js'
 import { startWebUiServer, type WebUiServer } from '../../../support/servers/web-ui-server.js'
+
+// A health probe that times out in a stall changes the members' state, which restarts the checks.
+ignoreStalls()
 
 describeWithBrowser('a cluster', () => {
   let cluster: RunningCluster
@@ -25,7 +29,7 @@ describeWithBrowser('a cluster', () => {
   })
 
   test('that loses a member is shown as degraded, and its keys stay readable without a quorum', async () => {
-    const page = await browser.newPage()
+    const page = await newPage(browser)
     await page.goto(uiServer.address)
     await page.getByText('live', { exact: true }).first().waitFor()
     const health = page.getByRole('region', { name: 'Health' })

@@ -6,7 +6,7 @@ import path from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect } from 'vitest'
 import { tsctl } from '../../../conformance/tools.js'
-import { startBrowser } from '../../../support/programs/browser.js'
+import { newPage, startBrowser } from '../../../support/programs/browser.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { startWebUiServer, type WebUiServer } from '../../../support/servers/web-ui-server.js'
 import { startSyntheticBackup } from '../../../support/synthetic-backup.js'
@@ -35,7 +35,7 @@ export function useWebPage({ isPageShared = false } = {}) {
     (await run('get', key, '--print-value-only')).trimEnd()
 
   async function openPage(): Promise<void> {
-    page = await browser.newPage({ viewport: { width: 1280, height: 800 } })
+    page = await newPage(browser, { viewport: { width: 1280, height: 800 } })
     page.on('pageerror', (error) => browserErrors.push(error.message))
     // The browser logs every rejected request, and some tests provoke rejections on purpose.
     page.on('console', (line) => {
