@@ -1,10 +1,16 @@
 import { availableParallelism, totalmem } from 'node:os'
-import { defineConfig } from 'vitest/config'
+import { defineConfig, type TestUserConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
 import { compiledSource } from './test/support/runner/compiled-source.js'
 import { SummaryReporter } from './test/support/runner/summary-reporter.js'
 import { isolateTestEnvironment } from './test/support/runner/test-environment.js'
-import { listTestFiles, tierOf, tiers, tiersOmittedBy } from './test/support/runner/tiers.mjs'
+import {
+  filesThatRunAlone,
+  listTestFiles,
+  tierOf,
+  tiers,
+  tiersOmittedBy,
+} from './test/support/runner/tiers.mjs'
 import { selectUsing } from './test/support/runner/using.js'
 
 /**
@@ -61,13 +67,15 @@ const isSingleRun =
  */
 const timeoutMs = isSingleRun ? 300_000 : 30_000
 
-/** The mode selects tiers, as test/support/runner/tiers.mjs defines. */
-export default defineConfig(({ mode }) => ({
-  plugins: isSingleRun ? [compiledSource] : [],
-  test: {
-    include: ['test/**/*.test.ts'],
-    exclude: tiersOmittedBy(mode).map((tier) => `**/*.${tier}.test.ts`),
-    ...(process.env.USING && selectUsing(listTestFiles(mode), process.env.USING)),
+const allFiles = 'test/**/*.test.ts'
+
+interface FileSelection {
+  include: string[]
+  exclude: string[]
+}
+
+function defineProject(mode: string, options: FileSelection & TestUserConfig) {
+  const test: TestUserConfig = {
     tags: [{ name: 'etcd' }],
     env: { TEST_TIER: mode },
     setupFiles: ['test/support/s3/aws-isolation.mjs', 'test/support/runner/setup.ts'],
@@ -77,12 +85,45 @@ export default defineConfig(({ mode }) => ({
     isolate: false,
     // The quick tests wait less, and each further worker must load and compile the source again.
     maxWorkers: countWorkers({ perCore: mode === 'quick' ? 1.5 : 2.5 }),
-    reporters: isSingleRun ? [new SummaryReporter()] : ['default'],
     execArgv: workerFlags,
     testTimeout: timeoutMs,
     hookTimeout: timeoutMs,
     // The default of `expect.poll` is one second, which a stall of the machine can exceed.
     expect: { poll: { timeout: timeoutMs / 2 } },
+    ...options,
+  }
+  return { plugins: isSingleRun ? [compiledSource] : [], test }
+}
+
+/** vitest runs the projects in the order of their `groupOrder`, and never two orders at once. */
+function defineScheduledProjects({ include, exclude }: FileSelection) {
+  const alone = filesThatRunAlone.filter(
+    (file) => include.includes(allFiles) || include.includes(file),
+  )
+  return [
+    defineProject('scheduled', { name: 'parallel', include, exclude: [...exclude, ...alone] }),
+    ...alone.map((file, index) =>
+      defineProject('scheduled', {
+        name: `alone ${index + 1}`,
+        include: [file],
+        exclude,
+        sequence: { groupOrder: index + 1 },
+      }),
+    ),
+  ]
+}
+
+/** The mode selects tiers, as test/support/runner/tiers.mjs defines. */
+export default defineConfig(({ mode }) => {
+  const { include, tagsFilter } = process.env.USING
+    ? selectUsing(listTestFiles(mode), process.env.USING)
+    : { include: [allFiles], tagsFilter: undefined }
+  const files = { include, exclude: tiersOmittedBy(mode).map((tier) => `**/*.${tier}.test.ts`) }
+  return defineProject(mode, {
+    ...files,
+    ...(tagsFilter && { tagsFilter }),
+    ...(mode === 'scheduled' && { projects: defineScheduledProjects(files) }),
+    reporters: isSingleRun ? [new SummaryReporter()] : ['default'],
     sequence: { sequencer: LongestFirst },
-  },
-}))
+  })
+})

@@ -14,6 +14,15 @@ export const tiers = ['quick', 'costly', 'scheduled']
  */
 export const tierOf = (file) => tiers.find((tier) => file.endsWith(`.${tier}.test.ts`)) ?? 'quick'
 
+/**
+ * These files run after the others, one at a time. They check that nothing times out in processes
+ * that take no injected clock, and the other workers can starve those processes for seconds.
+ */
+export const filesThatRunAlone = [
+  'test/conformance/rolling-restarts.scheduled.test.ts',
+  'test/conformance/routes/slow.scheduled.test.ts',
+]
+
 /** The keys are the values of vitest's `--mode`, one for each of the three test commands. */
 const omittedTiersByMode = new Map([
   ['quick', ['costly', 'scheduled']],
