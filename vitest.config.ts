@@ -69,12 +69,13 @@ const timeoutMs = isSingleRun ? 300_000 : 30_000
 
 const allFiles = 'test/**/*.test.ts'
 
-interface FileSelection {
+interface TestSelection {
   include: string[]
   exclude: string[]
+  tagsFilter?: string[]
 }
 
-function defineProject(mode: string, options: FileSelection & TestUserConfig) {
+function defineProject(mode: string, options: TestSelection & TestUserConfig) {
   const test: TestUserConfig = {
     tags: [{ name: 'etcd' }],
     env: { TEST_TIER: mode },
@@ -96,33 +97,30 @@ function defineProject(mode: string, options: FileSelection & TestUserConfig) {
 }
 
 /** vitest runs the projects in the order of their `groupOrder`, and never two orders at once. */
-function defineScheduledProjects({ include, exclude }: FileSelection) {
-  const alone = filesThatRunAlone.filter(
-    (file) => include.includes(allFiles) || include.includes(file),
-  )
-  return [
-    defineProject('scheduled', { name: 'parallel', include, exclude: [...exclude, ...alone] }),
-    ...alone.map((file, index) =>
-      defineProject('scheduled', {
-        name: `alone ${index + 1}`,
-        include: [file],
-        exclude,
-        sequence: { groupOrder: index + 1 },
-      }),
-    ),
+function defineScheduledProjects(selection: TestSelection) {
+  const { include, exclude } = selection
+  const alone = filesThatRunAlone.filter((it) => include.includes(allFiles) || include.includes(it))
+  const projects = [
+    { name: 'parallel', exclude: [...exclude, ...alone] },
+    ...alone.map((file, at) => ({
+      name: `alone ${at + 1}`,
+      include: [file],
+      sequence: { groupOrder: at + 1 },
+    })),
   ]
+  return projects.map((project) => defineProject('scheduled', { ...selection, ...project }))
 }
 
 /** The mode selects tiers, as test/support/runner/tiers.mjs defines. */
 export default defineConfig(({ mode }) => {
-  const { include, tagsFilter } = process.env.USING
-    ? selectUsing(listTestFiles(mode), process.env.USING)
-    : { include: [allFiles], tagsFilter: undefined }
-  const files = { include, exclude: tiersOmittedBy(mode).map((tier) => `**/*.${tier}.test.ts`) }
+  const selection = {
+    include: [allFiles],
+    exclude: tiersOmittedBy(mode).map((tier) => `**/*.${tier}.test.ts`),
+    ...(process.env.USING && selectUsing(listTestFiles(mode), process.env.USING)),
+  }
   return defineProject(mode, {
-    ...files,
-    ...(tagsFilter && { tagsFilter }),
-    ...(mode === 'scheduled' && { projects: defineScheduledProjects(files) }),
+    ...selection,
+    ...(mode === 'scheduled' && { projects: defineScheduledProjects(selection) }),
     reporters: isSingleRun ? [new SummaryReporter()] : ['default'],
     sequence: { sequencer: LongestFirst },
   })
