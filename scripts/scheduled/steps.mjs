@@ -71,18 +71,22 @@ export function defineSteps({ seed, isShort, serversDir }) {
       seeded('recovery', ...sized([1, '--no-guides'], [48])),
     ])
   }
+  const routes = sized({ ROUTES: 'sample', SEED: seed }, {})
   const minors = Object.keys(etcdReleases)
   const newest = minors.at(-1)
   const chaos = (name, ...args) => script(`chaos/${name}`, '--seed', seed, ...args)
   const servers = sized(['tsctl'], ['tsctl', 'etcd'])
 
   return [
-    { name: 'suite', prepare: () => [vitest(sized(['.scheduled.test.ts'], []))] },
+    { name: 'suite', prepare: () => [vitest(sized(['.scheduled.test.ts'], []), routes)] },
     ...minors.map((minor) => ({
       name: `etcd-${minor}`,
       prepare: () =>
         withEtcd(minor, [
-          vitest(sized(['test/conformance/', 'test/simulation/'], []), { USING: 'etcd' }),
+          vitest(sized(['test/conformance/', 'test/simulation/'], []), {
+            USING: 'etcd',
+            ...routes,
+          }),
         ]),
     })),
     ...Object.entries(executableBuilds).map(([name, flags]) => ({

@@ -2,8 +2,10 @@
 import { expect, test } from 'vitest'
 import type { Program } from '../../support/servers/cluster.js'
 import { canUseRoute, noLogin } from './logins.js'
-import { direct } from './routes.js'
+import { allRoutes, direct } from './routes.js'
 import { type Scenario, withoutNewWatches } from './scenario.js'
+import { selectCells } from './selection.js'
+import { scenarios } from './table.js'
 import { type Setting, Trial } from './trial.js'
 
 export const withoutLogin = { login: noLogin, source: 'flags' } as const
@@ -51,4 +53,12 @@ export function testCell(scenario: Scenario, setting: Setting): void {
       expect(transcript).toEqual(await referenceOf(scenario, server))
     }
   })
+}
+
+/** Defines the tests of every scenario through every route, without a login. */
+export function testRoutes(server: Program): void {
+  const cells = scenarios.flatMap((scenario) => allRoutes.map((route) => ({ scenario, route })))
+  for (const { scenario, route } of selectCells(cells)) {
+    testCell(scenario, { server, route, ...withoutLogin })
+  }
 }

@@ -2,14 +2,8 @@
 
 import { ignoreStalls } from '../../support/clocks/stalls.js'
 import { describeWithEtcd } from '../../support/servers/real-etcd.js'
-import { testCell, withoutLogin } from './cells.js'
-import { allRoutes } from './routes.js'
-import { scenarios } from './table.js'
+import { testRoutes } from './cells.js'
 
 ignoreStalls()
 
-describeWithEtcd('on etcd', () => {
-  for (const scenario of scenarios) {
-    for (const route of allRoutes) testCell(scenario, { server: 'etcd', route, ...withoutLogin })
-  }
-})
+describeWithEtcd('on etcd', () => testRoutes('etcd'))

@@ -5,15 +5,15 @@ import type { Program } from '../../support/servers/cluster.js'
 import { describeWithEtcd } from '../../support/servers/real-etcd.js'
 import { testCell } from './cells.js'
 import { selectLoginCells } from './login-cells.js'
+import { selectCells } from './selection.js'
 
 ignoreStalls()
 
 const cells = selectLoginCells(Number(process.env.SEED ?? 1))
 
 function testCellsOf(server: Program): void {
-  for (const { scenario, setting } of cells) {
-    if (setting.server === server) testCell(scenario, setting)
-  }
+  const ownCells = cells.filter(({ setting }) => setting.server === server)
+  for (const { scenario, setting } of selectCells(ownCells)) testCell(scenario, setting)
 }
 
 describe('on the bundled server', () => testCellsOf('tsctl'))
