@@ -27,8 +27,11 @@ const waitForKey = (connection: Connection, entry: string) =>
 const put = ({ kv }: Connection, key: string, value: string) =>
   kv.put({ key: Buffer.from(key), value: Buffer.from(value) })
 
-/** An agent's log has times and durations, so only its warnings and errors are compared. */
-const infoPattern = /^\S+\s+info\s.*\n/gim
+/**
+ * An agent's log has times and durations, so only its warnings and errors are compared. Under
+ * `ignoreStalls()`, a stall of the machine looks like a jump of the wall clock.
+ */
+const varyingLines = /^\S+\s+(info\s|warn\s+the system clock jumped).*\n/gim
 
 /** Follows, resets and promotes a mirror. One of the two clusters is behind the route. */
 async function runMirror(
@@ -43,7 +46,7 @@ async function runMirror(
   await put(source, '/app/a', 'second')
   await waitForKey(copy, '/standby/a=second')
   await trial.tsctl(`mirror status ${flags} -w csv --columns state,keys`)
-  await trial.stop(agent, { varying: infoPattern })
+  await trial.stop(agent, { varying: varyingLines })
 
   await put(copy, '/standby/foreign', 'written by another client')
   await trial.tsctl(`mirror reset ${args} --yes`, { varying: /\d+/g })
@@ -99,16 +102,18 @@ export const agentScenarios: readonly Scenario[] = [
         })
       await writeAppKeys(trial)
       const agent = trial.start('backup follow DIR/backup')
+
       await agent.waitForOutput(/took a snapshot/)
       await trial.put('/app/a', 'followed')
       await waitForBackup('followed')
-      await trial.stop(agent, { varying: infoPattern })
+      await trial.stop(agent, { varying: varyingLines })
 
       await trial.put('/app/missed', 'while the agent was stopped')
       const nextAgent = trial.start('backup follow DIR/backup')
+
       await trial.put('/app/a', 'resumed')
       await waitForBackup('resumed')
-      await trial.stop(nextAgent, { varying: infoPattern })
+      await trial.stop(nextAgent, { varying: varyingLines })
       await trial.tsctl('backup verify DIR/backup --live', { varying: /[\d.]+/g })
       await expectRestorable(trial, 'DIR/backup')
     },
