@@ -71,14 +71,14 @@ export function defineSteps({ seed, isShort, serversDir }) {
       seeded('recovery', ...sized([1, '--no-guides'], [48])),
     ])
   }
-  const routes = sized({ ROUTES: 'sample', SEED: seed }, {})
+  const sample = sized({ SAMPLE: '1', SEED: seed }, {})
   const minors = Object.keys(etcdReleases)
   const newest = minors.at(-1)
   const chaos = (name, ...args) => script(`chaos/${name}`, '--seed', seed, ...args)
   const servers = sized(['tsctl'], ['tsctl', 'etcd'])
 
   return [
-    { name: 'suite', prepare: () => [vitest(sized(['.scheduled.test.ts'], []), routes)] },
+    { name: 'suite', prepare: () => [vitest(sized(['.scheduled.test.ts'], []), sample)] },
     ...minors.map((minor) => ({
       name: `etcd-${minor}`,
       prepare: () =>

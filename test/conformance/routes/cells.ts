@@ -1,10 +1,10 @@
 // This module turns a cell of the table, which is a scenario in a setting, into a test.
 import { expect, test } from 'vitest'
+import { allOrSample } from '../../support/runner/sample.js'
 import type { Program } from '../../support/servers/cluster.js'
 import { canUseRoute, noLogin } from './logins.js'
 import { allRoutes, direct } from './routes.js'
 import { type Scenario, withoutNewWatches } from './scenario.js'
-import { selectCells } from './selection.js'
 import { scenarios } from './table.js'
 import { type Setting, Trial } from './trial.js'
 
@@ -58,7 +58,7 @@ export function testCell(scenario: Scenario, setting: Setting): void {
 /** Defines the tests of every scenario through every route, without a login. */
 export function testRoutes(server: Program): void {
   const cells = scenarios.flatMap((scenario) => allRoutes.map((route) => ({ scenario, route })))
-  for (const { scenario, route } of selectCells(cells)) {
+  for (const { scenario, route } of allOrSample(cells)) {
     testCell(scenario, { server, route, ...withoutLogin })
   }
 }

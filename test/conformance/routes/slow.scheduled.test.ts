@@ -6,9 +6,9 @@
 // fails is skipped. `-t '600 ms'` selects one setting, whose commands always run together.
 import { beforeAll, describe, expect, test } from 'vitest'
 import { needsStrace } from '../../support/disks/slow-disk.js'
+import { allOrSample } from '../../support/runner/sample.js'
 import { describeWithEtcd } from '../../support/servers/real-etcd.js'
 import { type Login, logins, noLogin } from './logins.js'
-import { selectCells } from './selection.js'
 import { slowCommands } from './slow/commands.js'
 import { describeCalls, measureLoad } from './slow/load.js'
 import { type Outcomes, runSlowCommands } from './slow/outcomes.js'
@@ -17,7 +17,7 @@ import { type SlowSetting, slowSettings } from './slow/settings.js'
 const slowLogins = [noLogin, ...logins.filter(({ name }) => name === 'a password')]
 
 describeWithEtcd('on etcd', () => {
-  for (const setting of selectCells(slowSettings)) {
+  for (const setting of allOrSample(slowSettings)) {
     describe(`with ${setting.name}`, { ...(setting.slowDisks && needsStrace) }, () => {
       let outcomes: Map<Login, Outcomes>
       beforeAll(async () => {

@@ -8,7 +8,7 @@ import { isolatedEnvironment } from './isolated-environment.mjs'
 export const testSettings: readonly string[] = [
   ...['UPDATE_GOLDEN', 'SEED', 'SIM_LOG', 'CHROMIUM', 'VITEST_MAX_WORKERS'],
   // CI and the scheduled run set these.
-  ...['CI', 'INTEROP', 'USING', 'TSCTL_BINARY', 'S3_SERVER', 'SECRETS', 'ROUTES'],
+  ...['CI', 'INTEROP', 'USING', 'TSCTL_BINARY', 'S3_SERVER', 'SECRETS', 'SAMPLE'],
   // vitest and the scripts set these for their own processes.
   ...['VITEST', 'TSCTL_CHECKOUT', 'IN_MOUNT_NAMESPACE'],
 ]

@@ -15,10 +15,12 @@ export const tiers = ['quick', 'costly', 'scheduled']
 export const tierOf = (file) => tiers.find((tier) => file.endsWith(`.${tier}.test.ts`)) ?? 'quick'
 
 /**
- * These files run after the others, one at a time. They check that nothing times out in processes
- * that take no injected clock, and the other workers can starve those processes for seconds.
+ * In the scheduled tier, these files run after the others, one at a time. They check that nothing
+ * times out in processes that take no injected clock, and the other workers can starve those
+ * processes for seconds.
  */
 export const filesThatRunAlone = [
+  'test/conformance/logins/long-running.costly.test.ts',
   'test/conformance/rolling-restarts.scheduled.test.ts',
   'test/conformance/routes/slow.scheduled.test.ts',
 ]
