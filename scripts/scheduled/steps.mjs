@@ -85,7 +85,7 @@ export function defineSteps({ seed, isShort, serversDir }) {
         withEtcd(minor, [
           vitest(sized(['test/conformance/', 'test/simulation/'], []), {
             USING: 'etcd',
-            ...routes,
+            ...sample,
           }),
         ]),
     })),

@@ -68,6 +68,18 @@ test('the workflow has a job for each step', () => {
   })
 })
 
+test('the steps with an etcd sample the long tables only in a short run', () => {
+  const dir = mkdtempSync(path.join(tmpdir(), 'servers-'))
+  onTestFinished(() => rmSync(dir, { recursive: true }))
+  mkdirSync(path.join(dir, etcdReleases['3.5']))
+  const commandsOf = (isShort: boolean) =>
+    defineSteps({ seed: '7', isShort, serversDir: dir })
+      .find(({ name }) => name === 'etcd-3.5')
+      ?.prepare()
+  expect(commandsOf(true)?.[0]?.env).toEqual({ USING: 'etcd', SAMPLE: '1', SEED: '7' })
+  expect(commandsOf(false)?.[0]?.env).toEqual({ USING: 'etcd' })
+})
+
 test('the step wine names what is missing, and uses a Node that is already downloaded', () => {
   const dir = mkdtempSync(path.join(tmpdir(), 'servers-'))
   onTestFinished(() => {

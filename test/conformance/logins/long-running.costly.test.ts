@@ -14,6 +14,7 @@ import { connected } from '../../connection/connecting.js'
 import { seededRandom } from '../../server/raft/seeded-random.js'
 import { tlsFixture } from '../../support/network/tls-fixture.js'
 import { firstSeeds, isScheduledTier, repetitions } from '../../support/runner/repetitions.js'
+import { allOrSample } from '../../support/runner/sample.js'
 import { needsLinux } from '../../support/runner/skipping.js'
 import { eventually, type Program } from '../../support/servers/cluster.js'
 import { startCluster } from '../../support/servers/embedded-cluster.js'
@@ -192,7 +193,7 @@ async function runScenario(program: Program, seed: number): Promise<void> {
   }
 }
 
-const seeds = firstSeeds(repetitions({ always: 2, all: 8 }))
+const seeds = allOrSample(firstSeeds(repetitions({ always: 2, all: 8 })))
 
 // The two scenarios of one member mostly wait. More at once would starve their clients.
 test.for(seeds)(
