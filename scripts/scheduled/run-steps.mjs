@@ -97,7 +97,9 @@ function outcomeOf({ failures, skipReason }) {
 
 /** @param {readonly Result[]} results */
 export function formatResults(results) {
-  const row = (name, result, time) => `${name.padEnd(14)}${result.padEnd(8)}${time.padStart(8)}`
+  const nameWidth = Math.max(14, ...results.map(({ name }) => name.length + 2))
+  const row = (name, result, time) =>
+    `${name.padEnd(nameWidth)}${result.padEnd(8)}${time.padStart(8)}`
   return [
     row('step', 'result', 'time'),
     ...results.map((it) => row(it.name, outcomeOf(it), `${Math.round(it.seconds)} s`)),

@@ -39,6 +39,14 @@ test('a failure ends neither its step nor the run, and the table says how to rep
   ])
 })
 
+test('the table separates a long name from its result', () => {
+  const result = { name: 'executable-bytecode', seconds: 1, failures: [], notes: [] }
+  expect(formatResults([result]).split('\n')).toEqual([
+    'step                 result      time',
+    'executable-bytecode  passed       1 s',
+  ])
+})
+
 test.each([
   [false, ['first         skipped      0 s', 'first skipped: no engine']],
   [true, ['first         FAILED       0 s', 'first failed: no engine']],
