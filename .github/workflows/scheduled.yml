@@ -39,7 +39,8 @@ jobs:
           - kubernetes
           - benchmark
     runs-on: ubuntu-24.04
-    timeout-minutes: 240
+    # This is GitHub's maximum. The simulations use one core for two to three hours.
+    timeout-minutes: 360
     # The drills mount file systems. The init process reaps the processes that tests leave without a
     # parent.
     container:
