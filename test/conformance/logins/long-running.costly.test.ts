@@ -144,7 +144,8 @@ async function runScenario(program: Program, seed: number): Promise<void> {
         expect(outcome.failure, what).toMatch(/authentication failed|no user app with/)
     } else {
       expect(outcome.failure, what).toBeUndefined()
-      expect(worker.messages?.() ?? '', what).not.toMatch(/token|denied|auth store|user name/)
+      const messages = worker.messages?.() ?? ''
+      expect(messages, `${what}:\n${messages}`).not.toMatch(/token|denied|auth store|user name/)
     }
   }
 
