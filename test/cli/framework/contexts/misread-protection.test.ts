@@ -1,5 +1,6 @@
 // Tests the warnings and the question for a protected prefix that is a pattern or a list.
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { frozenClock } from '../../../connection/timeout-clocks.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { liveRun } from '../live-run.js'
 import type { RunOptions } from '../run.js'
@@ -61,13 +62,14 @@ test.each([
 })
 
 test('doctor reports the context, but does not fail on it', async () => {
-  const doctor = () => tsctl('doctor --strict -w jsonl --where step=context')
+  const doctor = () =>
+    tsctl('doctor --strict -w jsonl --where step=context', { clock: frozenClock })
   await protect('/My App/')
   const before = await doctor()
-  expect(`${before.stdout}`).toBe('')
+  expect([before.code, `${before.stdout}`]).toEqual([0, ''])
   await protect('/data/*')
   const { code, stdout } = await doctor()
-  expect(code).toBe(before.code)
+  expect(code).toBe(0)
   expect(JSON.parse(`${stdout}`)).toMatchObject({
     result: 'warning',
     problem: 'literalProtection',

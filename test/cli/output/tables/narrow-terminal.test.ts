@@ -1,5 +1,6 @@
 // Tests commands on a narrow terminal: a table keeps what a flag has asked for, and text wraps.
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { frozenClock } from '../../../connection/timeout-clocks.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { run } from '../../framework/run.js'
 
@@ -12,8 +13,8 @@ const shownAt = async (columns: number, line: string): Promise<string> => {
     '--no-pager',
     ...line.split(' ').map((arg) => arg.replace('_', ' ')),
   ]
-  const env = { NO_COLOR: '1' }
-  return (await run(args, { connection: 'real', terminal: { columns }, env })).shown
+  const options = { terminal: { columns }, env: { NO_COLOR: '1' }, clock: frozenClock }
+  return (await run(args, { connection: 'real', ...options })).shown
 }
 
 const key = '/a-directory-with-a-long-name/key'

@@ -1,11 +1,9 @@
 // These tests check that output is colored on a terminal, but not with NO_COLOR, with --color never
 // or when invoked as etcdctl. Color is never the only carrier of information.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { ignoreStalls } from '../../../support/clocks/stalls.js'
+import { frozenClock } from '../../../connection/timeout-clocks.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { run } from '../../framework/run.js'
-
-ignoreStalls()
 
 let server: EmbeddedServer
 beforeAll(async () => {
@@ -18,8 +16,8 @@ afterAll(() => server[Symbol.asyncDispose]())
 
 async function terminalOutput(args: string[], env = {}, program: 'tsctl' | 'etcdctl' = 'tsctl') {
   const fullEnv = { ETCDCTL_ENDPOINTS: server.endpoint, ...env }
-  const terminal = { columns: 100 }
-  const got = await run(args, { env: fullEnv, connection: 'real', terminal, program })
+  const options = { env: fullEnv, terminal: { columns: 100 }, program, clock: frozenClock }
+  const got = await run(args, { connection: 'real', ...options })
   return `${got.stdout}`
 }
 
