@@ -21,7 +21,11 @@ import { startCluster } from '../../support/servers/embedded-cluster.js'
 import { freePorts, needsEtcd } from '../../support/servers/real-etcd.js'
 import { clientLibraryWorkers, commandWorkers, leaseTtlSeconds, type Worker } from './workers.js'
 
-const tokenTtlSeconds = isScheduledTier ? 3 : 3600
+/**
+ * A new token outlasts an agent's longest pause between retries, which is 5 s. An agent rightly
+ * reports two tokens in a row that expire before its watch has started.
+ */
+const tokenTtlSeconds = isScheduledTier ? 10 : 3600
 
 /** The certificate names `localhost`, which is no user, so calls without a token are denied. */
 const certificate = { cert: tlsFixture('server.crt'), key: tlsFixture('server.key') }

@@ -39,6 +39,15 @@ type StartWorker = (deps: WorkerDeps) => Promise<Worker>
 
 const keysIn = (text: string): string[] => text.match(/\/data\/\d+/g) ?? []
 
+/** Gives every new lease the workers' TTL, because `elect` has no flag for it. */
+function withWorkerLeases(connection: Connection): Connection {
+  const { lease } = connection
+  const grant = lease.leaseGrant.bind(lease)
+  lease.leaseGrant = (request, options) =>
+    grant({ ...request, TTL: String(leaseTtlSeconds) }, options)
+  return Object.defineProperty(connection, 'lease', { value: lease })
+}
+
 function startCommand(line: string, { env }: WorkerDeps): LiveRun & Omit<Worker, 'check'> {
   // Some commands leave signals to the system. They end when their connections are canceled.
   const killed = new AbortController()
@@ -46,11 +55,10 @@ function startCommand(line: string, { env }: WorkerDeps): LiveRun & Omit<Worker,
     line.split(' '),
     { ...env, PATH: process.env.PATH ?? '' },
     {
-      connect: (options, deps) =>
-        connect(options, {
-          ...deps,
-          signal: AbortSignal.any([deps.signal ?? [], killed.signal].flat()),
-        }),
+      async connect(options, deps) {
+        const signal = AbortSignal.any([deps.signal ?? [], killed.signal].flat())
+        return withWorkerLeases(await connect(options, { ...deps, signal }))
+      },
     },
   )
   let code: number | undefined
@@ -76,6 +84,8 @@ const read = async ({ root }: WorkerDeps, prefix: string) =>
 async function checkHeld(deps: WorkerDeps): Promise<Worker['check']> {
   const readKey = async () => (await read(deps, `/held/${deps.id}`))[0]
   const first = await eventually(`the key of ${deps.id}`, readKey)
+  const { grantedTTL } = await deps.root.lease.leaseTimeToLive({ ID: first.lease })
+  expect(grantedTTL, `the TTL of ${deps.id}`).toBe(String(leaseTtlSeconds))
   return async () => expect(await readKey()).toEqual(first)
 }
 
