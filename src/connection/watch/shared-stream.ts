@@ -14,6 +14,7 @@ import type { ServerBugs } from '../contracts/watch.js'
 import { cancellationStatus } from '../errors.js'
 import { revisionOf } from './baseline.js'
 import { type CreationMark, ProgressTracker } from './progress-tracker.js'
+import { detectGrpcProxy } from './server-bugs.js'
 import { type BacklogTotal, Subscription } from './subscription.js'
 import { type CreateRequest, WatchRequests } from './watch-requests.js'
 
@@ -249,13 +250,28 @@ export class SharedStream {
    * behind a proxy, which may send the probe to another member than the stream.
    */
   #startCreateTimer(timeoutMs: number): void {
-    if (this.#createTimer !== undefined || this.#messageCount === 0) return
+    if (this.#createTimer !== undefined) return
     const messageCount = this.#messageCount
     this.#createTimer = this.#deps.calls.clock.after(timeoutMs, () => {
       this.#createTimer = undefined
       if (this.#messageCount > messageCount) this.#startCreateTimer(timeoutMs)
-      else this.retire()
+      else if (messageCount > 0) this.retire()
+      else void this.#retireSilentProxyStream(timeoutMs)
     })
+  }
+
+  /**
+   * A new stream that is silent may only be slow, and the transport notices a dead member. But
+   * etcd's gRPC proxy never responds if the member has rejected the token that the proxy uses.
+   */
+  async #retireSilentProxyStream(deadlineMs: number): Promise<void> {
+    const { calls } = this.#deps
+    if (calls.getToken() === undefined) return
+    const options = { signal: this.#controller.signal, deadlineMs }
+    const isProxy = await detectGrpcProxy(calls, options).catch(() => undefined)
+    if (this.#messageCount > 0 || !this.acceptsWatches) return
+    if (isProxy === undefined) this.#startCreateTimer(deadlineMs)
+    else if (isProxy) this.retire()
   }
 
   #receive(message: Buffer): void {
