@@ -112,7 +112,9 @@ export async function createFileAnew(file: string, files: Files): Promise<FileHa
  * its last handle is closed, so a stalled run would keep the next one from creating the file.
  */
 async function moveAside(file: string, files: Files): Promise<string> {
-  const aside = hiddenSibling(file, `.${systemRandom.bytes(4).toString('hex')}${tempSuffix}`)
+  // The file's own name may leave no room for a suffix.
+  const name = `.${systemRandom.bytes(4).toString('hex')}${tempSuffix}`
+  const aside = path.join(path.dirname(file), name)
   await files.rename(file, aside).catch((error: unknown) => {
     // The other run may just have committed or removed its file.
     if (!hasErrorCode(error, 'ENOENT')) rethrowWithPath(file)(error)

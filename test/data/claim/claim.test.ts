@@ -83,6 +83,19 @@ describe('on Windows, a claim without a lock', () => {
     expect(await fs.readdir(tempDir.dir)).toEqual(['f'])
   })
 
+  test('replaces a temporary file whose name is as long as a name can be', async () => {
+    usePlatform('win32')
+    await using tempDir = await temporaryDir()
+    const name = 'f'.repeat(250)
+    await fs.writeFile(tempDir.file(`${name}.part`), 'old')
+    await using claim = await FileClaim.acquire(tempDir.file(name), {
+      files,
+      unlockedSuffix: '.part',
+    })
+    await claim.replace(Buffer.from('new'))
+    expect(await fs.readdir(tempDir.dir)).toEqual([name])
+  })
+
   test('succeeds if the other run commits its temporary file meanwhile', async () => {
     usePlatform('win32')
     await using tempDir = await temporaryDir()
