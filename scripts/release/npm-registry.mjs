@@ -52,6 +52,12 @@ function upload(id, args) {
   })
   if (status === 0) return console.log(`${id} is uploaded; npm shows it after scanning it`)
   const { error } = stdout ? parseViewOutput(stdout) : {}
+  if (error?.code === 'ENEEDAUTH') {
+    throw new Error(
+      `cannot publish ${id}: npm has no trusted publisher for this workflow, or it has expired; ` +
+        'create it as docs/internals/releasing.md describes, and then run this job again',
+    )
+  }
   if (error?.code !== 'E409') throw new Error(`cannot publish ${id}: ${error?.summary ?? status}`)
   throw new Error(
     `npm is still scanning an earlier upload of ${id}, which can take 15 minutes or more; ` +

@@ -29,13 +29,17 @@ export async function startFakeRegistry(respond: Respond) {
     PATH: process.env.PATH,
     HOME: home,
     npm_config_registry: `http:${registry}`,
-    [`npm_config_${registry}:_authToken`]: 'npm-token',
     npm_config_update_notifier: 'false',
   }
-  return (args: string[], env = {}) =>
+  return (args: string[], env = {}, { hasToken = true } = {}) =>
     new Promise<{ code: unknown; stdout: string; stderr: string }>((resolve) => {
-      execFile(process.execPath, args, { env: { ...baseEnv, ...env } }, (error, stdout, stderr) =>
-        resolve({ code: error === null ? 0 : error.code, stdout, stderr }),
+      const login = hasToken && { [`npm_config_${registry}:_authToken`]: 'npm-token' }
+      execFile(
+        process.execPath,
+        args,
+        { env: { ...baseEnv, ...login, ...env } },
+        (error, stdout, stderr) =>
+          resolve({ code: error === null ? 0 : error.code, stdout, stderr }),
       )
     })
 }

@@ -24,6 +24,13 @@ test('while npm scans the upload, a second attempt says to wait, and succeeds la
   expect(await step('publish package')).toMatchObject({ code: 0 })
 })
 
+test('without a trusted publisher, the error names that step', async () => {
+  const { step, uploads, registry } = await createRelease()
+  registry.hasPublisher = false
+  expect(await step('publish package')).toMatchObject(failure('npm has no trusted publisher'))
+  expect(uploads).toEqual([])
+})
+
 test('without the placeholder on npm, the error names that step', async () => {
   const { step, uploads } = await createRelease({})
   expect(await step('publish package')).toMatchObject(failure('publish the placeholder'))

@@ -52,7 +52,7 @@ export async function createRelease({ latest }: { latest?: string } = { latest: 
   pack('the first build')
 
   const uploads = []
-  const registry = { isScanning: false }
+  const registry = { isScanning: false, hasPublisher: true }
   const runNode = await startFakeRegistry(({ method, headers }, body) => {
     if (method === 'PUT') {
       if (headers.authorization !== 'Bearer npm-token') return [403, {}]
@@ -65,10 +65,14 @@ export async function createRelease({ latest }: { latest?: string } = { latest: 
     return [200, { name, versions, 'dist-tags': { latest, ...shown?.['dist-tags'] } }]
   })
   const step = (line: string, overrides = {}) =>
-    runNode(['scripts/release/main.mjs', ...line.split(' '), `--folder=${folder}`], {
-      ...env,
-      ...overrides,
-    })
+    runNode(
+      ['scripts/release/main.mjs', ...line.split(' '), `--folder=${folder}`],
+      {
+        ...env,
+        ...overrides,
+      },
+      { hasToken: registry.hasPublisher },
+    )
   return { release, step, pack, read, uploads, registry }
 }
 
