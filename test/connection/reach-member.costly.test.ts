@@ -10,6 +10,7 @@ import { systemRandom } from '../../src/platform/random.js'
 import { systemClock } from '../../src/platform/time/clock.js'
 import type { Member } from '../../src/protocol/etcd/gen/rpc.js'
 import { run } from '../cli/framework/run.js'
+import { ignoreStalls } from '../support/clocks/stalls.js'
 import { freePorts } from '../support/network/free-ports.js'
 import {
   eventually,
@@ -18,6 +19,8 @@ import {
   withMember,
 } from '../support/servers/cluster.js'
 import { createEmbeddedCluster } from '../support/servers/embedded-cluster.js'
+
+ignoreStalls()
 
 let cluster: ProcessCluster
 /** The members in the order of `cluster.endpoints`. Nothing listens at their advertised URLs. */
