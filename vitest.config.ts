@@ -67,6 +67,9 @@ const isSingleRun =
  */
 const timeoutMs = isSingleRun ? 300_000 : 30_000
 
+/** A test of the scheduled tier can run dozens of times as many repetitions. */
+const scheduledTestTimeoutMs = 4 * timeoutMs
+
 const allFiles = 'test/**/*.test.ts'
 
 interface TestSelection {
@@ -87,7 +90,7 @@ function defineProject(mode: string, options: TestSelection & TestUserConfig) {
     // The quick tests wait less, and each further worker must load and compile the source again.
     maxWorkers: countWorkers({ perCore: mode === 'quick' ? 1.5 : 2.5 }),
     execArgv: workerFlags,
-    testTimeout: timeoutMs,
+    testTimeout: mode === 'scheduled' ? scheduledTestTimeoutMs : timeoutMs,
     hookTimeout: timeoutMs,
     // The default of `expect.poll` is one second, which a stall of the machine can exceed.
     expect: { poll: { timeout: timeoutMs / 2 } },
