@@ -22,6 +22,7 @@ export const tierOf = (file) => tiers.find((tier) => file.endsWith(`.${tier}.tes
 export const filesThatRunAlone = [
   'test/conformance/logins/long-running.costly.test.ts',
   'test/conformance/rolling-restarts.scheduled.test.ts',
+  'test/conformance/routes/outages.costly.test.ts',
   'test/conformance/routes/slow.scheduled.test.ts',
 ]
 
