@@ -124,9 +124,9 @@ async function saveContext(
   }
   await updateContextsFile(ctx, { kind: 'set', name, fields })
   warnOfSpaces(ctx, await loadContexts(ctx), [name])
-  await ctx.write(`context ${name} saved\n`)
   const warning = findProtectionWarning(name, [fields.protect ?? []].flat())
   if (warning !== undefined) printProtectionWarning(ctx, warning)
+  await ctx.write(`context ${name} saved\n`)
 }
 
 /** Contexts share a warning if its line is outside all of them. */
