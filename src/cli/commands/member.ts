@@ -3,10 +3,8 @@
 //
 // A plain `member list` does not run this code: see `fast-path/commands.ts`.
 
-import type { Connection } from '../../connection/connect.js'
 import { isLeaderStatus } from '../../protocol/etcd/leader-status.js'
 import { MemberUrlError, memberUrlForm, parseMemberUrl } from '../../protocol/etcd/member-url.js'
-import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { anyText, textOf } from '../framework/arguments/flag-values.js'
 import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
 import {
@@ -20,7 +18,12 @@ import {
 } from '../framework/command.js'
 import { consistency } from '../framework/flags/etcdctl-choice.js'
 import { isProxyList, proxyListMessage } from './member/grpc-proxy.js'
-import { type MemberRef, parseMemberRef, resolveMemberId } from './member/member-ref.js'
+import {
+  type MemberRef,
+  parseMemberRef,
+  type ResolvedMember,
+  resolveMember,
+} from './member/member-ref.js'
 import type { MembershipChange } from './member/quorum-impact.js'
 
 const yesFlag = ['--yes', 'do not prompt if the change would lose the quorum', false] as const
@@ -88,7 +91,7 @@ export const memberCommand = defineGroup({
     outcome: { kind: 'memberPromote' },
     async run(ctx, options) {
       const probes = await requireSingleCluster(ctx)
-      const memberId = await resolveMemberId(ctx, options, describeInvalidId)
+      const { memberId } = await resolveMember(ctx, options, describeInvalidId)
       const leader = probes.find(({ status }) => isLeaderStatus(status))
       const { connectForPromotion } = await import('./member/promotion-target.js')
       const { cluster } = await (leader
@@ -142,7 +145,7 @@ export const memberCommand = defineGroup({
       const directory = dirs && (await openOldDirectory(ctx, dirs))
       if (name !== undefined && (await repeatNextSteps(ctx, { ...options, name, directory })))
         return
-      const memberId = await resolveTargetMember(ctx, options)
+      const { memberId } = await resolveTargetMember(ctx, options)
       await confirmChange(ctx, { removeId: memberId, isReplacement: true }, options)
       await replaceMember(ctx, { ...options, memberId, directory })
     },
@@ -152,13 +155,11 @@ export const memberCommand = defineGroup({
     options: parseRemovalOptions,
     outcome: { kind: 'memberRemove' },
     async run(ctx, options) {
-      const memberId = await resolveTargetMember(ctx, options)
+      const member = await resolveTargetMember(ctx, options)
+      const { memberId } = member
       await confirmChange(ctx, { removeId: memberId }, options)
-      const budget = ctx.startCommandTimeout()
-      const { cluster } = await ctx.connect()
-      const response = await cluster
-        .memberRemove({ ID: memberId }, budget())
-        .catch((error: unknown) => confirmRemoval(error, { cluster, memberId }, budget()))
+      const { removeMember } = await import('./member/removal.js')
+      const response = await removeMember(ctx, member)
       await ctx.print({ kind: 'memberRemove', response, memberId })
     },
   }),
@@ -170,7 +171,7 @@ export const memberCommand = defineGroup({
     }),
     outcome: { kind: 'memberUpdate' },
     async run(ctx, options) {
-      const memberId = await resolveTargetMember(ctx, options)
+      const { memberId } = await resolveTargetMember(ctx, options)
       const budget = ctx.startCommandTimeout()
       const { cluster } = await ctx.connect()
       const request = { ID: memberId, peerURLs: options.peerURLs }
@@ -220,23 +221,14 @@ function parseMemberOptions(
 const describeInvalidId = (problem: string): string =>
   `bad member ID arg (${problem}), expecting ID in Hex`
 
-async function resolveTargetMember(ctx: CommandContext, options: MemberRef): Promise<string> {
+async function resolveTargetMember(
+  ctx: CommandContext,
+  options: MemberRef,
+): Promise<ResolvedMember> {
   await requireSingleCluster(ctx)
-  return resolveMemberId(ctx, options, describeInvalidId)
+  return resolveMember(ctx, options, describeInvalidId)
 }
 
 function parseRemovalOptions(flags: { yes: boolean }, args: readonly string[], line: CommandLine) {
   return { ...parseMemberOptions(flags, args, line), skipConfirmation: flags.yes }
-}
-
-/** A member of etcd that removes itself can stop before it has responded. */
-async function confirmRemoval(
-  error: unknown,
-  { cluster, memberId }: { cluster: Connection['cluster']; memberId: string },
-  call: { deadlineMs: number },
-) {
-  if (!isEtcdError(error, 'stopped')) throw error
-  const list = await cluster.memberList({ linearizable: true }, call).catch(() => undefined)
-  if (!list || isProxyList(list) || list.members.some(({ ID }) => ID === memberId)) throw error
-  return list
 }

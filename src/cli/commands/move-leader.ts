@@ -19,7 +19,7 @@ import {
   requireOneArg,
 } from '../framework/command.js'
 import { showsRemedies } from '../framework/hints/shows-hints.js'
-import { type MemberRef, parseMemberRef, resolveMemberId } from './member/member-ref.js'
+import { type MemberRef, parseMemberRef, resolveMember } from './member/member-ref.js'
 
 export const moveLeaderCommand = defineCommand({
   declareArgs: (command) => command.argument('<transferee-member-id>', 'member'),
@@ -29,7 +29,7 @@ export const moveLeaderCommand = defineCommand({
   },
   outcome: { kind: 'moveLeader' },
   async run(ctx, options) {
-    const toId = await resolveMemberId(ctx, options, describeInvalidId)
+    const { memberId: toId } = await resolveMember(ctx, options, describeInvalidId)
     const budget = ctx.startCommandTimeout()
     const endpoints = await ctx.endpoints()
     if (endpoints.length === 0) await ctx.connect() // This throws the "no endpoints" error.

@@ -43,29 +43,37 @@ export function parseMemberRef(
   return acceptsNames ? { memberId, name: arg } : { memberId }
 }
 
-/** Returns the decimal ID of the member, looking up its name in the member list if necessary. */
-export async function resolveMemberId(
+export interface ResolvedMember {
+  /** The ID in decimal. */
+  readonly memberId: string
+  /** Whether the member list was read and had this ID. */
+  readonly isListed: boolean
+}
+
+/** Returns the ID of the member, looking up its name in the member list if necessary. */
+export async function resolveMember(
   ctx: CommandContext,
   { memberId, name }: MemberRef,
   describeInvalidId: (problem: string) => string,
-): Promise<string> {
-  if (name === undefined) return memberId
+): Promise<ResolvedMember> {
+  const unlisted = { memberId, isListed: false }
+  if (name === undefined) return unlisted
   const { cluster } = await ctx.connect()
   const listPromise = cluster.memberList({ linearizable: false }, ctx.commandTimeout())
   // A valid ID works without the member list, so in that case a failure to list the members is
   // ignored. If the cluster is unreachable, the command's own request will report that.
   const list = memberId === '' ? await listPromise : await listPromise.catch(() => undefined)
-  if (list === undefined) return memberId
+  if (list === undefined) return unlisted
   const { members } = list
-  if (members.some(({ ID }) => ID === memberId)) return memberId
+  if (members.some(({ ID }) => ID === memberId)) return { memberId, isListed: true }
   const [match, ...otherMatches] = members.filter((member) => isNamedBy(member, name))
   if (otherMatches.length > 0)
     throw new UsageError(`several members are named ${name}; specify an ID`, 'failure')
-  if (match !== undefined) return match.ID
+  if (match !== undefined) return { memberId: match.ID, isListed: true }
   if (memberId !== '') {
     // The list may be out of date, so the server decides. A name such as `e1` is a valid ID.
     if (!isProxyList(list)) ctx.hint(describeMembers(name, members))
-    return memberId
+    return unlisted
   }
   refuseProxyList(list)
   if (isUrl(name)) {

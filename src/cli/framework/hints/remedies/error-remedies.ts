@@ -96,7 +96,7 @@ export const errorRemedies: Readonly<Record<EtcdErrorCode, Entry>> = {
     refine: members.findUnstartedMember,
   },
   memberBadUrls: { text: memberUrlForm },
-  memberNotFound: { none: '`resolveMemberId` has already listed the members' },
+  memberNotFound: { none: '`resolveMember` has already listed the members' },
   memberNotLearner: { text: 'this member already votes, so it needs no promotion' },
   learnerNotReady: {
     text: 'start the learner if it is not running, and try again when it has caught up; to check',
