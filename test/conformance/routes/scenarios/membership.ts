@@ -79,8 +79,13 @@ export const membershipScenarios: readonly Scenario[] = [
       await trial.tsctl(`member update ${idOfM3(trial)} --peer-urls ${peerUrls}`)
       const { members } = await trial.direct.cluster.memberList({})
       expect(members.find(({ ID }) => ID === id)?.peerURLs.sort()).toEqual(peerUrls.sort())
-      await trial.tsctl(`member remove ${idOfM3(trial)}`)
-      expect((await trial.state()).members).toEqual(['m1', 'm2'])
+      // If m3 removed itself, it could stop before it responds, and behind grpc-proxy no member
+      // list could confirm the removal. The next scenario removes m3 on the other routes.
+      const peerURLs = [`http://127.0.0.1:${await freePorts(1)}`]
+      const { member } = await trial.direct.cluster.memberAdd({ peerURLs, isLearner: true })
+      expect((await trial.state()).members).toEqual([' (learner)', 'm1', 'm2', 'm3'])
+      await trial.tsctl(`member remove ${hexOf(member?.ID)}`)
+      expect((await trial.state()).members).toEqual(['m1', 'm2', 'm3'])
     },
   },
   {
