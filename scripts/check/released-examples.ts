@@ -3,7 +3,7 @@
 import '../../test/support/s3/aws-isolation.mjs'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, readdir, readFile, rm, symlink } from 'node:fs/promises'
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -17,7 +17,10 @@ import { startEmbedded } from '../../test/support/servers/embedded.js'
 async function readExamples(checkout: string): Promise<string[][]> {
   const help = pathToFileURL(path.join(checkout, 'src/cli/framework/manual/pages.ts'))
   const pages: Record<string, ManualPage> = (await import(help.href)).pages
-  const scripts = Object.values(pages).map(({ examples = [] }) =>
+  // A group's examples are not meant to be run: some never end, and some write to absolute paths.
+  const isGroup = (name: string) => Object.keys(pages).some((it) => it.startsWith(`${name} `))
+  const commandPages = Object.entries(pages).filter(([name]) => !isGroup(name))
+  const scripts = commandPages.map(([, { examples = [] }]) =>
     examples.flatMap((it) => (it.skipReason ? [] : [...it.setupCommands, ...it.commands])),
   )
   const docs = path.join(checkout, 'docs')
@@ -34,6 +37,9 @@ async function readExamples(checkout: string): Promise<string[][]> {
 const toLoopback = (command: string): string =>
   command.replace(/10\.0\.0\.(\d):\d+/g, '127.0.0.1:$1')
 
+/** A command that hangs gets the exit code 124. */
+const launcherScript = '#!/bin/sh\nexec timeout --kill-after=5 300 "$EXAMPLE_PROGRAM" "$@"\n'
+
 /** Returns the exit code of each command. The context `prod` names a second server. */
 async function runExamples(
   commands: readonly string[],
@@ -45,10 +51,11 @@ async function runExamples(
   await grantExampleLease(server.endpoint)
   const home = await mkdtemp(path.join(tmpdir(), 'examples-'))
   try {
-    await symlink(path.join(checkout, 'dist/bin/tsctl'), path.join(home, 'tsctl'))
+    await writeFile(path.join(home, 'tsctl'), launcherScript, { mode: 0o755 })
     const env = {
       ...isolatedEnvironment({ home, inherit: ['AWS_EC2_METADATA_DISABLED', 'AWS_ENDPOINT_URL'] }),
       PATH: `${home}:${process.env.PATH}`,
+      EXAMPLE_PROGRAM: path.join(checkout, 'dist/bin/tsctl'),
       ETCDCTL_ENDPOINTS: server.endpoint,
       TSCTL_STRICT: strict,
     }
