@@ -11,7 +11,8 @@ export interface Machine {
   random(limit: number): number
 }
 
-const never = new Promise<never>(() => {})
+/** A shared promise would keep everything that waits for it in memory, from seed to seed. */
+const never = (): Promise<never> => new Promise(() => {})
 
 export class SimulatedProcess {
   readonly clock: Clock
@@ -66,7 +67,7 @@ export class SimulatedProcess {
             )
           }
           this.lifetime.end()
-          return never
+          return never()
         }
       },
     })
