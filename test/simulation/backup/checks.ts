@@ -259,9 +259,15 @@ export class BackupChecker {
       if (isNew)
         this.#snapshots.set(name, hadTwoAgents ? Number.NEGATIVE_INFINITY : this.#checkedAt)
     }
-    if (!isOurs) return
-    this.#intactSnapshots = new Map(this.#snapshots)
-    for (const { snapshot } of chain.runs.flatMap((run) => run.lostSnapshots))
-      this.#intactSnapshots.delete(snapshot.file)
+    const lost = chain.runs.flatMap((run) => run.lostSnapshots).map((it) => it.snapshot.file)
+    if (isOurs) {
+      this.#intactSnapshots = new Map([...this.#snapshots].filter(([name]) => !lost.includes(name)))
+      return
+    }
+    // A running prune may have verified such a snapshot, and then still removes the earlier ones.
+    const hasLostExpiredSnapshot = [...this.#intactSnapshots].some(
+      ([name, absentAt]) => absentAt < period.from && lost.includes(name),
+    )
+    if (hasLostExpiredSnapshot) this.#restorable = []
   }
 }
