@@ -42,22 +42,27 @@ function connect(port: Port = 'client') {
     port === 'TLS' ? tls.connect({ ...address, rejectUnauthorized: false }) : net.connect(address)
   onTestFinished(() => void socket.destroy())
   let received = ''
+  const statuses: number[] = []
+  /** The last characters, which may be the start of a status, but not all of it. */
+  let tail = ''
   let wake = () => {}
   socket.setNoDelay().on('error', () => {})
   socket.on('data', (chunk) => {
     received += chunk
+    const text = tail + chunk
+    for (const [, code] of text.matchAll(/HTTP\/1\.1 (\d{3})/g)) statuses.push(Number(code))
+    tail = text.slice(1 - 'HTTP/1.1 200'.length)
     wake()
   })
   socket.on('close', () => wake())
-  const statuses = () =>
-    Array.from(received.matchAll(/HTTP\/1\.1 (\d{3})/g), ([, it]) => Number(it))
   async function readUntil(isComplete: () => boolean): Promise<void> {
     while (!isComplete() && !socket.closed) await new Promise<void>((resolve) => (wake = resolve))
   }
   return {
     socket,
     /** Returns all statuses, once there are `count` or the connection has closed. */
-    readStatuses: (count = Infinity) => readUntil(() => statuses().length >= count).then(statuses),
+    readStatuses: (count = Infinity) =>
+      readUntil(() => statuses.length >= count).then(() => [...statuses]),
     readText: (text: string) => readUntil(() => received.includes(text)).then(() => received),
   }
 }
