@@ -99,7 +99,7 @@ jobs:
       matrix:
         subject: [archive, image]
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 180
     container:
       image: buildpack-deps:bookworm
       options: --privileged --init
