@@ -46,8 +46,8 @@ export function parseMemberRef(
 export interface ResolvedMember {
   /** The ID in decimal. */
   readonly memberId: string
-  /** Whether the member list was read and had this ID. */
-  readonly isListed: boolean
+  /** The cluster whose member list had this ID, if the list was read. */
+  readonly clusterId?: string | undefined
 }
 
 /** Returns the ID of the member, looking up its name in the member list if necessary. */
@@ -56,24 +56,24 @@ export async function resolveMember(
   { memberId, name }: MemberRef,
   describeInvalidId: (problem: string) => string,
 ): Promise<ResolvedMember> {
-  const unlisted = { memberId, isListed: false }
-  if (name === undefined) return unlisted
+  if (name === undefined) return { memberId }
   const { cluster } = await ctx.connect()
   const listPromise = cluster.memberList({ linearizable: false }, ctx.commandTimeout())
   // A valid ID works without the member list, so in that case a failure to list the members is
   // ignored. If the cluster is unreachable, the command's own request will report that.
   const list = memberId === '' ? await listPromise : await listPromise.catch(() => undefined)
-  if (list === undefined) return unlisted
+  if (list === undefined) return { memberId }
   const { members } = list
-  if (members.some(({ ID }) => ID === memberId)) return { memberId, isListed: true }
+  const clusterId = list.header?.cluster_id
+  if (members.some(({ ID }) => ID === memberId)) return { memberId, clusterId }
   const [match, ...otherMatches] = members.filter((member) => isNamedBy(member, name))
   if (otherMatches.length > 0)
     throw new UsageError(`several members are named ${name}; specify an ID`, 'failure')
-  if (match !== undefined) return { memberId: match.ID, isListed: true }
+  if (match !== undefined) return { memberId: match.ID, clusterId }
   if (memberId !== '') {
     // The list may be out of date, so the server decides. A name such as `e1` is a valid ID.
     if (!isProxyList(list)) ctx.hint(describeMembers(name, members))
-    return unlisted
+    return { memberId }
   }
   refuseProxyList(list)
   if (isUrl(name)) {

@@ -5,28 +5,30 @@ import { systemClock } from '../../../../src/platform/time/clock.js'
 import { MemberListResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
 import { connected } from '../../../connection/connecting.js'
-import { skippingClock } from '../../../support/clocks/skipping-clock.js'
 import { startDroppingProxy } from '../../../support/network/dropping-proxy.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { run } from '../../framework/run.js'
 
-describe('at a member that responds that it has stopped', () => {
+describe('if the member responds that it has stopped', () => {
+  const listOf = (cluster_id: string, ids: readonly string[]) =>
+    MemberListResponse.fromPartial({ header: { cluster_id }, members: ids.map((ID) => ({ ID })) })
+
   test.each([
-    ['succeeds if the member has left the list', 0, 0],
-    ['succeeds if the stopping member still lists itself', 3, 0],
-    ['fails if the member stays in the list', Number.POSITIVE_INFINITY, 1],
-  ])('%s', async (_name, oldListCount, expected) => {
-    let listCount = 0
-    async function memberList() {
-      // The first list is read before the removal.
-      const ids = listCount++ <= oldListCount ? ['1', '2', '15'] : ['1', '2']
-      return MemberListResponse.fromPartial({ header: {}, members: ids.map((ID) => ({ ID })) })
-    }
+    ['succeeds if the cluster no longer has the member', 'memberNotFound', listOf('7', ['1']), 0],
+    ['fails if the member is still listed', 'memberNotFound', listOf('7', ['1', '15']), 1],
+    ['fails if another cluster responds next', 'memberNotFound', listOf('8', ['1']), 1],
+    ['fails if only an isolated member responds next', 'noLeader', listOf('7', ['1']), 1],
+  ] as const)('%s', async (_name, secondError, secondList, expected) => {
+    const errors = [new EtcdError('stopped'), new EtcdError(secondError)]
+    const lists = [listOf('7', ['1', '15']), secondList]
     const { code, stdout } = await run(['member', 'remove', 'f', '--endpoints=127.0.0.1:1'], {
       connection: () => ({
-        clock: skippingClock(),
-        cluster: { memberList, memberRemove: () => Promise.reject(new EtcdError('stopped')) },
+        clock: systemClock,
+        cluster: {
+          memberList: async () => lists.shift(),
+          memberRemove: () => Promise.reject(errors.shift()),
+        },
       }),
     })
     expect([code, stdout.includes('removed')]).toEqual([expected, expected === 0])
@@ -35,8 +37,8 @@ describe('at a member that responds that it has stopped', () => {
 
 describe('if the connection breaks', () => {
   test.each([
-    { name: 'succeeds if the member has left the list', what: 'response', code: 0 },
-    { name: 'fails if the request was lost', what: 'request', code: 1 },
+    { name: 'confirms a removal whose response was lost', what: 'response', code: 0 },
+    { name: 'repeats a lost request', what: 'request', code: 0 },
     { name: 'fails if the ID was never in the list', what: 'response', code: 1, id: 'f' },
   ] as const)('$name', async (row) => {
     const [own, other] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`)
@@ -47,7 +49,8 @@ describe('if the connection breaks', () => {
     const learner = { peerURLs: [other], isLearner: true }
     const { member } = await connection.cluster.memberAdd(learner)
     await using proxy = await startDroppingProxy(server.endpoint)
-    proxy.choose = (method) => (method === 'MemberRemove' ? { what: row.what } : undefined)
+    const drops = [{ what: row.what }]
+    proxy.choose = (method) => (method === 'MemberRemove' ? drops.pop() : undefined)
 
     const id = 'id' in row ? row.id : BigInt(member?.ID ?? 0).toString(16)
     const { code, stdout, stderr } = await run(
