@@ -30,6 +30,9 @@ const noWatchId = '-1'
 const minProgressIntervalMs = 1000
 const defaultMaxProgressIntervalMs = 60_000
 
+/** A stream that has never responded may be on a slow network, so it gets at least this long. */
+const firstResponseTimeoutMs = 30_000
+
 /** The error with which the subscriptions of a stream end. */
 export class StreamFailure extends OperatingError {
   readonly code = 'watchStreamFailed'
@@ -252,7 +255,8 @@ export class SharedStream {
   #startCreateTimer(timeoutMs: number): void {
     if (this.#createTimer !== undefined) return
     const messageCount = this.#messageCount
-    this.#createTimer = this.#deps.calls.clock.after(timeoutMs, () => {
+    const delayMs = messageCount === 0 ? Math.max(timeoutMs, firstResponseTimeoutMs) : timeoutMs
+    this.#createTimer = this.#deps.calls.clock.after(delayMs, () => {
       this.#createTimer = undefined
       if (this.#messageCount > messageCount) this.#startCreateTimer(timeoutMs)
       else if (messageCount > 0) this.retire()

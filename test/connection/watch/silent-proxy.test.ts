@@ -17,8 +17,9 @@ const created = WatchResponse.encode(WatchResponse.fromPartial({ created: true }
 interface Setting {
   readonly isProxy: boolean
   readonly hasLogin: boolean
-  /** The number of streams that never respond. Without it, each responds after 30 s. */
+  /** The number of streams that never respond. Without it, each responds after `delayMs`. */
   readonly silentCount?: number
+  readonly delayMs?: number
   readonly failedLookupCount?: number
 }
 
@@ -39,9 +40,9 @@ async function watchFor(setting: Setting): Promise<{ result: unknown; streamCoun
     },
     streams: {
       async 'Watch/Watch'(stream) {
-        const { silentCount } = setting
+        const { silentCount, delayMs = 0 } = setting
         streamCount++
-        if (silentCount === undefined) clock.after(30_000, () => void stream.write(created))
+        if (silentCount === undefined) clock.after(delayMs, () => void stream.write(created))
         else if (streamCount > silentCount) await stream.write(created)
         await untilAborted(stream)
       },
@@ -58,7 +59,7 @@ async function watchFor(setting: Setting): Promise<{ result: unknown; streamCoun
     ({ value }) => (result = value?.created ? 'created' : value),
     (error) => (result = error.message),
   )
-  for (let ms = 0; ms < 120_000 && result === 'no result'; ms += 100) {
+  for (let ms = 0; ms < 200_000 && result === 'no result'; ms += 100) {
     await loopbackTurn()
     clock.advance(100)
   }
@@ -77,8 +78,9 @@ test('the watch starts if grpc-proxy responds on a second stream', async () => {
 })
 
 test.each([
-  { isProxy: false, hasLogin: true },
-  { isProxy: true, hasLogin: false },
+  { isProxy: false, hasLogin: true, delayMs: 50_000 },
+  { isProxy: true, hasLogin: false, delayMs: 50_000 },
+  { isProxy: true, hasLogin: true, delayMs: 25_000 },
 ])('a slow stream is kept with %j', async (setting) => {
   expect(await watchFor(setting)).toEqual({ result: 'created', streamCount: 1 })
 })
