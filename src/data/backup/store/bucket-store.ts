@@ -81,7 +81,11 @@ export class BucketStore implements Store {
     const previous = this.#writtenSegments.at(-1)
     const file = this.#addSegment(name, this.#uploadOptions)
     file.startAfter(previous, async () => {
-      if ((await this.#writeEndMarker(name)) !== name) throw new SecondWriterError(this.name)
+      // The marker alone is not enough, because a later writer may already have pruned its own.
+      await this.list()
+      const isSuperseded = (this.#lastSegment?.name ?? '') > name
+      if (isSuperseded || (await this.#writeEndMarker(name)) !== name)
+        throw new SecondWriterError(this.name)
     })
     return file
   }

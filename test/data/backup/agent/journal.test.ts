@@ -161,6 +161,16 @@ describe('jumps of the clock while the bucket stalls', () => {
     await expect(journal.close()).rejects.toThrow(SecondWriterError)
     expect(await storage.names()).toEqual(names)
   })
+
+  test('are not uploaded if another agent has taken over and pruned its marker', async () => {
+    const { storage, journal, endStall } = await writeDuringStall()
+    await storage.write(formatFileName(50, startTime, 'changes'), Buffer.from('a later segment'))
+    const segments = async () => (await storage.names()).filter((it) => it.endsWith('.changes'))
+    const before = await segments()
+    endStall()
+    await expect(journal.close()).rejects.toThrow(SecondWriterError)
+    expect(await segments()).toEqual(before)
+  })
 })
 
 describe('a jump of the clock without the cluster', () => {
