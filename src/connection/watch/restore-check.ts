@@ -4,13 +4,14 @@
 // - The last put or the last deletion that the consumer has seen is not in the cluster's history.
 // - At the consumer's revision, the range has another number of keys, or a newer key.
 //
-// A read that the server rejects, for example after a compaction, is no evidence.
+// A read that the server rejects because of a compaction or a permission is no evidence.
 // docs/internals/simulation.md lists the restores that pass these checks.
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
 import { type RangeRequest, WatchCreateRequest_FilterType } from '../../protocol/etcd/gen/rpc.js'
 import { type KeyRange, rangesOverlap } from '../../protocol/etcd/key-range.js'
 import type { Change } from '../../protocol/etcd/key-value-view.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
+import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { Connection, WatchCreate } from '../connection.js'
 import type { CallOptions } from '../contracts/calls.js'
 import type { Baseline, KeyState } from '../contracts/watch.js'
@@ -127,6 +128,8 @@ function isReplayed(
   isEvent: (it: Change) => boolean,
 ) {
   async function replay(): Promise<boolean> {
+    // The watch would wait for a revision that the cluster has not reached, but a read fails.
+    await connection.kv.range({ key: change.key, revision: change.mod_revision }, call)
     const to = toRevisionNumber(change.mod_revision)
     // A compaction at the event's own revision may have removed it, so that must fail the replay.
     const span = { range: { key: change.key, range_end: noEnd }, from: to - 1, to }
@@ -135,7 +138,12 @@ function isReplayed(
     }
     return false
   }
-  return unlessRejected(replay())
+  return unlessRejected(
+    replay().catch((error: unknown) => {
+      if (isEtcdError(error, 'futureRevision')) return false
+      throw error
+    }),
+  )
 }
 
 /** Returns undefined if the server rejects a call. Throws if the cluster is unavailable. */

@@ -1,4 +1,5 @@
-// Tests the comparison of a listing with a server that counts a key which listings leave out.
+// Tests the comparison of a baseline with a server that counts a key which listings leave out, or
+// that has not reached the baseline's revision.
 import { expect, test } from 'vitest'
 import { findRestore } from '../../../src/connection/watch/restore-check.js'
 import { prefixRange } from '../../../src/protocol/etcd/key-range.js'
@@ -18,4 +19,21 @@ test.each([
   const baseline = { revision: 3n, keyCount: 1, newestKey: listed, completeAfter: 0n }
   const range = prefixRange(Buffer.from('co'))
   expect(await findRestore(range, baseline, { connection, call: {} })).toBe(evidence)
+})
+
+const key = Buffer.from('config')
+const lostEvent = { key, value: Buffer.from('lost'), mod_revision: '4' }
+
+test.each([
+  ['deletion', { lastDeletion: { ...lostEvent, key: Buffer.from('copy') }, completeAfter: 3n }],
+  ['put', { newestKey: lostEvent, completeAfter: 4n }],
+])('a %s at a revision that the cluster has not reached shows a restore', async (_name, seen) => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  await using connection = await connected(server.endpoint)
+  for (const value of ['1', '2']) await connection.kv.put({ key, value: Buffer.from(value) })
+  const range = prefixRange(Buffer.from('co'))
+  const deps = { connection, call: { deadlineMs: 5000 } }
+  expect(await findRestore(range, { revision: 4n, ...seen }, deps)).toBe(
+    'it no longer has the event of revision 4',
+  )
 })
