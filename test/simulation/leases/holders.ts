@@ -94,7 +94,10 @@ export const holders: readonly Holder[] = [
   },
   {
     name: 'put --while',
-    run: command('put key value --ttl TTL --while -- job 1e12', { lost: /writing it again/ }),
+    // The model's calls have no deadline, so a delayed grant must not outlast the command's.
+    run: command('put key value --ttl TTL --command-timeout 1h --while -- job 1e12', {
+      lost: /writing it again/,
+    }),
   },
   { name: 'Etcd.lease', run: withSignal((link, ttl) => openLease(link, ttl, {})) },
   {
