@@ -64,7 +64,8 @@ async function executeRemedy(
   runner: CommandRunner,
 ): Promise<CreatedSituation> {
   const flags = await created.followAdvice?.(finding)
-  for (const line of commandLinesOf(finding.remedy ?? '')) {
+  const lines = created.areCommandsFallback ? [] : commandLinesOf(finding.remedy ?? '')
+  for (const line of lines) {
     const { code, stdout, stderr } = await runner(line, created.env ?? {}, created.input)
     assert(code === 0, `the remedy exits with ${code}: ${line}\n${stdout}${stderr}`)
   }

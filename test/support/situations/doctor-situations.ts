@@ -67,6 +67,7 @@ export const doctorSituations: readonly Situation[] = [
       return {
         endpoints: endpoints.slice(0, 2),
         followAdvice: async () => void (await members[2]?.start()),
+        areCommandsFallback: true,
       }
     },
   },

@@ -54,6 +54,8 @@ export interface CreatedSituation {
    * remedy's commands, and returns the flags to use from then on if the remedy changes them.
    */
   followAdvice?(finding: ReportedFinding): Promise<readonly string[] | undefined>
+  /** Whether the remedy's commands are only for the case that its advice fails. None then runs. */
+  readonly areCommandsFallback?: true
   /** Rejects unless the cluster works again, for example because it still refuses writes. */
   verifyRecovery?(): Promise<unknown>
 }
