@@ -132,9 +132,14 @@ const withWatches =
     return { endpoints, followAdvice: stop(client) }
   }
 
-/** Grants leases until there are `count`, or until the database is full. */
+/**
+ * Grants leases until there are `count`, or until the database is full. Their IDs ascend, like
+ * those that etcd assigns. With the connection's random IDs, each commit would copy most pages of
+ * a small database, and these copies would fill half of it.
+ */
 async function grantLeases({ lease }: Connection, count: number): Promise<void> {
-  const grant = () => lease.leaseGrant({ TTL: '86400' })
+  let id = 2n ** 62n
+  const grant = () => lease.leaseGrant({ ID: String(id++), TTL: '86400' })
   for (let n = 0; n < count; n += 100) {
     const results = await Promise.allSettled(Array.from({ length: 100 }, grant))
     if (results.some(({ status }) => status === 'rejected')) return
