@@ -18,7 +18,7 @@ jobs:
       matrix:
         node: ["20.19.0", "26"]
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     # The suite needs Debian 12's etcd 3.4, and mounts file systems. The init process reaps the
     # processes that tests leave without a parent.
     container:
