@@ -3,7 +3,7 @@
 import { rm } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import type { Connection } from '../../src/connection/connect.js'
-import { systemFiles } from '../../src/platform/files/files.js'
+import { type Files, systemFiles } from '../../src/platform/files/files.js'
 import { systemClock } from '../../src/platform/time/clock.js'
 import { AdvancingClock } from '../../src/sdk/test-server/clock.js'
 import { checkDatabase } from '../../src/storage/bbolt/check.js'
@@ -28,10 +28,20 @@ async function readConsistentIndex(dbFile: string): Promise<number | undefined> 
   }
 }
 
+/**
+ * The server waits ten times as long as a checkpoint took before it starts the next, which a busy
+ * disk can extend beyond a minute. A copy of the directory also sees the data that is not synced.
+ */
+const unsyncedFiles: Files = {
+  ...systemFiles,
+  open: async (file, mode) => ({ ...(await systemFiles.open(file, mode)), sync: async () => {} }),
+  syncDir: async () => {},
+}
+
 describeWithEtcd('a directory', () => {
   test('of a bundled server that is killed after an idle second has all data in its database', async () => {
     const clock = new AdvancingClock(systemClock)
-    await using bundled = await startEmbedded({ clock })
+    await using bundled = await startEmbedded({ clock, files: unsyncedFiles })
     const waitForCheckpoint = async () => {
       clock.shift(1_000)
       clock.runDueTimers()
