@@ -69,6 +69,17 @@ class AuthClients implements AsyncDisposable {
   }
 
   /**
+   * Returns a token that is valid on all members. Since etcd 3.5, a token names a log entry before
+   * its login, so a lagging member rejects it instead of waiting. A linearizable read, even a
+   * denied one, makes that member catch up. Members of tsctl must not need the read.
+   */
+  async logIn(member: ClusterMember, name: string, password: string): Promise<string> {
+    const token = await this.client(member).logIn(name, password)
+    if (member.program === 'etcd') await this.everywhere('Range', { key })
+    return token
+  }
+
+  /**
    * Like `everywhere()`, but retries while a member that has not applied the last change reports an
    * old auth revision. Such a member must not authorize by its stale state.
    */
@@ -98,7 +109,7 @@ class AuthClients implements AsyncDisposable {
     await client.call('RoleGrantPermission', { name: 'some', perm })
     await client.call('UserGrantRole', { user: 'ann', role: 'some' })
     await client.call('AuthEnable', {})
-    this.root = await client.logIn('root', 'r')
+    this.root = await this.logIn(first, 'root', 'r')
     // A lagging member may not know yet that authentication is enabled.
     expect(await this.settledEverywhere('Range', { key }, this.root)).toEqual(all('ok'))
   }
@@ -154,7 +165,7 @@ function defineTests(program: Program) {
     await using users = new AuthClients(cluster)
     await users.setUp()
     const [first, second, third] = cluster.members as unknown as Three
-    const ann = await users.client(second).logIn('ann', 'a')
+    const ann = await users.logIn(second, 'ann', 'a')
     expect(await users.everywhere('Put', { key }, ann)).toEqual(all('ok'))
     expect(await users.everywhere('Range', { key }, ann)).toEqual(all('ok'))
     expect(await users.everywhere('Range', { key: other }, ann)).toEqual(all(denied))
@@ -172,7 +183,7 @@ function defineTests(program: Program) {
     await third.start()
     expect(await users.everywhere('Put', { key }, ann)).toEqual(['ok', 'ok', invalidToken])
     expect(await users.at(third, 'Range', { key }, ann)).toBe(invalidToken)
-    const again = await users.client(third).logIn('ann', 'a')
+    const again = await users.logIn(third, 'ann', 'a')
     expect(await users.everywhere('Put', { key }, again)).toEqual(all('ok'))
 
     await next.stop('SIGKILL')
@@ -190,7 +201,7 @@ function defineTests(program: Program) {
     await using users = new AuthClients(cluster)
     await users.setUp()
     const [first, second] = cluster.members as unknown as Three
-    const ann = await users.client(second).logIn('ann', 'a')
+    const ann = await users.logIn(second, 'ann', 'a')
     for (let round = 0; round < 6; round++) {
       const isGranted = round % 2 === 1
       const change = isGranted ? 'UserGrantRole' : 'UserRevokeRole'
@@ -209,7 +220,7 @@ function defineTests(program: Program) {
     if (program === 'etcd')
       expect(await users.settledEverywhere('Range', { key }, users.root)).toEqual(all('ok'))
     expect(await users.settledEverywhere('Put', { key }, ann)).toEqual(all(invalidToken))
-    expect(await users.client(second).logIn('ann', 'b')).toMatch(/^[A-Za-z]{16}\.\d+$/)
+    expect(await users.logIn(second, 'ann', 'b')).toMatch(/^[A-Za-z]{16}\.\d+$/)
     const states = new Set<string>()
     for (const each of cluster.members) states.add(await users.stateAt(each))
     expect(states.size).toBe(1)
@@ -230,7 +241,7 @@ function defineTests(program: Program) {
       `--initial-cluster=${cluster.initialCluster()}`,
       '--initial-cluster-state=existing',
     ])
-    const ann = await users.client(first).logIn('ann', 'a')
+    const ann = await users.logIn(first, 'ann', 'a')
     const stale = { key, serializable: true }
     await eventually('the learner accepts the token', async () => {
       const outcome = await users.at(learner, 'Range', stale, ann)
@@ -264,7 +275,7 @@ test.concurrent('a JWT survives a member restart and is valid until the auth sto
     await using users = new AuthClients(cluster)
     await users.setUp()
     const [first, , third] = cluster.members as unknown as Three
-    const ann = await users.client(first).logIn('ann', 'a')
+    const ann = await users.logIn(first, 'ann', 'a')
     await third.stop('SIGKILL')
     await third.start()
     expect(await users.everywhere('Put', { key }, ann)).toEqual(all('ok'))
@@ -273,7 +284,7 @@ test.concurrent('a JWT survives a member restart and is valid until the auth sto
     // Each read waits until its member has applied the change.
     expect(await users.everywhere('Range', { key }, ann)).toEqual(all(oldRevision))
     expect(await users.everywhere('Put', { key }, ann)).toEqual(all(oldRevision))
-    const again = await users.client(third).logIn('ann', 'a')
+    const again = await users.logIn(third, 'ann', 'a')
     expect(await users.everywhere('Put', { key }, again)).toEqual(all('ok'))
   } finally {
     await rm(dir, { recursive: true, force: true })
