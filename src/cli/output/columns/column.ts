@@ -53,6 +53,8 @@ export interface ColumnKind {
   readonly isId?: boolean
   /** Whether the value is a whole number that is never negative. */
   readonly isCount?: boolean
+  /** The unit of a number, so that a condition may compare it with a size or a duration. */
+  readonly unit?: 'bytes' | 'seconds'
 }
 
 export const booleanKind = { words: ['true', 'false'] } satisfies ColumnKind
@@ -60,6 +62,8 @@ export const booleanKind = { words: ['true', 'false'] } satisfies ColumnKind
 export const idKind: ColumnKind = { isId: true }
 
 export const countKind: ColumnKind = { isCount: true }
+
+export const bytesKind: ColumnKind = { isCount: true, unit: 'bytes' }
 
 export const listKind: ColumnKind = { isList: true }
 

@@ -9,6 +9,7 @@ import type { ResultOf } from '../result.js'
 import { maxCellLength } from '../text/display-text.js'
 import { humanSize, zeroPaddedId } from '../text/numbers.js'
 import {
+  bytesKind,
   type Column,
   columnOfPart,
   countKind,
@@ -95,7 +96,7 @@ export const leaseColumn: Column<KeyValueRow> = {
 /** The size of the stored value. */
 export const sizeColumn: Column<KeyValueRow> = {
   name: 'size',
-  kind: countKind,
+  kind: bytesKind,
   isNamedOnly: true,
   value: ({ valueSize }) => valueSize,
   cell: ({ valueSize }) => humanSize(valueSize),
