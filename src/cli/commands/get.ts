@@ -33,6 +33,7 @@ import {
   toKeyArgs,
 } from '../framework/flags/range-flags.js'
 import { fromFlag } from '../framework/flags/source-flag.js'
+import { withoutTitle } from '../output/selection/column-titles.js'
 import { type HintOptions, withHints } from './get/hints.js'
 import { checkRawFlags, printRawValue } from './get/raw.js'
 import { hasKeys, type Inspect, type Request, readInspected, withRangeReader } from './get/read.js'
@@ -178,7 +179,7 @@ function parseCommandOptions(flags: GetFlags, args: readonly string[], line: Com
     (bound) => bound !== '0',
   )
   const { columns } = line.values
-  const isValue = (name: string): boolean => /^value(\.|$)/i.test(name)
+  const isValue = (item: string): boolean => /^value(\.|$)/i.test(withoutTitle(item))
   if (options.valuesOnly && Array.isArray(columns) && !columns.every(isValue))
     throw new UsageError('with --print-value-only, --columns may name only value and its fields')
   const hasRowFlags = line.explicitFlags.has('where') || line.explicitFlags.has('columns')

@@ -312,11 +312,6 @@ export class UnsupportedFormatError extends OperatingError {
     return new UnsupportedFormatError(`too large for a table after ${rowCount} rows: ${advice}`)
   }
 
-  static unknownColumn(name: string, knownNames: readonly string[]): UnsupportedFormatError {
-    const list = knownNames.join(', ')
-    return new UnsupportedFormatError(`unknown column ${quoteGoString(name)}; use one of: ${list}`)
-  }
-
   /**
    * Returns the error for `lease revoke -w protobuf`, the one response that etcdctl tries to encode
    * and cannot. The message includes the response in parentheses.
@@ -324,5 +319,14 @@ export class UnsupportedFormatError extends OperatingError {
   static leaseRevokeEncoding(responseText: string): UnsupportedFormatError {
     const type = '*clientv3.LeaseRevokeResponse'
     return new UnsupportedFormatError(`marshal unsupported for type ${type} (${responseText})`)
+  }
+}
+
+export class UnknownColumnError extends UnsupportedFormatError {
+  readonly typedName: string
+
+  constructor(typedName: string, advice: string) {
+    super(`unknown column ${quoteGoString(typedName)}; ${advice}`)
+    this.typedName = typedName
   }
 }

@@ -3,6 +3,7 @@
 import type { KeyValue } from '../../../protocol/etcd/gen/kv.js'
 import { type CommandContext, CommandError, goQuote } from '../../framework/command.js'
 import { toKeyValueRow, valueColumn } from '../../output/columns/key-value-columns.js'
+import { withoutTitle } from '../../output/selection/column-titles.js'
 import { fieldText } from '../../output/selection/field-text.js'
 import { FieldReader } from '../../output/selection/value-fields.js'
 
@@ -11,7 +12,7 @@ export async function printRawField(
   kv: KeyValue,
   { exitCode, defaultValue }: { exitCode: boolean; defaultValue: Buffer | undefined },
 ): Promise<void> {
-  const [name = ''] = ctx.globals.columns
+  const name = withoutTitle(ctx.globals.columns[0] ?? '')
   let problem: string | undefined
   const fields = new FieldReader({
     decode: (await ctx.out.loadDecoder())?.decode,

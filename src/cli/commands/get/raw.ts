@@ -4,6 +4,7 @@ import { RangeResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { type CommandContext, type CommandLine, UsageError } from '../../framework/command.js'
 import { globalFlags } from '../../framework/flags/global-flags.js'
 import { originOf } from '../../framework/flags/settings.js'
+import { withoutTitle } from '../../output/selection/column-titles.js'
 import { type ReadOptions, withRangeReader } from './read.js'
 
 /** The flags of `get` that select the value, or that make no difference for a single value. */
@@ -26,7 +27,8 @@ const isHonored = (name: string): boolean =>
 /** Throws if the command line asks for more than the bytes of one value or of one of its fields. */
 export function checkRawFlags({ explicitFlags, values }: CommandLine, args: readonly string[]) {
   const { columns } = values
-  const isField = Array.isArray(columns) && columns.length === 1 && /^value\./i.test(columns[0])
+  const isField =
+    Array.isArray(columns) && columns.length === 1 && /^value\./i.test(withoutTitle(columns[0]))
   const flag = [...explicitFlags].find(
     (name) => !isHonored(name) && !(isField && fieldFlags.includes(name)),
   )

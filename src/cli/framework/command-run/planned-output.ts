@@ -54,7 +54,7 @@ export class PlannedOutput {
     this.#declared = hasRowFlags(this.deps.flags) ? await this.#loadDeclared() : undefined
     if (this.#declared === undefined) return
     const { printable, comparable, printsAllColumns } = this.#declared
-    const { refuseSplitColumns } = await import('../flags/row-flags.js')
+    const { refuseSplitColumns } = await import('../flags/split-columns.js')
     refuseSplitColumns(printable, argv)
     const settings = await this.settings()
     throwIfRefused(this.plan, 'beforeNames')

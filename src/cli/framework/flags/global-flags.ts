@@ -339,7 +339,12 @@ export const globalFlags: readonly GlobalFlag[] = [
     enumKind(['ascii', 'unicode']),
     'table border style: ascii, unicode',
   ),
-  valueFlag('columns', 'columns', columnsKind, 'columns to print, in order (e.g. key,value.host)'),
+  valueFlag(
+    'columns',
+    'columns',
+    columnsKind,
+    'columns to print, in order (e.g. key,HOST:value.host)',
+  ),
   valueFlag(
     'width',
     'width',

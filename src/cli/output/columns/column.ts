@@ -14,6 +14,11 @@ export interface Column<Row> {
   /** The header in tables. The default is the name in uppercase words, such as `MOD REVISION`. */
   readonly title?: string
   /**
+   * The TITLE of `--columns TITLE:FIELD`, which formats print in place of `name` and `title`. It is
+   * not escaped. Nothing else may depend on it: `name` still says which field this is.
+   */
+  readonly customTitle?: string
+  /**
    * Whether tables align the column to the left, which suits text. By default it is right-aligned.
    */
   readonly isLeftAligned?: boolean
@@ -164,6 +169,8 @@ export const toRowObject = <Row>(
 export interface TextColumn {
   readonly name: string
   readonly title: string
+  /** The column's own title, if `title` is a custom one. */
+  readonly defaultTitle?: string
   /** The title on as many lines as a narrowed column needs. */
   readonly wrappedTitle?: string
   readonly isLeftAligned: boolean
@@ -181,7 +188,7 @@ export const toTextColumn = (column: Column<never>, cells: readonly string[]): T
   cells,
 })
 
-/** Returns the header of a column in tables. */
+/** Returns the header of a column in tables, unless it has a `customTitle`. */
 export const columnTitle = ({ name, title }: Pick<Column<never>, 'name' | 'title'>): string =>
   title ?? name.replace(/(?=[A-Z])/g, ' ').toUpperCase()
 

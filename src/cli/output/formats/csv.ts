@@ -55,16 +55,18 @@ function csvValue<Row>(column: Column<Row>, row: Row): Value {
   return column.cell === undefined ? value : column.cell(row)
 }
 
-/** The path of a field may contain any character. */
-const formatName = ({ name }: Column<never>): string =>
-  /^[\w.-]+$/.test(name) ? name : `"${renderText(name).replaceAll('"', '""')}"`
+/** A title and the path of a field may contain any character. */
+const formatName = ({ name, customTitle: header = name }: Column<never>): string =>
+  /^\w[\w.-]*$/.test(header) ? header : quoteText(renderText(header))
 
 function formatField(value: Value, renderer: CellRenderer): string {
   if (value === undefined || value === null) return ''
   if (typeof value !== 'object' && typeof value !== 'string') return String(value)
   if (isNumber(value)) return formatJson(value)
-  return `"${escapeFormula(renderValue(value, renderer)).replaceAll('"', '""')}"`
+  return quoteText(renderValue(value, renderer))
 }
+
+const quoteText = (text: string): string => `"${escapeFormula(text).replaceAll('"', '""')}"`
 
 /** Returns whether the byte is a letter, a digit or a slash, none of which can start a formula. */
 const isSafeFirstByte = (byte = 0): boolean =>

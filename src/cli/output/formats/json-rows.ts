@@ -28,13 +28,13 @@ function createObjectWriter<Row>(
   columns: readonly Column<Row>[],
 ): (out: OutputBuffer, row: Row) => OutputBuffer {
   // Each name is encoded once, with one character for each byte, which is what `ascii()` copies.
-  const fields = columns.map((column) => ({
-    column,
-    label: Buffer.from(`${formatJson(column.name)}:`).toString('latin1'),
-  }))
+  const fields = columns.map((column) => {
+    const name = column.customTitle ?? column.name
+    return { column, name, label: Buffer.from(`${formatJson(name)}:`).toString('latin1') }
+  })
   return (out, row) => {
     let separator = '{'
-    for (const { column, label } of fields) {
+    for (const { column, name, label } of fields) {
       const value = column.value(row)
       if (value === undefined) continue
       out.ascii(separator)
@@ -44,9 +44,9 @@ function createObjectWriter<Row>(
         // would take twice as long.
         out.ascii(label).ascii('"').bytes(value).ascii('"')
       } else {
-        const [name, encoded] = encodeField(column.name, value)
-        if (name === column.name) out.ascii(label)
-        else out.text(`${formatJson(name)}:`)
+        const [encodedName, encoded] = encodeField(name, value)
+        if (encodedName === name) out.ascii(label)
+        else out.text(`${formatJson(encodedName)}:`)
         if (typeof encoded === 'number') out.ascii(String(encoded))
         else out.text(formatJson(encoded))
       }

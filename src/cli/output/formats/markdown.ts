@@ -26,8 +26,7 @@ export const createMarkdownFormat = ({ hex }: FormatSettings): RowFormat => {
     bytes: (bytes) => formatCode(hex ? hexText(bytes) : textOrQuoted(bytes)),
     storedValue: (value) => formatCode(hex ? hexText(value) : textOrQuoted(value, displayValue)),
     isHex: hex,
-    text: (text) =>
-      plainWordPattern.test(text) ? text : formatCode(escapeControlCharacters(text)),
+    text: formatText,
   }
   return <Row>(columns: readonly Column<Row>[]): RowWriter<Row> => {
     let hasWrittenHeader = false
@@ -54,9 +53,14 @@ export const createMarkdownFormat = ({ hex }: FormatSettings): RowFormat => {
   }
 }
 
-/** The path of a field is the user's text, and a renderer may take `value.info` for a link. */
-const formatTitle = (column: Column<never>): string =>
-  column.name.includes('.') ? formatCode(columnTitle(column)) : columnTitle(column)
+const formatText = (text: string): string =>
+  plainWordPattern.test(text) ? text : formatCode(escapeControlCharacters(text))
+
+function formatTitle(column: Column<never>): string {
+  if (column.customTitle !== undefined) return formatText(column.customTitle)
+  // The path of a field is the user's text, and a renderer may take `value.info` for a link.
+  return column.name.includes('.') ? formatCode(columnTitle(column)) : columnTitle(column)
+}
 
 /** Formats a table row. Any line feed that remains in a cell separates the items of a list. */
 const formatRow = (cells: readonly string[]): string =>

@@ -22,7 +22,7 @@ export const createYamlFormat = (): RowFormat => (columns) => {
     writeRow(out, row) {
       isEmpty = false
       const fields = columns.map((column) =>
-        formatField(column.name, column.value(row), indentStep),
+        formatField(column.customTitle ?? column.name, column.value(row), indentStep),
       )
       out.text(`- ${fields.filter((text) => text !== '').join(indentStep) || '{}\n'}`)
     },

@@ -1,8 +1,16 @@
 // This module applies --columns and --where to the columns that a command offers. Every format that
 // prints rows uses it. Conditions and the fields of values need more code, which is loaded lazily
 // as a `RowQuery`.
-import { type Column, columnTitle, defaultColumns, type RowFilter } from '../columns/column.js'
-import { type FormatSettings, UnsupportedFormatError } from '../result.js'
+import { quoteGoString } from '../../../protocol/etcd/quote.js'
+import {
+  type Column,
+  columnTitle,
+  defaultColumns,
+  type RowFilter,
+  type RowQuery,
+} from '../columns/column.js'
+import { type FormatSettings, UnknownColumnError, UnsupportedFormatError } from '../result.js'
+import { findTitleProblem, splitTitle } from './column-titles.js'
 
 export interface RowSelection<Row> extends Pick<RowFilter<Row>, 'matches' | 'describeMismatch'> {
   /** The columns to print. */
@@ -21,27 +29,70 @@ export type SelectionSettings = Pick<FormatSettings, 'columns' | 'query'>
 /**
  * Selects the named columns in the order of their names, or the default columns if there are no
  * names. --where compares the `comparable` columns, and is not applied if that is `'none'`. Throws
- * `UnsupportedFormatError` for an unknown name or a malformed condition.
+ * `UnsupportedFormatError` for an unknown name, an invalid title or a malformed condition.
  */
 export function selectRows<Row>(
   offered: readonly Column<Row>[],
   { columns: names = [], query }: SelectionSettings,
   comparable: readonly Column<Row>[] | 'none' = offered,
 ): RowSelection<Row> {
-  const named = new Map<string, Column<Row>>()
   // A command that prints no rows has no columns, and ETCDCTL_COLUMNS is not meant for it.
-  for (const name of offered.length === 0 ? [] : names) {
-    if (normalizeName(name) === '') continue
-    const column = query?.findField(offered, name) ?? findColumn(offered, name)
-    // A column that was requested explicitly is shown even if it is empty.
-    named.set(column.name, { ...column, isOptional: false })
-  }
-  const columns = named.size > 0 ? [...named.values()] : defaultColumns(offered)
-  const filter = query?.createFilter(comparable) ?? noFilter
+  const named = offered.length === 0 ? [] : findNamedColumns(offered, names, query)
+  const columns = named.length > 0 ? named : defaultColumns(offered)
+  const filter = explainingTitles(columns, () => query?.createFilter(comparable)) ?? noFilter
   const compares = (name: string): boolean => hasColumn(filter.columns, name)
   const prints = (name: string): boolean => hasColumn(columns, name)
   const uses = (name: string): boolean => prints(name) || compares(name)
   return { ...filter, columns, hasConditions: filter.columns.length > 0, prints, compares, uses }
+}
+
+/** A field is printed once without a title, and once more for each of its titles. */
+function findNamedColumns<Row>(
+  offered: readonly Column<Row>[],
+  items: readonly string[],
+  query: RowQuery | undefined,
+): readonly Column<Row>[] {
+  const columns: Column<Row>[] = []
+  for (const item of items) {
+    if (normalizeName(item) === '') continue
+    // In a path such as `value.a:b`, the colon is part of a name.
+    const isPath = offered.some((column) => isPathOf(column, item))
+    const { title, field } = isPath ? { field: item } : splitTitle(item)
+    if (normalizeName(field) === '')
+      throw new UnsupportedFormatError(`${quoteGoString(item)} has no field; write TITLE:FIELD`)
+    const found = query?.findField(offered, field) ?? findColumn(offered, field)
+    // A column that was requested explicitly is shown even if it is empty.
+    const column = { ...found, isOptional: false }
+    if (title !== undefined) columns.push({ ...column, customTitle: title })
+    else if (!columns.some((it) => it.name === column.name && it.customTitle === undefined))
+      columns.push(column)
+  }
+  const problem = findTitleProblem(columns)
+  if (problem !== undefined) throw new UnsupportedFormatError(problem)
+  return columns
+}
+
+/** Returns whether a name has the form `COLUMN.PATH`, for a column that has fields. */
+export const isPathOf = ({ name, fieldSource }: Column<never>, typedName: string): boolean =>
+  fieldSource !== undefined && isSameName(name, /^[^.]*(?=\.)/.exec(typedName)?.[0] ?? '')
+
+/**
+ * Calls `resolve`, which looks up the field of a flag such as --where. If it fails on the title of
+ * a printed column, the error names the field of that column.
+ */
+export function explainingTitles<T>(printed: readonly Column<never>[], resolve: () => T): T {
+  try {
+    return resolve()
+  } catch (error) {
+    if (!(error instanceof UnknownColumnError)) throw error
+    const { typedName } = error
+    const titled = printed.find(
+      ({ customTitle }) => customTitle && isSameName(customTitle, typedName),
+    )
+    if (titled === undefined) throw error
+    const advice = `that is a title, and other flags take the field, which is ${titled.name}`
+    throw new UnknownColumnError(typedName, advice)
+  }
 }
 
 const noFilter: RowFilter<unknown> = {
@@ -53,13 +104,13 @@ const noFilter: RowFilter<unknown> = {
 const hasColumn = (columns: readonly Column<never>[], wanted: string): boolean =>
   columns.some(({ name }) => name === wanted || name.startsWith(`${wanted}.`))
 
-/** Finds a column by its name or its title. Throws `UnsupportedFormatError` if there is none. */
+/** Finds a column by its name or its title. Throws `UnknownColumnError` if there is none. */
 export function findColumn<Row>(columns: readonly Column<Row>[], name: string): Column<Row> {
   const column =
     columns.find((candidate) => isSameName(candidate.name, name)) ??
     columns.find((candidate) => isSameName(columnTitle(candidate), name))
-  if (column === undefined) throw UnsupportedFormatError.unknownColumn(name, validNames(columns))
-  return column
+  if (column !== undefined) return column
+  throw new UnknownColumnError(name, `use one of: ${validNames(columns).join(', ')}`)
 }
 
 export const validNames = (columns: readonly Column<never>[]): string[] =>

@@ -9,7 +9,7 @@ import { UnsupportedFormatError } from '../result.js'
 import { decodeValue } from '../text/decode.js'
 import { displayText } from '../text/display-text.js'
 import { isMistyped } from './other-spelling.js'
-import { isSameName } from './select-rows.js'
+import { isPathOf } from './select-rows.js'
 
 type FieldPath = readonly string[]
 
@@ -44,10 +44,10 @@ export class FieldReader {
 
   /** Returns the column for a name such as `value.host`, or undefined for any other name. */
   findColumn<Row>(offered: readonly Column<Row>[], typedName: string): Column<Row> | undefined {
-    const [, head = '', pathText = ''] = /^([^.]*)\.(.*)$/s.exec(typedName) ?? []
-    const parent = offered.find(({ name }) => isSameName(name, head))
+    const parent = offered.find((column) => isPathOf(column, typedName))
     const fieldSource = parent?.fieldSource
     if (parent === undefined || fieldSource === undefined) return undefined
+    const pathText = typedName.slice(typedName.indexOf('.') + 1)
     const name = `${parent.name}.${pathText}`
     const path = parseFieldPath(pathText)
     if (path.includes('')) {

@@ -19,6 +19,8 @@ type Row = readonly string[]
 /** The text of a table: its column titles and its cells. */
 export interface TableText {
   titles: readonly string[]
+  /** The titles that select the colors of the cells, which a custom title must not change. */
+  defaultTitles?: readonly string[]
   rows: readonly Row[]
   /** For each column, whether it is left-aligned. The others are right-aligned, as in etcdctl. */
   isLeftAligned: readonly boolean[]
@@ -26,6 +28,7 @@ export interface TableText {
 
 export const toTableText = (columns: readonly TextColumn[]): TableText => ({
   titles: columns.map(({ title, wrappedTitle = title }) => wrappedTitle),
+  defaultTitles: columns.map(({ title, defaultTitle = title }) => defaultTitle),
   isLeftAligned: columns.map(({ isLeftAligned }) => isLeftAligned),
   rows: columns[0]?.cells.map((_, row) => columns.map(({ cells }) => cells[row] ?? '')) ?? [],
 })
@@ -87,14 +90,14 @@ export function drawTable(
     cell.length <= maxLibraryCellLength &&
     (widthOf === libraryWidth ||
       cell.split('\n').every((line) => widthOf(line) === libraryWidth(line)))
-  return isSmall && rows.flat().every(suitsLibrary)
+  return isSmall && [titles, ...rows].flat().every(suitsLibrary)
     ? [drawWithLibrary(table, appearance)]
     : drawStreaming(table, appearance, widthOf)
 }
 
 /** Draws a table with cli-table3. */
 export function drawWithLibrary(
-  { titles, rows, isLeftAligned }: TableText,
+  { titles, defaultTitles = titles, rows, isLeftAligned }: TableText,
   appearance: TableAppearance,
 ): string {
   const table = new CliTable3({
@@ -108,7 +111,7 @@ export function drawWithLibrary(
   for (const row of rows) {
     table.push(
       row.map((cell, columnIndex) => ({
-        content: paintCell(cell, titles[columnIndex] ?? '', appearance),
+        content: paintCell(cell, defaultTitles[columnIndex] ?? '', appearance),
         hAlign: isLeftAligned[columnIndex] ? 'left' : 'right',
       })),
     )
@@ -143,7 +146,7 @@ function libraryChars(tableStyle: TableStyle): Record<CliTable3.CharName, string
 
 /** Draws the same table as `drawWithLibrary()`, in chunks and in linear time. */
 export function* drawStreaming(
-  { titles, rows, isLeftAligned }: TableText,
+  { titles, defaultTitles = titles, rows, isLeftAligned }: TableText,
   appearance: TableAppearance,
   widthOf = libraryWidth,
 ): Generator<string> {
@@ -158,7 +161,10 @@ export function* drawStreaming(
       widths[columnIndex] = Math.max(widths[columnIndex] ?? 0, width)
     }
   }
-  const drawer = createBoxDrawer({ titles, widths, isLeftAligned, widthOf }, appearance)
+  const drawer = createBoxDrawer(
+    { titles, defaultTitles, widths, isLeftAligned, widthOf },
+    appearance,
+  )
   yield drawer.header
   // Without rows, the Unicode style omits the line below the header, whereas the ASCII style draws
   // it.
@@ -183,7 +189,7 @@ function libraryWidth(line: string): number {
   return strlen(line)
 }
 
-interface Layout extends Pick<TableText, 'titles' | 'isLeftAligned'> {
+interface Layout extends Pick<TableText, 'titles' | 'defaultTitles' | 'isLeftAligned'> {
   /** The width of each column. No line of a cell may be wider. */
   widths: readonly number[]
   widthOf(line: string): number
@@ -203,7 +209,7 @@ export interface BoxDrawer {
  * the others.
  */
 export function createBoxDrawer(
-  { titles, widths, isLeftAligned, widthOf }: Layout,
+  { titles, defaultTitles = titles, widths, isLeftAligned, widthOf }: Layout,
   appearance: TableAppearance,
 ): BoxDrawer {
   const { line, bar, top, middle, bottom } = borderChars[appearance.tableStyle]
@@ -231,7 +237,7 @@ export function createBoxDrawer(
   }
   function drawMultilineRow(cells: Row): string {
     const columns = cells.map((cell, columnIndex) => {
-      const styledLines = paintCell(cell, titles[columnIndex] ?? '', appearance).split('\n')
+      const styledLines = paintCell(cell, defaultTitles[columnIndex] ?? '', appearance).split('\n')
       return cell
         .split('\n')
         .map((plain, lineIndex) =>
@@ -256,7 +262,7 @@ export function createBoxDrawer(
       for (let columnIndex = 0; columnIndex < cells.length; columnIndex++) {
         const cell = cells[columnIndex] ?? ''
         const width = cellWidths?.[rowIndex * titles.length + columnIndex] ?? widthOf(cell)
-        const styled = paintCell(cell, titles[columnIndex] ?? '', appearance)
+        const styled = paintCell(cell, defaultTitles[columnIndex] ?? '', appearance)
         const space = paddingFor(width, columnIndex)
         if (columnIndex > 0) text += cellGap
         if (!isLeftAligned[columnIndex]) text += space
@@ -280,8 +286,10 @@ export function createBoxDrawer(
 }
 
 /** Returns the style of a cell that indicates success or failure. */
-const cellStyle = ({ title }: { title: string }, text: string): TextStyle | undefined =>
-  cellStyles[`${title} ${text}`] ?? cellStyles[title]
+const cellStyle = (
+  { title, defaultTitle = title }: Pick<TextColumn, 'title' | 'defaultTitle'>,
+  text: string,
+): TextStyle | undefined => cellStyles[`${defaultTitle} ${text}`] ?? cellStyles[defaultTitle]
 
 function paintCell(text: string, title: string, { paint }: TableAppearance): string {
   const style = paint === noPaint ? undefined : cellStyle({ title }, text)

@@ -53,7 +53,14 @@ export class ColumnCells<Row> {
   }
 
   toTextColumn(): TextColumn {
-    return { ...toTextColumn(this.#column, this.#cells), comparedIndexes: this.#comparedIndexes }
+    const { customTitle } = this.#column
+    const column = {
+      ...toTextColumn(this.#column, this.#cells),
+      comparedIndexes: this.#comparedIndexes,
+    }
+    if (customTitle === undefined) return column
+    const title = truncateCell(displayText(Buffer.from(customTitle)))
+    return { ...column, title, defaultTitle: column.title }
   }
 }
 
