@@ -8,7 +8,8 @@
 // external service.
 import { createDecipheriv } from 'node:crypto'
 import { InvalidDataError } from '../../platform/operating-error.js'
-import { describeEncryptionHeader, encryptedPrefix, hasKubernetesEncoding } from './envelope.js'
+import { describeEncryptionHeader, encryptedPrefix } from './encryption-header.js'
+import { hasKubernetesEncoding } from './envelope.js'
 import { openSecretbox } from './secretbox.js'
 
 interface EncryptionKey {

@@ -7,16 +7,15 @@
 // compressed one with `\0k8s`.
 import { type FieldSpan, locateField } from '../../protocol/etcd/wire.js'
 import { isCbor } from './cbor.js'
+import { isEncrypted } from './encryption-header.js'
 
 const protobufMagic = Buffer.from('k8s\0')
 const compressionMagic = Buffer.from('\0k8s')
-export const encryptedPrefix = Buffer.from('k8s:enc:')
 
 const startsWith = (value: Uint8Array, prefix: Buffer): boolean =>
   value[0] === prefix[0] && prefix.equals(value.subarray(0, prefix.length))
 
 export const isProtobuf = (value: Uint8Array): boolean => startsWith(value, protobufMagic)
-export const isEncrypted = (value: Uint8Array): boolean => startsWith(value, encryptedPrefix)
 /** A frame continues with its algorithm and checksum, so `\0k8s-prod` is an ordinary value. */
 export function isCompressed(value: Uint8Array): boolean {
   if (!startsWith(value, compressionMagic)) return false
@@ -30,19 +29,6 @@ export const isWrapped = (value: Uint8Array): boolean => isEncrypted(value) || i
 /** Returns whether the API server has wrapped a value, or stored it in a binary encoding. */
 export const hasKubernetesEncoding = (value: Uint8Array): boolean =>
   isProtobuf(value) || isWrapped(value) || isCbor(value)
-
-/**
- * Reads `k8s:enc:PROVIDER:VERSION:KEY_NAME:` for a message. A key's name may contain colons, and
- * nothing marks its end, so the name is taken to continue while the bytes look like one.
- */
-export function describeEncryptionHeader(value: Uint8Array) {
-  const header = String.fromCharCode(...value.subarray(encryptedPrefix.length, headerBytesMax))
-  const [, provider = '', version = '', keyName = ''] =
-    /^([^:]*):?([^:]*):?([^:]*(?::[\w.+-]+(?=:))*)/.exec(header) ?? []
-  return { provider, version, keyName }
-}
-
-const headerBytesMax = 300
 
 /** The payload of a protobuf field: a nested message, a string, or the bytes of a number. */
 export interface RawField {

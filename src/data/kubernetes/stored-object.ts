@@ -5,7 +5,7 @@ import { InvalidDataError, isInvalidData } from '../../platform/operating-error.
 import { bufferView } from '../../protocol/etcd/quote.js'
 import { decompressValue } from './compression.js'
 import { decryptValue, type EncryptionKeys } from './encryption.js'
-import { isEncrypted } from './envelope.js'
+import { isEncrypted } from './encryption-header.js'
 import { isJsonObject, type JsonObject, parseExactJson } from './json.js'
 import { decodeKubernetesObject, isKubernetesObject } from './object.js'
 

@@ -20,7 +20,7 @@ import {
 import { type Column, columnOfFlag, columnOfPart, idKind } from '../../output/columns/column.js'
 import type { SimpleRowWriter } from '../../output/row-list.js'
 import { humanSize } from '../../output/text/numbers.js'
-import type { Listing } from './listing.js'
+import { type Listing, valueColumnNames } from './listing.js'
 
 interface DeletedListing extends Listing {
   readonly since: Since | undefined
@@ -36,7 +36,7 @@ export async function printDeletedKeys(
   const { directory, since, includesLeased, matches, order, limit, isLong } = listing
   const columns = deletedColumns(listing.columns, includesLeased)
   const selection = await ctx.out.selectRows(columns)
-  const withValues = listing.withValues || selection.uses('value')
+  const withValues = listing.withValues || valueColumnNames.some(selection.uses)
   const deleted = await openDeletedKeys(ctx, source, { directory, since, withValues })
   let [keyCount, leasedCount] = [0, 0]
   async function* matchingKeys(): AsyncGenerator<readonly DeletedKey[]> {

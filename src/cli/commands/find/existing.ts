@@ -10,7 +10,7 @@ import { RemainingTtls } from '../../framework/sources/remaining-ttls.js'
 import { reportNoKeys } from '../../framework/sources/sources.js'
 import type { SimpleRowWriter } from '../../output/row-list.js'
 import { humanSize } from '../../output/text/numbers.js'
-import type { Listing } from './listing.js'
+import { type Listing, valueColumnNames } from './listing.js'
 
 interface ExistingListing extends Listing {
   /** What the search and the simple format need of each key. */
@@ -31,7 +31,7 @@ export async function printKeys(
   const selection = await ctx.out.selectRows<FoundKey>(columns)
   const { uses } = selection
   const needsSizes = listing.detail === 'keys' && ['size', 'lease', 'ttl'].some(uses)
-  const detail = uses('value') ? 'values' : needsSizes ? 'sizes' : listing.detail
+  const detail = valueColumnNames.some(uses) ? 'values' : needsSizes ? 'sizes' : listing.detail
   let isEmpty = true
   const isWanted = (kv: KeyValueView): boolean => {
     isEmpty = false
@@ -46,7 +46,7 @@ export async function printKeys(
     }
   }
   const matching = ttls.select<FoundKey>(ctx, { selection, currentCluster }, foundKeys())
-  const withValues = listing.keepsValues || selection.prints('value')
+  const withValues = listing.keepsValues || valueColumnNames.some(selection.prints)
   const rows = order === undefined ? matching : [await sortResults(matching, { order, withValues })]
   const showsVersion = isLong && order === 'version'
   const header = isLong ? `${showsVersion ? ' VERSION ' : ''}    SIZE   REVISION  KEY` : undefined

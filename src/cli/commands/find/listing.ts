@@ -4,6 +4,10 @@ import type { KeyDirectory } from '../../../data/keyspace/sources/source.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { type Column, columnOfFlag } from '../../output/columns/column.js'
 import {
+  encryptionColumnNames,
+  encryptionColumns,
+} from '../../output/columns/encryption-columns.js'
+import {
   keyNameColumn,
   leaseColumn,
   sizeColumn,
@@ -24,6 +28,9 @@ export interface Listing {
   readonly writeKey: SimpleRowWriter<FoundKey>
 }
 
+/** The columns that read the bytes of a value, and not only its size. */
+export const valueColumnNames: readonly string[] = ['value', ...encryptionColumnNames]
+
 export const foundColumns = ({
   isLong,
   decoder,
@@ -40,6 +47,7 @@ export const foundColumns = ({
   { name: 'version', value: ({ version }) => version || undefined },
   columnOfFlag(sizeColumn, isLong),
   columnOfFlag(valueColumn({ decode: decoder?.decode }), decoder !== undefined),
+  ...encryptionColumns,
   { ...leaseColumn, isNamedOnly: true },
   keyNameColumn(separator),
 ]

@@ -11,6 +11,7 @@ import type { CommandContext } from '../../framework/command.js'
 import type { DeclaredRows } from '../../framework/flags/row-flags.js'
 import { pastTtlError, RemainingTtls } from '../../framework/sources/remaining-ttls.js'
 import type { Column } from '../../output/columns/column.js'
+import { encryptionColumnNames } from '../../output/columns/encryption-columns.js'
 import {
   type KeyValueRow,
   type KeyValueSettings,
@@ -95,6 +96,7 @@ async function isKeysOnlyEnough(
 ): Promise<boolean> {
   const printsFields = columns.some(({ name }) => name.startsWith('value.'))
   if (printsFields || compares('value') || uses('size')) return false
+  if (encryptionColumnNames.some(uses)) return false
   const printsLease = ctx.out.format.hasColumns && uses('lease')
   if (!printsLease && !compares('lease') && !uses('ttl')) return true
   // Since etcd 3.7, that response has no leases, so leased keys would look permanent.

@@ -18,6 +18,7 @@ import {
   requestedColumn,
   toRowObject,
 } from './column.js'
+import { encryptionColumnNames, encryptionColumns } from './encryption-columns.js'
 import { type Decode, parseInteger, type Value } from './value.js'
 
 /** The options that determine how stored values are printed. */
@@ -75,6 +76,7 @@ export const keyValueColumns = (
   { name: 'version', kind: countKind, fit: { minorRank: 3 }, value: ({ version }) => version },
   leaseColumn,
   sizeColumn,
+  ...encryptionColumns,
 ]
 
 export const valueColumn = (settings: KeyValueSettings): Column<KeyValueRow> => ({
@@ -251,9 +253,12 @@ const previousColumn = (settings: KeyValueSettings): Column<EventRow> => ({
   cell: ({ previousKv }) => previousKv && decodedValue(toKeyValueRow(previousKv), settings),
 })
 
+/** The fields that describe a value, which a deletion does not have. */
+const valueFieldNames: ReadonlySet<string> = new Set(['value', 'size', ...encryptionColumnNames])
+
 function eventHasField(event: string, name: string): boolean {
   if (event === 'PROGRESS') return name === 'modRevision'
-  return event !== 'DELETE' || (name !== 'value' && name !== 'size')
+  return event !== 'DELETE' || !valueFieldNames.has(name)
 }
 
 /**

@@ -6,8 +6,8 @@ import type { EncryptionKeys } from '../../../data/kubernetes/encryption.js'
 import {
   describeEncryptionHeader,
   isEncrypted,
-  noBytes,
-} from '../../../data/kubernetes/envelope.js'
+} from '../../../data/kubernetes/encryption-header.js'
+import { noBytes } from '../../../data/kubernetes/envelope.js'
 import { isJsonObject, type Json, stringAt } from '../../../data/kubernetes/json.js'
 import {
   decodeKubernetesObject,

@@ -1,7 +1,8 @@
 // This module makes the one-line preview of a value: either the start of its text or the name of
 // its type, such as `gzip`.
 
-import { isCompressed, isEncrypted } from '../../../../data/kubernetes/envelope.js'
+import { isEncrypted } from '../../../../data/kubernetes/encryption-header.js'
+import { isCompressed } from '../../../../data/kubernetes/envelope.js'
 import { decodeKubernetesObject, isKubernetesObject } from '../../../../data/kubernetes/object.js'
 import { isSecret } from '../../../../data/kubernetes/recognize.js'
 import { tryUnwrapValue } from '../../../../data/kubernetes/stored-object.js'
