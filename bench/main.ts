@@ -31,6 +31,7 @@ import { benchRollback } from './commands/rollback.js'
 import { benchSample } from './commands/sample.js'
 import { benchSelectedDeletion } from './commands/selected-deletion.js'
 import { benchShortCommands } from './commands/short-commands.js'
+import { benchSorting } from './commands/sorting.js'
 import { benchWatchExec } from './commands/watch-exec.js'
 import {
   type BenchContext,
@@ -80,6 +81,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   puts: { run: benchManyPuts, needsEtcd: true },
   large: { run: benchLargeGet, needsEtcd: true },
   fields: { run: benchFields, needsEtcd: true },
+  sorting: { run: benchSorting, needsEtcd: false },
   formats: { run: benchFormats, needsEtcd: true },
   watch: { run: (bench) => benchLiveWatch(bench).then(() => benchReplay(bench)), needsEtcd: true },
   streams: { run: benchLiveStreams, needsEtcd: true },

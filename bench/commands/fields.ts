@@ -20,7 +20,7 @@ const rounds = 9
 const [allPrefix, tenthPrefix] = ['bench/all/', 'bench/tenth/'] as const
 
 /** Returns a registration of a service, of about 200 bytes. */
-const serviceOf = (index: number): string =>
+export const serviceOf = (index: number): string =>
   JSON.stringify({
     name: `service-${index % 977}`,
     host: `10.${index >> 16}.${(index >> 8) & 255}.${index & 255}`,

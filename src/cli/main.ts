@@ -187,14 +187,14 @@ async function prepareStreams(
     await io.recordInheritance?.()
   if (isLongRunning) await io.useNonBlockingOutput?.()
   // The exit code is then the result, which `| head` must not turn into 0.
-  if (parsed.values.exitCode && !output.isPaged)
+  if (isGate(parsed) && !output.isPaged)
     output.writer = createOutputWriter(io.stdout, { outlastsReader: true })
   if (endsWithReader) io.onReaderGone?.(output.writer.markClosed)
 }
 
 async function openCommandRun({ resolved, parsed, command, io, output }: Invocation) {
   const { env, program = 'tsctl' } = io
-  const { isServer, countFlags, filtersRows } = command
+  const { isServer, countFlags, filtersRows, sorting } = command
   const getCurrentContext = isServer
     ? () => undefined
     : await loadCurrentContext({ parsed, env, program })
@@ -203,7 +203,7 @@ async function openCommandRun({ resolved, parsed, command, io, output }: Invocat
     getCurrentContext,
     isTsctlOnly: resolved.isTsctlOnly,
     strictMode: isServer ? undefined : findStrictMode(resolved, parsed, env),
-    flags: { ...parsed, countFlags, filtersRows },
+    flags: { ...parsed, countFlags, filtersRows, sorting },
     loadRows: () => command.loadRows(localFlags(resolved, parsed.values)),
   })
 }
@@ -216,7 +216,7 @@ async function runCommand(invocation: Invocation, { run }: PreparedCommand): Pro
   try {
     await printer.checkRowFlags(argv)
     if (!command.isServer) reportLineMistakes(ctx, invocation)
-    await (parsed.values.exitCode ? runAsGate(ctx, run) : run(ctx))
+    await (isGate(parsed) ? runAsGate(ctx, run) : run(ctx))
     await printer.finish()
   } catch (thrown) {
     const error = originalError(thrown)
@@ -251,7 +251,11 @@ async function explainError(
   if (output.explanation === '') await printRemedy(error, ctx, failed)
 }
 
-/** Runs a command with --exit-code, whose 0 or 7 must not come from a mistyped condition. */
+/** Returns whether the exit code is the result that the caller has requested. */
+const isGate = ({ values }: ParsedArgs): boolean =>
+  values.exitCode === true || values.expectCount !== undefined
+
+/** Runs a command that `isGate()`, whose 0 or 7 must not come from a mistyped condition. */
 async function runAsGate(ctx: CommandContext, run: (ctx: CommandContext) => Promise<void>) {
   await run(ctx).catch((error: unknown) => {
     if (exitCodeOf(error) === ExitCode.conditionNotMet)

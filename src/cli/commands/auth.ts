@@ -115,6 +115,7 @@ export const authCommand = defineGroup({
   status: subcommand('Prints whether authentication is enabled', {
     options: createNoArgsParser('status'),
     rows: { kind: 'authStatus' },
+    sorting: 'none',
     async run(ctx) {
       const budget = ctx.startCommandTimeout()
       const { auth } = await ctx.connect()

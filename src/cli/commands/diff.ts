@@ -30,6 +30,7 @@ import { parseSeparator, parseSourceFlag } from '../framework/sources/sources.js
 import { changeColumns, createChangeWriter, noChanges } from '../output/changes/change-rows.js'
 import { loadValueComparer } from '../output/changes/load-comparer.js'
 import type { ValueChange } from '../output/changes/value-change.js'
+import { changeRetention } from '../output/selection/key-retention.js'
 import { displayText } from '../output/text/display-text.js'
 
 export interface DiffOptions extends Pick<Side, 'format' | 'lists' | 'force'> {
@@ -129,6 +130,7 @@ export const diffCommand = defineCommand({
     return { columns: changeColumns({ names: changeNames, comparer }) }
   },
   countFlags: ['count-only'],
+  sorting: { defaultField: 'key' },
   async run(ctx, options) {
     const { keysOnly, failsOnDifference } = options
     const { decode, decodeForDisplay } = (await ctx.out.loadDecoder()) ?? {}
@@ -150,7 +152,8 @@ export const diffCommand = defineCommand({
             yield differences.filter(isDrift).map(toValueChange)
         }
         const columns = changeColumns({ names: changeNames, comparer, decode })
-        count = await ctx.out.printRows(columns, rows(), createChangeWriter(comparer), noChanges)
+        const list = { ...noChanges, retention: changeRetention }
+        count = await ctx.out.printRows(columns, rows(), createChangeWriter(comparer), list)
         if (ignored.count > 0)
           ctx.mistake(
             'files named .* or *~ are ignored, so these keys are not compared: ' +

@@ -4,26 +4,29 @@
 
 import {
   type EntryUsage,
+  entriesMaxDefault,
   measureDirectory,
-  usageOrders,
+  totalBytes,
 } from '../../data/keyspace/listing/directory-usage.js'
-import { parseChoice, parseWholeNumber } from '../framework/arguments/flag-values.js'
+import { parseWholeNumber } from '../framework/arguments/flag-values.js'
 import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
+import { sortByFlag } from '../framework/flags/sort-flags.js'
 import { separatorFlag } from '../framework/flags/source-flag.js'
 import { fromFlag, parseSeparator, reportNoKeys, withSource } from '../framework/sources/sources.js'
 import type { Column } from '../output/columns/column.js'
+import { findWord } from '../output/plan.js'
+import type { RowOrder } from '../output/selection/select-rows.js'
+import { loadSorting } from '../output/stages.js'
 import { humanSize } from '../output/text/numbers.js'
+
+const sortWords = ['size', 'keys'] as const
 
 export const duCommand = defineCommand({
   declareArgs: (command) =>
     command
       .argument('[prefix]', 'key')
       .option('--depth <int>', 'number of levels to print', parseWholeNumber, 1)
-      .option(
-        '--sort-by <order>',
-        'sort by size (the default) or number of keys',
-        parseChoice(usageOrders),
-      )
+      .option(...sortByFlag('sort by size (the default) or keys, largest first, or by a field'))
       .option(...fromFlag)
       .option(...separatorFlag),
   options(flags, args) {
@@ -32,18 +35,24 @@ export const duCommand = defineCommand({
     const { depth: depthMax, from } = flags
     if (depthMax < 1) throw new UsageError(`--depth must be at least 1, not ${depthMax}`)
     const directory = { prefix: argToBytes(prefix), separator: parseSeparator(flags.separator) }
-    return { directory, depthMax, from, order: flags.sortBy }
+    return { directory, depthMax, from, word: findWord(sortWords, flags.sortBy) }
   },
   formats: 'rows',
   rows: () => ({ columns: usageColumns({ hasOldRevisions: true }) }),
+  sorting: { words: sortWords, defaultField: 'size', ownFlags: ['sort-by'] },
   async run(ctx, options) {
-    const { directory, depthMax, order } = options
-    const { matches: isWanted } = await ctx.out.selectRows(usageColumns({ hasOldRevisions: true }))
+    const { directory, depthMax, word } = options
+    const { limit, direction } = ctx.out.plan
+    const selection = await ctx.out.selectRows(usageColumns({ hasOldRevisions: true }))
+    const order = selection.order ?? orderOfWord(word, { isDescending: direction !== 'ascend' })
+    const compare = order && (await loadSorting()).compareRows(order)
+    const isLimited = limit > 0 && limit <= entriesMaxDefault
     await withSource(ctx, options.from, async (source) => {
       const { entries, omittedCount, total } = await measureDirectory(source, directory, {
         depthMax,
-        order,
-        isWanted,
+        entriesMax: isLimited ? limit : entriesMaxDefault,
+        compare,
+        isWanted: selection.matches,
       })
       const hasOldRevisions = total.pastBytes !== undefined
       const columns = usageColumns({ hasOldRevisions })
@@ -60,16 +69,26 @@ export const duCommand = defineCommand({
           for (const cell of cells) if (cell !== undefined) out.text(`${cell.padStart(8)} `)
           out.text(' ').line(path)
         },
-        { header, omittedCount },
+        { header, omittedCount, order: 'none' },
       )
       if (total.keyCount === 0 && !total.pastBytes && entries.length === 0)
         return reportNoKeys(ctx, source, directory)
       if (ctx.out.isTerminal && ctx.out.format.isForTerminal)
         await ctx.out.write(`${formatTotal(total)}\n`)
-      if (omittedCount > 0) ctx.warning(`${omittedCount} smaller entries are not listed`)
+      if (omittedCount > 0 && !isLimited)
+        ctx.warning(`${omittedCount} ${order ? 'further' : 'smaller'} entries are not listed`)
     })
   },
 })
+
+/** Returns undefined for the order that `measureDirectory()` has by itself. */
+function orderOfWord(
+  word: (typeof sortWords)[number] | undefined,
+  { isDescending }: { isDescending: boolean },
+): RowOrder<EntryUsage> | undefined {
+  if (word === 'keys') return { column: countColumn, isDescending }
+  return isDescending ? undefined : { column: { name: 'size', value: totalBytes }, isDescending }
+}
 
 const formatOptionalSize = (value: number | undefined): string | undefined =>
   value === undefined ? undefined : humanSize(value)

@@ -6,14 +6,8 @@ import {
   requiredDetail,
   type Search,
 } from '../../data/keyspace/search/search-filter.js'
-import { type FoundKey, sortOrders } from '../../data/keyspace/search/sort-results.js'
 import { formatCount } from '../../platform/plural.js'
-import {
-  anyText,
-  parseChoice,
-  parseSafeUint,
-  parseWholeNumber,
-} from '../framework/arguments/flag-values.js'
+import { anyText, parseWholeNumber } from '../framework/arguments/flag-values.js'
 import { argToBytes, defineCommand, parseLeaseId, UsageError } from '../framework/command.js'
 import {
   encryptionConfigFlag,
@@ -22,12 +16,15 @@ import {
 } from '../framework/flags/decode-flags.js'
 import { checkDeletedFlags, sinceFlag } from '../framework/flags/deleted-flags.js'
 import { parseSizeBytes } from '../framework/flags/size-flag.js'
+import { sortByFlag } from '../framework/flags/sort-flags.js'
 import { separatorFlag } from '../framework/flags/source-flag.js'
 import { RemainingTtls } from '../framework/sources/remaining-ttls.js'
 import { currentClusterOf, fromFlag, withSource } from '../framework/sources/sources.js'
+import type { KeyValueRow } from '../output/columns/key-value-columns.js'
+import { findWord } from '../output/plan.js'
 import type { SimpleRowWriter } from '../output/row-list.js'
 import { printKeys } from './find/existing.js'
-import { foundColumns } from './find/listing.js'
+import { foundColumns, sortWords } from './find/listing.js'
 import { parseGlob, parseRegex, toKeySearch } from './find/patterns.js'
 
 export const findCommand = defineCommand({
@@ -56,16 +53,10 @@ export const findCommand = defineCommand({
       .option('--include-leased', 'with --deleted: also list keys that had a lease', false)
       .option('-l, --long', 'also print the size of the value and the last revision')
       .option(
-        '--sort-by <order>',
-        'sort by size (largest first), revision (newest first) or version (most writes first); ' +
-          'reads all keys before it prints',
-        parseChoice(sortOrders),
-      )
-      .option(
-        '--limit <int>',
-        'print only the first keys, after sorting (0 means all)',
-        parseSafeUint,
-        0,
+        ...sortByFlag(
+          'sort by size (largest first), revision (newest first), version (most writes first) ' +
+            'or a field; reads all keys before it prints',
+        ),
       )
       .option('-0, --null', 'end each key with a NUL byte, for xargs -0', false)
       .option('--decode', 'print decoded values, and search them with --value', false)
@@ -87,7 +78,8 @@ export const findCommand = defineCommand({
       lease: lease === undefined ? undefined : parseLeaseId(lease),
     }
     const directory = { prefix: argToBytes(prefix), separator: search.separator }
-    const { null: endsWithNul, long: isLong, sortBy: order, limit } = flags
+    const { null: endsWithNul, long: isLong } = flags
+    const sortWord = findWord(sortWords, flags.sortBy)
     checkDeletedFlags(flags)
     if (flags.includeLeased && !flags.deleted) {
       throw new UsageError('--include-leased needs --deleted')
@@ -95,7 +87,7 @@ export const findCommand = defineCommand({
     const includesLeased = flags.includeLeased || lease !== undefined
     const deleted = flags.deleted ? { since: flags.since, includesLeased } : undefined
     parseDecodeOptions(flags) // Only validates; `ctx.out.loadDecoder()` reads these flags.
-    return { directory, search, from, deleted, endsWithNul, isLong, order, limit }
+    return { directory, search, from, deleted, endsWithNul, isLong, sortWord }
   },
   formats: 'rows',
   async rows({ deleted }) {
@@ -103,10 +95,11 @@ export const findCommand = defineCommand({
     if (!deleted) return { columns: [...columns, new RemainingTtls().column] }
     return { columns: (await import('./find/deleted.js')).deletedColumns(columns, false) }
   },
+  sorting: { words: sortWords, defaultField: 'key', ownFlags: ['sort-by'] },
   async run(ctx, options) {
-    const { directory, endsWithNul, order, limit } = options
+    const { directory, endsWithNul, sortWord } = options
     const isForReading = ctx.out.isTerminal && ctx.out.format.isForTerminal
-    const isLong = options.isLong ?? (order === 'size' && isForReading && !endsWithNul)
+    const isLong = options.isLong ?? (sortWord === 'size' && isForReading && !endsWithNul)
     if (endsWithNul && ctx.out.format.replacesText) {
       throw new UsageError(
         '-0 prints only keys, so it cannot be used with --columns or --count-only',
@@ -120,14 +113,14 @@ export const findCommand = defineCommand({
     const search = { ...options.search, decodeValue: read }
     const columns = foundColumns({ isLong, decoder: decoding, separator: search.separator })
     const detail =
-      decoding === undefined ? requiredDetail(search, isLong || order === 'size') : 'values'
+      decoding === undefined ? requiredDetail(search, isLong || sortWord === 'size') : 'values'
     const matches = createMatcher(search)
-    const writeKey: SimpleRowWriter<FoundKey> = (out, kv) => {
+    const writeKey: SimpleRowWriter<KeyValueRow> = (out, kv) => {
       if (endsWithNul) out.bytes(kv.key).text('\0')
       else out.keyLine(kv)
       if (decoding !== undefined && !endsWithNul) out.valueLine(kv)
     }
-    const listing = { directory, matches, order, limit, isLong, columns, writeKey }
+    const listing = { directory, matches, sortWord, isLong, columns, writeKey }
     await withSource(ctx, options.from, async (source) => {
       if (source.directory !== undefined && search.newerThan !== undefined) {
         throw new UsageError(
@@ -135,13 +128,13 @@ export const findCommand = defineCommand({
           'failure',
         )
       }
-      if (source.directory !== undefined && order === 'version') {
+      if (source.directory !== undefined && sortWord === 'version') {
         throw new UsageError(
           `${source.name} is an export: it has no versions to sort by`,
           'failure',
         )
       }
-      if (order === 'version') {
+      if (sortWord === 'version') {
         const call = ctx.commandTimeout()
         await source.liveCluster?.connection.abilities.require('keyVersions', call)
       }

@@ -4,12 +4,8 @@
 //
 // A plain `get KEY` does not run this code: see `fast-path/commands.ts`.
 
-import {
-  RangeRequest_SortOrder as SortOrder,
-  RangeRequest_SortTarget as SortTarget,
-} from '../../protocol/etcd/gen/rpc.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
-import { anyText, parseInt64, textOf } from '../framework/arguments/flag-values.js'
+import { anyText, emptyMeans, parseInt64, textOf } from '../framework/arguments/flag-values.js'
 import {
   argToBytes,
   type CommandContext,
@@ -17,6 +13,7 @@ import {
   type CommandLine,
   decodeFlagHelp,
   defineCommand,
+  expectCountFlag,
   goQuote,
   UsageError,
 } from '../framework/command.js'
@@ -25,7 +22,8 @@ import {
   managedFieldsFlag,
   parseDecodeOptions,
 } from '../framework/flags/decode-flags.js'
-import { consistency, etcdctlChoice } from '../framework/flags/etcdctl-choice.js'
+import { consistency } from '../framework/flags/etcdctl-choice.js'
+import { checkExpectedCount } from '../framework/flags/expected-count.js'
 import {
   allKeysHint,
   checkRangeFlags,
@@ -36,8 +34,16 @@ import { fromFlag } from '../framework/flags/source-flag.js'
 import { withoutTitle } from '../output/selection/column-titles.js'
 import { type HintOptions, withHints } from './get/hints.js'
 import { checkRawFlags, printRawValue } from './get/raw.js'
-import { hasKeys, type Inspect, type Request, readInspected, withRangeReader } from './get/read.js'
+import {
+  countKeys,
+  hasKeys,
+  type Inspect,
+  type Request,
+  readInspected,
+  withRangeReader,
+} from './get/read.js'
 import type { RowOptions } from './get/rows.js'
+import { parseSortFields, sortOrder, sortWords, withTsctlOrder } from './get/sorting.js'
 
 const declareArgs = (command: ArgsDeclaration) =>
   command
@@ -52,8 +58,8 @@ const declareArgs = (command: ArgsDeclaration) =>
     .option('--order <string>', 'sort order: ASCEND or DESCEND', sortOrder, '')
     .option(
       '--sort-by <string>',
-      'sort field: CREATE, KEY, MODIFY, VALUE or VERSION',
-      sortTarget,
+      'sort by CREATE, KEY, MODIFY, VALUE or VERSION, or by any field of --columns',
+      emptyMeans('not given', textOf('sortField')),
       '',
     )
     .option('--limit <int>', 'maximum number of keys (0 means no limit)', parseInt64, 0n)
@@ -65,8 +71,10 @@ const declareArgs = (command: ArgsDeclaration) =>
     .option('--print-value-only', 'print only values (simple format)', false)
     .option('--raw', 'print the exact bytes of one value; exit with code 7 if it is missing', false)
     .option('--default <text>', 'like --raw, but print this text if the key is missing', anyText)
-    .conflicts('default', ['exit-code'])
+    .conflicts('default', ['exit-code', 'expect-count'])
     .option('--exit-code', 'exit with code 7 if no key matches', false)
+    .option(...expectCountFlag)
+    .conflicts('expect-count', ['limit', 'exit-code'])
     .option('--min-create-rev <int>', 'only keys created at this revision or later', parseInt64, 0n)
     .option(
       '--max-create-rev <int>',
@@ -113,24 +121,29 @@ export const getCommand = defineCommand({
   rows: async (flags) => (await import('./get/rows.js')).declareRows(flags),
   // The server counts for --count-only, unless `get/rows.ts` must count the matching rows.
   countFlags: [],
+  sorting: { words: sortWords, ownFlags: ['sort-by', 'order', 'limit'] },
   async run(ctx, options) {
     const mode = chooseMode(ctx, options)
-    if (mode !== 'rows' && options.exitCode && options.countOnly && options.hasRevisionFilter) {
+    const { exitCode, expectedCount } = options
+    const testFlag = exitCode ? '--exit-code' : expectedCount !== undefined && '--expect-count'
+    if (mode !== 'rows' && testFlag && options.countOnly && options.hasRevisionFilter) {
       throw new UsageError(
-        '--exit-code cannot be combined with both --count-only and a revision filter, because ' +
+        `${testFlag} cannot be combined with both --count-only and a revision filter, because ` +
           "etcd's count ignores the filter; remove --write-out",
       )
     }
     const get = { response: getResponse, rows: getRows, raw: printRawValue }[mode]
-    const hasMatch = await withHints(ctx, options, (inspect) =>
+    const count = await withHints(ctx, options, (inspect) =>
       get(ctx, options, (response, request) => {
         checkFormat(ctx, options)
         inspect(response, request)
       }),
     )
-    if (hasMatch) return
+    if (expectedCount !== undefined)
+      return checkExpectedCount({ expected: expectedCount, found: count })
+    if (count > 0) return
     if (options.defaultValue !== undefined) return ctx.out.write(options.defaultValue)
-    if (options.exitCode || mode === 'raw') throw noMatchError(options)
+    if (exitCode || mode === 'raw') throw noMatchError(options)
   },
 })
 
@@ -140,23 +153,24 @@ function chooseMode(ctx: CommandContext, options: GetOptions): 'raw' | 'rows' | 
   return ctx.out.plan.isRaw && !printsBareCount(ctx, options) ? 'response' : 'rows'
 }
 
-/** Like the other modes, this returns whether any key has matched. */
+/** Each mode returns the number of keys. This one counts past 1 only for --expect-count. */
 function getResponse(ctx: CommandContext, options: GetOptions, inspect: Inspect) {
   return withRangeReader(ctx, options, async (reader) => {
-    let hasMatch = false
+    let count = 0
     const responses = readInspected(reader, options.request, (response, request) => {
       inspect(response, request)
-      hasMatch ||= hasKeys(response, request)
+      if (options.expectedCount !== undefined) count += countKeys(response, request)
+      else count ||= Number(hasKeys(response, request))
     })
     await ctx.out.printRange(responses, { valuesOnly: options.valuesOnly })
-    return hasMatch
+    return count
   })
 }
 
 async function getRows(ctx: CommandContext, options: GetOptions, inspect: Inspect) {
   const { printKeyRows } = await import('./get/rows.js')
   const isBareCount = printsBareCount(ctx, options)
-  return (await printKeyRows(ctx, { ...options, isBareCount }, inspect)) > 0
+  return printKeyRows(ctx, { ...options, isBareCount }, inspect)
 }
 
 /** etcdctl refuses --count-only in these formats. With --columns or --where, a count is a row. */
@@ -170,8 +184,8 @@ function noMatchError({ exitCode, request }: GetOptions): CommandError {
 }
 
 function parseCommandOptions(flags: GetFlags, args: readonly string[], line: CommandLine) {
-  const options = parseGetOptions(flags, args)
-  const { decode, exitCode } = flags
+  const options = parseGetOptions(line.program === 'tsctl' ? withTsctlOrder(flags) : flags, args)
+  const { decode, exitCode, expectCount: expectedCount } = flags
   const defaultValue = flags.default === undefined ? undefined : argToBytes(flags.default)
   const raw = flags.raw || defaultValue !== undefined
   if (raw) checkRawFlags(line, args)
@@ -184,7 +198,8 @@ function parseCommandOptions(flags: GetFlags, args: readonly string[], line: Com
     throw new UsageError('with --print-value-only, --columns may name only value and its fields')
   const hasRowFlags = line.explicitFlags.has('where') || line.explicitFlags.has('columns')
   const selection = { keyArgs: toKeyArgs(flags, args), hasRevisionFilter, hasRowFlags }
-  return { ...options, ...selection, decode, exitCode, raw, defaultValue } satisfies GetOptions
+  const tests = { exitCode, expectedCount }
+  return { ...options, ...selection, ...tests, decode, raw, defaultValue } satisfies GetOptions
 }
 
 /** Returns the options that a `get` in a transaction has too. */
@@ -220,30 +235,6 @@ export function parseGetOptions(flags: GetFlags, args: readonly string[]) {
     )
   }
   return { request, countOnly, valuesOnly, stream, snapshot, ...(from && { from }) }
-}
-
-const sortOrder = etcdctlChoice({
-  flag: '--order',
-  values: { '': SortOrder.NONE, ASCEND: SortOrder.ASCEND, DESCEND: SortOrder.DESCEND },
-  normalize: (text) => text.toUpperCase(),
-  describeError: (text) => `bad sort order ${text}`,
-})
-
-const { CREATE, KEY, MOD: MODIFY, VALUE, VERSION } = SortTarget
-
-const sortTarget = etcdctlChoice({
-  flag: '--sort-by',
-  values: { '': KEY, KEY, VERSION, CREATE, MODIFY, VALUE },
-  normalize: (text) => text.toUpperCase(),
-  describeError: (text) => `bad sort target ${text}`,
-})
-
-function parseSortFields(flags: GetFlags): Request {
-  const order = sortOrder.resolve(flags.order)
-  const target = sortTarget.resolve(flags.sortBy)
-  // Ascending key order is the default, and requesting it would only make the server sort again.
-  const isDefault = target === SortTarget.KEY && order === SortOrder.ASCEND
-  return { sort_target: target, sort_order: isDefault ? SortOrder.NONE : order }
 }
 
 function parseRevisionFilters(flags: GetFlags): Request {

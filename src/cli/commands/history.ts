@@ -37,6 +37,7 @@ import { loadValueComparer } from '../output/changes/load-comparer.js'
 import { previewBytes } from '../output/changes/value-change.js'
 import type { Column } from '../output/columns/column.js'
 import { type EventRow, eventColumns } from '../output/columns/key-value-columns.js'
+import { eventRetention } from '../output/selection/key-retention.js'
 import { loadTerminal } from '../output/terminal.js'
 import { displayText } from '../output/text/display-text.js'
 import {
@@ -89,6 +90,7 @@ export const historyCommand = defineCommand({
       ...(who ? [authorColumn] : []),
     ],
   }),
+  sorting: { defaultField: 'modRevision' },
   async run(ctx, options) {
     const { name, separator, range, withDiff, since } = options
     const isPrefix = range.range_end.length > 0
@@ -120,7 +122,8 @@ export const historyCommand = defineCommand({
       const layout = { comparer, withDiff, withKey: isPrefix, timeOf, decoder: decoding, terminal }
       const offered = addAuthors === undefined ? columns : [...columns, authorColumn]
       const header = formatHistoryHeader(layout)
-      await ctx.out.printRows(offered, rows(), createHistoryWriter(layout), { header })
+      const list = { header, retention: eventRetention<HistoryRow>() }
+      await ctx.out.printRows(offered, rows(), createHistoryWriter(layout), list)
       const directory = { prefix: name, separator }
       if (isPrefix && isEmpty) await reportNoKeys(ctx, source, directory)
       if (!ctx.stderr.isTTY) return

@@ -93,6 +93,7 @@ export const leaseCommand = defineGroup({
       keys,
     }),
     rows: { kind: 'leaseTimeToLive' },
+    sorting: 'none',
     async run(ctx, { leaseId, keys }) {
       const needsKeys = keys || (await ctx.out.namedColumns()).has('keys')
       const response = await connectAndCall(ctx, ({ lease }, options) =>

@@ -33,6 +33,7 @@ export const lsCommand = defineCommand({
   },
   formats: 'rows',
   rows: ({ long }) => ({ columns: listingColumns(long) }),
+  sorting: { defaultField: 'name' },
   async run(ctx, options) {
     const { directory, depthMax, withCounts } = options
     await withSource(ctx, options.from, async (source) => {
@@ -46,14 +47,17 @@ export const lsCommand = defineCommand({
       const columns = listingColumns(withCounts)
       // Scripts pass the names to other commands, so FORCE_COLOR must not change them in a pipe.
       const isStyled = ctx.out.isTerminal || ctx.globals.color === 'always'
+      // Sorted rows do not form a tree, so each shows its path.
+      const isTree = ctx.out.plan.sortField === undefined
       await ctx.out.printRows(
         columns,
         rows(),
         (out, { path, nameOffset, depth, keyCount, isDirectory }) => {
           if (keyCount !== undefined) out.text(`${String(keyCount).padStart(8)} `)
-          out.text('  '.repeat(depth - 1))
-          if (isDirectory && isStyled) out.styledLine('heading', path.subarray(nameOffset))
-          else out.line(path.subarray(nameOffset))
+          if (isTree) out.text('  '.repeat(depth - 1))
+          const name = isTree ? path.subarray(nameOffset) : path
+          if (isDirectory && isStyled) out.styledLine('heading', name)
+          else out.line(name)
         },
         { header: withCounts ? '    KEYS NAME' : undefined },
       )

@@ -28,6 +28,7 @@ export const hashKvCommand = defineCommand({
     return { file, revision: Number(rev) }
   },
   rows: { kind: 'snapshotHashKv' },
+  sorting: 'none',
   async run(ctx, { file, revision }) {
     const hash = await withUnpackedSnapshot(file, ctx, (files) =>
       snapshotHashKv(file, { files, revision }),

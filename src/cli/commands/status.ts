@@ -46,12 +46,13 @@ export const statusCommand = defineCommand({
   declareArgs: (command) =>
     command
       .option('--watch', 'refresh every 2 seconds until interrupted', false)
-      .conflicts('watch', ['wait', 'exit-code', 'count-only', 'count'])
+      .conflicts('watch', ['wait', 'exit-code', 'expect-count', 'count-only', 'count'])
       .option(
         '--count <int>',
         'require at least this many members that match --where; exit with code 7 otherwise',
         parseWholeNumber,
       )
+      .conflicts('count', ['expect-count', 'limit'])
       .option(
         '--wait <duration>',
         'wait until the cluster is healthy; exit with code 7 after this time',
@@ -71,7 +72,10 @@ export const statusCommand = defineCommand({
     if (count !== undefined && count < 1) throw new UsageError('--count must be at least 1')
     const waitsForRow = waitMs !== undefined && line.values.exitCode === true
     const rowCountMin = count ?? (waitsForRow ? 1 : 0)
-    const goal = { count, rowCountMin, hasConditions: line.explicitFlags.has('where') }
+    const { expectCount = count } = line.values
+    const name = count === undefined ? '--expect-count' : '--count'
+    const countFlag = typeof expectCount === 'number' ? { name, value: expectCount } : undefined
+    const goal = { count, countFlag, rowCountMin, hasConditions: line.explicitFlags.has('where') }
     return { isWatch, waitMs, goal, timeout: timeoutFromFlag(timeoutMs, line) }
   },
   formats: 'rows',

@@ -4,7 +4,6 @@
 import type { WriteGrouping } from '../../data/keyspace/writes/write-counter.js'
 import { writeOrders } from '../../data/keyspace/writes/write-tally.js'
 import {
-  parseChoice,
   parseSafeInt,
   parseShortDurationMs,
   ValueError,
@@ -12,10 +11,12 @@ import {
 import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
 import { parsePeriodBound } from '../framework/flags/deleted-flags.js'
 import { metricsEndpointsFlag } from '../framework/flags/metrics-flag.js'
+import { sortByFlag } from '../framework/flags/sort-flags.js'
 import { separatorFlag } from '../framework/flags/source-flag.js'
 import { parseSeparator, parseSourceFlag } from '../framework/sources/sources.js'
+import { findWord } from '../output/plan.js'
 import { describeCluster } from './top/cluster-name.js'
-import { checkReportFormat, flatColumns, printReport } from './top/print.js'
+import { checkReportFormat, flatColumns, loadPrefixOrder, printReport } from './top/print.js'
 
 export const topCommand = defineCommand({
   declareArgs: (command) =>
@@ -23,11 +24,7 @@ export const topCommand = defineCommand({
       .argument('[prefix]', 'key')
       .option('--for <duration>', 'measure for this long and print one report', parseDurationMs)
       .option('--depth <int>', 'group keys by this many path segments', parseSafeInt, 2)
-      .option(
-        '--sort-by <order>',
-        'sort prefixes by bytes (the default) or writes',
-        parseChoice(writeOrders),
-      )
+      .option(...sortByFlag('sort by bytes (the default) or writes, most first, or by a field'))
       .option('--limit <int>', 'number of prefixes in a report', parseSafeInt, 20)
       .option(...separatorFlag)
       .option(...metricsEndpointsFlag)
@@ -53,7 +50,7 @@ export const topCommand = defineCommand({
     const grouping: WriteGrouping = { directory, depth }
     return {
       grouping,
-      ranking: { order: flags.sortBy ?? 'bytes', limit },
+      ranking: { order: findWord(writeOrders, flags.sortBy) ?? 'bytes', limit },
       metricsEndpoints: metricsEndpoints ?? [],
       durationMs,
       past: isPast ? { from, since, until } : undefined,
@@ -62,8 +59,10 @@ export const topCommand = defineCommand({
   formats: 'rows',
   rows: { columns: flatColumns, isSimpleText: true },
   countFlags: [],
-  async run(ctx, { past, durationMs, ...options }) {
+  sorting: { words: writeOrders, defaultField: 'bytes', ownFlags: ['sort-by', 'limit'] },
+  async run(ctx, { past, durationMs, ...given }) {
     await checkReportFormat(ctx)
+    const options = { ...given, ranking: { ...given.ranking, ...(await loadPrefixOrder(ctx)) } }
     if (past !== undefined) {
       const { reportOnBackup } = await import('./top/past.js')
       return printReport(ctx, await reportOnBackup(ctx, { ...options, ...past }))

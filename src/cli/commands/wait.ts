@@ -65,6 +65,7 @@ export const waitCommand = defineCommand({
   formats: 'any',
   rows: { columns: [], comparable: keyValueColumns() },
   countFlags: [],
+  sorting: 'none',
   async run(ctx, options) {
     const { key, timeoutMs } = options
     const tally = new KeyTally(await loadConditions(ctx, options))

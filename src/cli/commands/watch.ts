@@ -88,6 +88,7 @@ export const watchCommand = defineCommand({
   options: parseOptions,
   rows: async (flags) => (await import('./watch/rows.js')).declareRows(flags),
   countFlags: [],
+  sorting: 'none',
   startsChildren: ({ mode }) => mode === 'interactive', // Each input line may have a command.
   endsWithReader: true,
   async run(ctx, options) {

@@ -8,7 +8,7 @@ import type { ClusterName } from '../../platform/operating-error.js'
 import { hexId } from '../../protocol/etcd/ids.js'
 import { findFormat, type OutputFormat } from '../output/format-traits.js'
 import type { Notice } from '../output/notice.js'
-import type { CountFlag, OutputFlags } from '../output/plan.js'
+import type { CountFlag, OutputFlags, SortDeclaration } from '../output/plan.js'
 import { goQuote } from './arguments/argument.js'
 import { type ArgsDeclaration, type ArgsDeclarer, toArgsDeclarer } from './arguments/declaration.js'
 import { withKind } from './arguments/flag-values.js'
@@ -18,6 +18,7 @@ import type { CommandInput } from './command-run/standard-input.js'
 import { UsageError } from './errors.js'
 import type { GlobalOptions, Settings } from './flags/global-flags.js'
 import type { DeclaredRows } from './flags/row-flags.js'
+import { declareSortFlags, parseRowCount } from './flags/sort-flags.js'
 import type { SupportedFormats } from './flags/supported-formats.js'
 import type { ProgramName } from './process/program.js'
 
@@ -182,7 +183,7 @@ export interface CommandSpec<Flags, Options> {
   /** Whether it may call `startChild` although `endsWithChildCommand` is false. */
   readonly startsChildren?: boolean | ((options: Options) => boolean)
   /** Whether `ctx.signal` is aborted, even without a write, once its pipe has no reader. */
-  readonly endsWithReader?: boolean
+  readonly endsWithReader?: boolean | ((options: Options) => boolean)
   /** Whether it takes more arguments than it declares, so that --strict must not count them. */
   readonly hasHiddenArgs?: boolean
   /** What it does with its key or name, which selects the checks of `mistakes/line-checks.ts`. */
@@ -202,10 +203,15 @@ export interface CommandSpec<Flags, Options> {
   /** The rows of a command that only reads. It then has the flag --where. */
   readonly rows?: RowsDeclaration<Flags>
   /**
-   * The flags that count the `rows`, by default both. A command leaves one out if its rows never
+   * The flags that count the `rows`, by default all. A command leaves one out if its rows never
    * end, or if it declares the flag itself.
    */
   readonly countFlags?: readonly CountFlag[]
+  /**
+   * The `rows` get --sort-by, --order and --limit. `'none'` is for a command that has only one row,
+   * or whose rows never end.
+   */
+  readonly sorting?: SortDeclaration | 'none'
   /** The rows in which a command that changes data prints its outcome or its preview. */
   readonly outcome?: RowsDeclaration<Flags>
   run(ctx: CommandContext, options: Options): Promise<void>
@@ -213,9 +219,23 @@ export interface CommandSpec<Flags, Options> {
 
 type KeyEffect = 'read' | 'store' | 'delete' | 'prune' | 'grant' | 'acquire'
 
-const countFlagHelp: Record<CountFlag, string> = {
-  'count-only': 'print only the number of rows',
-  'exit-code': 'exit with code 7 if there is no row',
+const allCountFlags: readonly CountFlag[] = ['count-only', 'exit-code', 'expect-count']
+
+export const expectCountFlag = [
+  '--expect-count <int>',
+  'exit with code 7 unless exactly this many rows match',
+  parseRowCount,
+] as const
+
+function declareCountFlags(command: ArgsDeclaration, names: readonly CountFlag[]): void {
+  if (names.includes('count-only')) {
+    command.option('--count-only', 'print only the number of rows', false)
+    command.conflicts('count-only', ['columns'])
+  }
+  if (names.includes('exit-code'))
+    command.option('--exit-code', 'exit with code 7 if there is no row', false)
+  if (names.includes('expect-count'))
+    command.option(...expectCountFlag).conflicts('expect-count', ['limit', 'exit-code'])
 }
 
 /** A function may load the columns lazily, and returns undefined if these flags print no rows. */
@@ -227,7 +247,7 @@ type RowsDeclaration<Flags> =
  * A command with its type parameters erased. `prepare()` validates the arguments and returns the
  * function that runs the command.
  */
-export interface DefinedCommand extends Pick<OutputFlags, 'countFlags' | 'filtersRows'> {
+export interface DefinedCommand extends Omit<OutputFlags, 'explicitFlags' | 'values'> {
   readonly kind: 'command'
   readonly isServer: boolean
   readonly isPaged: boolean
@@ -270,10 +290,12 @@ export interface Subcommand {
 
 /** Turns a `CommandSpec` into a command that can be put in the registry. */
 export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>): DefinedCommand {
-  const countFlags = spec.rows ? (spec.countFlags ?? (['count-only', 'exit-code'] as const)) : []
+  const countFlags = spec.rows ? (spec.countFlags ?? allCountFlags) : []
+  const sorting = spec.rows && spec.sorting !== 'none' ? (spec.sorting ?? {}) : undefined
   return {
     kind: 'command',
     countFlags,
+    sorting,
     filtersRows: spec.rows !== undefined,
     isServer: spec.isServer === true,
     isPaged: spec.isPaged === true,
@@ -282,8 +304,8 @@ export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>)
     declareArgs: toArgsDeclarer((command) => {
       spec.declareArgs?.(command)
       if (spec.rows !== undefined) command.option(...whereFlag)
-      for (const name of countFlags) command.option(`--${name}`, countFlagHelp[name], false)
-      if (countFlags.includes('count-only')) command.conflicts('count-only', ['columns'])
+      if (sorting !== undefined) declareSortFlags(command, sorting)
+      declareCountFlags(command, countFlags)
     }),
     // The casts are safe: the parser sets exactly the flags that `declareArgs()` declares, with
     // their declared types.
@@ -317,7 +339,7 @@ export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>)
 
 export const whereFlag = [
   '--where <condition>',
-  'select by FIELD=TEXT or FIELD!=TEXT; repeat it for several conditions',
+  "select by FIELD=TEXT, FIELD!=TEXT or 'FIELD>NUMBER' (also >=, < and <=); can be repeated",
   withKind('condition', (text: string, previous: readonly string[] = []) => [...previous, text]),
 ] as const
 

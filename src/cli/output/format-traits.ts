@@ -1,10 +1,10 @@
-// This module declares what each output format can do. Commands and the output plan ask for these
+// This module declares what each output format can do. Commands and the output plan read these
 // traits, and never compare the name of a format. `format.ts` loads the code of each.
 
 const noTraits = {
   /** It prints the text that the command itself has for its result. */
   isText: false,
-  /** It stands in for that text, because a script has asked for some columns or a count. */
+  /** It stands in for that text, because a script has requested some columns or a count. */
   replacesText: false,
   /** It prints the server's messages verbatim, beginning with their header. */
   isVerbatim: false,

@@ -10,6 +10,7 @@ import {
   type RowFormat,
   UnsupportedFormatError,
 } from './result.js'
+import { loadPickRows } from './stages.js'
 
 type Loaders<T> = Partial<Record<string, (settings: FormatSettings) => Promise<T>>>
 
@@ -50,7 +51,7 @@ export async function loadFormat(
   const responseFormat = await responseFormats[name]?.(settings)
   if (responseFormat && plan.isRaw) return responseFormat
   const { withStages, asCount, asResponse, asOneList } = await import('./result-rows.js')
-  const stages = { plan, settings, onCount }
+  const stages = { plan, settings, onCount, pickRows: await loadPickRows(plan) }
   if (plan.isCountOnly) return withStages(asCount, stages)
   if (responseFormat) return withStages(asResponse(responseFormat, plan), stages)
   if (!isFitted) return withStages(asOneList(await loadRowFormat(plan, settings)), stages)

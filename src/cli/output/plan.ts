@@ -4,7 +4,17 @@ import { type Column, defaultColumns } from './columns/column.js'
 import { findFormat, formatsWith, type OutputFormat, scriptFormat } from './format-traits.js'
 import { UnsupportedFormatError } from './result.js'
 
-export type CountFlag = 'count-only' | 'exit-code'
+export type CountFlag = 'count-only' | 'exit-code' | 'expect-count'
+
+/** How a command that prints a list takes --sort-by, --order and --limit. */
+export interface SortDeclaration {
+  /** The values of --sort-by that the command sorts by itself. They hide fields of those names. */
+  readonly words?: readonly string[]
+  /** The field or word for --order without --sort-by. By default, that is refused. */
+  readonly defaultField?: string
+  /** The flags that the command declares itself. It must also apply a --limit of its own. */
+  readonly ownFlags?: readonly ('sort-by' | 'order' | 'limit')[]
+}
 
 /** The columns of the rows that a command declares. */
 export interface DeclaredColumns {
@@ -25,6 +35,8 @@ export interface OutputFlags {
   readonly countFlags: readonly CountFlag[]
   /** Whether --where applies to the printed rows. That of `del` selects what is deleted. */
   readonly filtersRows: boolean
+  /** It is undefined if the command prints no list that ends. */
+  readonly sorting?: SortDeclaration | undefined
 }
 
 interface OutputRequest extends OutputFlags {
@@ -40,9 +52,17 @@ export interface OutputPlan {
   readonly columns: readonly string[]
   /** The arguments of --where. */
   readonly conditions: readonly string[]
+  /** The field by which the stages sort. It is undefined for one of the command's own words. */
+  readonly sortField: string | undefined
+  /** It is undefined without --order. */
+  readonly direction: Direction | undefined
+  /** The number of first rows to print, or 0 for all. */
+  readonly limit: number
   readonly isCountOnly: boolean
   /** Whether the command exits with 7 if no row is selected. */
   readonly needsRow: boolean
+  /** The command exits with 7 unless this many rows are selected. */
+  readonly expectedCount: number | undefined
   /** Whether responses skip the stages, and so can be printed from the bytes of the server. */
   readonly isRaw: boolean
   readonly refusal: { readonly moment: RefusalMoment; readonly error: Error } | undefined
@@ -54,28 +74,78 @@ export interface OutputPlan {
  */
 export type RefusalMoment = 'beforeNames' | 'afterNames' | 'beforeConnecting'
 
-export const hasRowFlags = (flags: OutputFlags): boolean =>
-  flags.explicitFlags.has('columns') || conditionsOf(flags).length > 0
+const directions = ['ascend', 'descend'] as const
+type Direction = (typeof directions)[number]
 
-const conditionsOf = ({ values: { where }, filtersRows }: OutputFlags): readonly string[] =>
-  filtersRows && Array.isArray(where) ? where : []
+type RowFlags = Pick<OutputPlan, 'conditions' | 'sortField' | 'limit'>
+
+export const hasRowFlags = (flags: OutputFlags): boolean =>
+  flags.explicitFlags.has('columns') ||
+  findRowFlag(readRowFlags(flags)) !== undefined ||
+  findOrderProblem(flags) !== undefined
+
+/** Returns the name of a flag that removes or reorders rows, if there is one. */
+export function findRowFlag({ conditions, sortField, limit }: RowFlags): string | undefined {
+  if (conditions.length > 0) return '--where'
+  if (sortField !== undefined) return '--sort-by'
+  return limit > 0 ? '--limit' : undefined
+}
+
+function readRowFlags({ values, filtersRows, sorting }: OutputFlags): RowFlags {
+  const { where, sortBy, order, limit } = values
+  const conditions = filtersRows && Array.isArray(where) ? where : []
+  if (sorting === undefined) return { conditions, sortField: undefined, limit: 0 }
+  const { words = [], defaultField, ownFlags = [] } = sorting
+  const name = sortBy || (order && defaultField)
+  const isField = typeof name === 'string' && name !== '' && !findWord(words, name)
+  return {
+    conditions,
+    sortField: isField ? name : undefined,
+    limit: typeof limit === 'number' && !ownFlags.includes('limit') ? limit : 0,
+  }
+}
+
+/** Returns the one of `words` that a value of --sort-by or --order is, in any letter case. */
+export const findWord = <Word extends string>(
+  words: readonly Word[],
+  text: unknown,
+): Word | undefined =>
+  typeof text === 'string'
+    ? words.find((word) => word.toUpperCase() === text.toUpperCase())
+    : undefined
 
 /** `declared` is needed only if `hasRowFlags()`, and is undefined for a command without rows. */
 export function planOutput(request: OutputRequest, declared?: DeclaredColumns): OutputPlan {
   const { values, countFlags } = request
   const requested = findFormat(request.writeOut)
-  const conditions = conditionsOf(request)
+  const rowFlags = readRowFlags(request)
+  const rowFlag = findRowFlag(rowFlags)
+  const direction = request.sorting && findWord(directions, values.order)
   const isCountOnly = values.countOnly === true && countFlags.includes('count-only')
   const needsRow = values.exitCode === true && countFlags.includes('exit-code')
-  const columns = isCountOnly ? [] : chooseColumns(request, { requested, needsRow }, declared)
+  const { expectCount } = values
+  const isExpected = typeof expectCount === 'number' && countFlags.includes('expect-count')
+  const isTested = needsRow || isExpected
+  const columns = isCountOnly ? [] : chooseColumns(request, { requested, isTested }, declared)
   const replacesText = isCountOnly || (requested.isText && columns.length > 0)
   const format = replacesText ? scriptFormat(isCountOnly ? 'count' : 'tab-separated') : requested
   const hasRows = declared !== undefined && declared.printable.length > 0
-  const isRaw = !(format.hasColumns || needsRow || (hasRows && conditions.length > 0))
-  const plan = { format, columns, conditions, isCountOnly, needsRow, isRaw }
-  const facts = { ...plan, requested, hasRows, isSimpleText: declared?.isSimpleText === true }
+  const isRaw = !(format.hasColumns || isTested || (hasRows && rowFlag !== undefined))
+  const counting = { isCountOnly, needsRow, expectedCount: isExpected ? expectCount : undefined }
+  const plan = { format, columns, ...rowFlags, direction, ...counting, isRaw }
+  const isSimpleText = declared?.isSimpleText === true
+  const orderProblem = findOrderProblem(request)
+  const facts = { ...plan, requested, hasRows, isSimpleText, rowFlag, orderProblem }
   const rule = refusalRules.find(({ applies }) => applies(facts))
   return { ...plan, refusal: rule && { moment: rule.moment, error: rule.error(facts) } }
+}
+
+function findOrderProblem({ values, sorting }: OutputFlags): string | undefined {
+  const { order, sortBy } = values
+  if (sorting === undefined || order === undefined || sorting.ownFlags?.includes('order'))
+    return undefined
+  if (!findWord(directions, order)) return `--order is ${directions.join(' or ')}`
+  return (sortBy ?? sorting.defaultField) ? undefined : '--order needs --sort-by FIELD'
 }
 
 /** Returns the plan of a command line that has nothing but this --write-out. */
@@ -86,14 +156,14 @@ export function planFormat(writeOut: string): OutputPlan {
 
 function chooseColumns(
   { explicitFlags, columns }: OutputRequest,
-  { requested, needsRow }: { requested: OutputFormat; needsRow: boolean },
+  { requested, isTested }: { requested: OutputFormat; isTested: boolean },
   declared: DeclaredColumns | undefined,
 ): readonly string[] {
   // A value from ETCDCTL_COLUMNS or a context may be meant for other commands, so only the formats
   // that always print columns apply it.
   if (columns.length > 0 && (explicitFlags.has('columns') || requested.hasColumns)) return columns
   // A script that tests the exit code gets the selected rows in place of a text.
-  const needsColumns = declared?.isSimpleText && requested.isText && needsRow
+  const needsColumns = declared?.isSimpleText && requested.isText && isTested
   return needsColumns ? defaultColumns(declared.printable).map(({ name }) => name) : []
 }
 
@@ -101,6 +171,9 @@ interface Facts extends Omit<OutputPlan, 'refusal'> {
   readonly requested: OutputFormat
   readonly hasRows: boolean
   readonly isSimpleText: boolean
+  /** The result of `findRowFlag()`. */
+  readonly rowFlag: string | undefined
+  readonly orderProblem: string | undefined
 }
 
 interface RefusalRule {
@@ -113,18 +186,27 @@ interface RefusalRule {
 const refusalRules: readonly RefusalRule[] = [
   {
     moment: 'beforeNames',
-    applies: ({ hasRows, format, columns, conditions }) =>
-      hasRows && !format.isSelectable && columns.length + conditions.length > 0,
+    applies: ({ orderProblem }) => orderProblem !== undefined,
+    error: ({ orderProblem = '' }) => new UnsupportedFormatError(orderProblem),
+  },
+  {
+    moment: 'beforeNames',
+    applies({ hasRows, format, columns, rowFlag, isSimpleText }) {
+      // Any format can omit the last rows, unless the response is not a list of them.
+      const needsFields = rowFlag !== undefined && (rowFlag !== '--limit' || isSimpleText)
+      return hasRows && !format.isSelectable && (columns.length > 0 || needsFields)
+    },
     error: unselectableError,
   },
   {
     moment: 'afterNames',
-    applies: ({ isSimpleText, format, conditions }) =>
-      isSimpleText && format.isText && conditions.length > 0,
-    error: () =>
-      new UnsupportedFormatError(
-        '--where selects rows, but this command prints text; add --columns, or use -w table',
-      ),
+    applies: ({ isSimpleText, format, rowFlag }) =>
+      isSimpleText && format.isText && rowFlag !== undefined,
+    error({ rowFlag }) {
+      const effect = `${rowFlag} ${rowFlag === '--sort-by' ? 'sorts' : 'selects'} rows`
+      const advice = 'add --columns, or use -w table'
+      return new UnsupportedFormatError(`${effect}, but this command prints text; ${advice}`)
+    },
   },
   {
     moment: 'beforeConnecting',
@@ -145,8 +227,8 @@ const refusalRules: readonly RefusalRule[] = [
   },
 ]
 
-function unselectableError({ format, columns }: Facts): Error {
-  const problem = `${columns.length > 0 ? '--columns' : '--where'} does not work with the format`
+function unselectableError({ format, columns, rowFlag }: Facts): Error {
+  const problem = `${columns.length > 0 ? '--columns' : rowFlag} does not work with the format`
   const names = formatsWith('isSelectable').toSorted().join(', ')
   return new UnsupportedFormatError(`${problem} ${format.name}; use one of: ${names}`)
 }

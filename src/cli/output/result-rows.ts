@@ -2,7 +2,7 @@
 // batch of its events.
 import { columnNamesFor, isExpiredLease, tableOf, withRows } from './columns/result-columns.js'
 import { OutputBuffer } from './output-buffer.js'
-import type { OutputPlan } from './plan.js'
+import { findRowFlag, type OutputPlan } from './plan.js'
 import type {
   Format,
   FormatSettings,
@@ -13,28 +13,28 @@ import type {
   RowWriter,
 } from './result.js'
 import { selectRows } from './selection/select-rows.js'
-import { chooseRows, formatRows } from './stages.js'
+import { formatRows, type PickRows } from './stages.js'
 
 interface StagesDeps {
   readonly plan: OutputPlan
   readonly settings: FormatSettings
+  readonly pickRows: PickRows
   onCount(rowCount: number): void
 }
 
 /** Returns a format that selects and counts the rows of each response, and then formats them. */
 export function withStages(format: ResultRowsFormat, deps: StagesDeps): Format {
-  const { plan, settings, onCount } = deps
+  const { plan, settings, pickRows, onCount } = deps
   const { print, printChunks, end } = format
 
   function selectAndCount(result: RowResult): ResultTable {
     const offered = tableOf(result, settings)
     const names = plan.format.replacesText ? plan.columns : columnNamesFor(result, offered, plan)
-    const selection = selectRows(offered.columns, { columns: names, query: settings.query })
+    const selection = selectRows(offered.columns, { ...settings, columns: names })
     // An expired lease is printed as a row, but does not count as one.
     const isCounted = !isExpiredLease(result)
-    const choice = chooseRows(selection)
-    const rows = plan.isCountOnly && !isCounted ? [] : offered.rows.filter(choice.accepts)
-    onCount(isCounted ? choice.count() : 0)
+    const rows = plan.isCountOnly && !isCounted ? [] : pickRows(offered.rows, selection)
+    onCount(isCounted ? rows.length : 0)
     return { columns: selection.columns, rows }
   }
 
@@ -50,10 +50,10 @@ export const asCount: ResultRowsFormat = {
   print: (_, { rows }) => ({ stdout: `${rows.length}\n` }),
 }
 
-/** Prints the response as a whole, but without the rows that --where has excluded. */
-export const asResponse = (format: Format, { conditions }: OutputPlan): ResultRowsFormat => ({
+/** Prints the response as a whole, but with only the rows that the stages have picked. */
+export const asResponse = (format: Format, plan: OutputPlan): ResultRowsFormat => ({
   print(result, { rows }) {
-    const matching = conditions.length > 0 ? withRows(result, rows) : result
+    const matching = findRowFlag(plan) === undefined ? result : withRows(result, rows)
     return matching === undefined ? { stdout: '' } : format.print(matching)
   },
 })

@@ -242,7 +242,9 @@ export interface FormatSettings {
   color: boolean
   /** See `OutputPlan.columns`. */
   columns?: readonly string[]
-  /** It is set if there is a --where, or if --columns may name a field of a value. */
+  /** The field of --sort-by. `words` are the other values that the command takes there. */
+  sort?: { field: string; isDescending: boolean; words: readonly string[] } | undefined
+  /** It is set if there is a --where, or if another flag may name a field of a value. */
   query?: RowQuery | undefined
   /** Whether the table format rejects the outcome of a write, as that of etcdctl does. */
   rejectsWrites?: boolean
@@ -324,9 +326,11 @@ export class UnsupportedFormatError extends OperatingError {
 
 export class UnknownColumnError extends UnsupportedFormatError {
   readonly typedName: string
+  readonly advice: string
 
   constructor(typedName: string, advice: string) {
     super(`unknown column ${quoteGoString(typedName)}; ${advice}`)
     this.typedName = typedName
+    this.advice = advice
   }
 }

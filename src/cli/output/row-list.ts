@@ -1,14 +1,15 @@
 // This module passes a list of any length through the stages. Each batch is written as it arrives
-// and then discarded, so that output starts immediately and memory use stays constant. Only the
-// table format has to wait for the last row.
+// and then discarded, so that output starts immediately and memory use stays constant. Only a
+// sort and the table format have to wait for the last row.
 
 import type { Column } from './columns/column.js'
 import { loadRowFormat } from './format.js'
 import { OutputBuffer } from './output-buffer.js'
 import type { OutputPlan } from './plan.js'
 import type { FormatSettings, RowWriter } from './result.js'
-import { type RowSelection, selectRows } from './selection/select-rows.js'
-import { chooseRows, formatRows, type WriteChunk, writeChunks } from './stages.js'
+import { type RowOrder, type RowSelection, selectRows } from './selection/select-rows.js'
+import type { RowRetention } from './selection/sort-rows.js'
+import { chooseRows, formatRows, loadSorting, type WriteChunk, writeChunks } from './stages.js'
 
 /**
  * Rows in batches, such as a page of keys, the events of one response, or all rows at once. Each
@@ -29,7 +30,11 @@ export interface RowList<Row> {
   emptyReport?: string
   /** Whether the command has already applied --where. */
   isFiltered?: boolean
-  /** The number of rows after which no further batch is requested, or 0 for no limit. */
+  /** It replaces the order of the plan. `'none'` is for rows that the command has sorted. */
+  order?: RowOrder<Row> | 'none' | undefined
+  /** A sort needs it if the rows are reused or may be large. */
+  retention?: RowRetention<Row>
+  /** It replaces the limit of the plan, for a command that has its own --limit. */
   limit?: number | undefined
   /** The number of further matching rows, which are counted but too many to list. */
   omittedCount?: number
@@ -42,17 +47,38 @@ export async function printRowList<Row>(
 ): Promise<number> {
   const { hex, isTerminal, decodedText, paint } = settings
   const out = new OutputBuffer({ hex, quotesUnprintable: isTerminal, decodedText, paint })
-  const selection = selectRows(list.columns, settings, list.isFiltered ? 'none' : list.columns)
-  const choice = chooseRows(selection, list.limit)
+  const sort = list.order === undefined ? settings.sort : undefined
+  const comparable = list.isFiltered ? 'none' : list.columns
+  const selection = selectRows(list.columns, { ...settings, sort }, comparable)
   const writer = await loadRowWriter(list, selection.columns, { plan, settings })
-  for await (const batch of list.batches) {
+  const limit = list.limit ?? plan.limit
+  // The order does not change a count.
+  const order =
+    plan.isCountOnly || list.order === 'none' ? undefined : (list.order ?? selection.order)
+  const batches = order ? [await sortMatches(list, selection, { order, limit })] : list.batches
+  const choice = chooseRows<Row>(order ? { matches: () => true } : selection, limit)
+  for await (const batch of batches) {
     await writeChunks(formatRows(batch, { choice, writer, out }), write)
     if (choice.isComplete()) break
   }
-  const rowCount = choice.count() + (list.omittedCount ?? 0)
+  const rowCount = Math.min(choice.count() + (list.omittedCount ?? 0), limit > 0 ? limit : Infinity)
   writer.end(out, { rowCount, emptyReport: list.emptyReport })
   await writeChunks(out.stream(writer.drawBuffered?.() ?? []), write)
   return rowCount
+}
+
+async function sortMatches<Row>(
+  { batches, retention }: RowList<Row>,
+  { matches }: RowSelection<Row>,
+  { order, limit }: { order: RowOrder<Row>; limit: number },
+): Promise<readonly Row[]> {
+  const { RowSorter } = await loadSorting()
+  const sorter = new RowSorter(order, { limit, retention })
+  const addBatch = (batch: Iterable<Row>): void => {
+    for (const row of batch) if (matches(row)) sorter.add(row)
+  }
+  for await (const batch of batches) addBatch(batch)
+  return sorter.finish()
 }
 
 async function loadRowWriter<Row>(
@@ -71,7 +97,7 @@ async function loadRowWriter<Row>(
   return { writeRow: header === undefined ? writeSimpleRow : writeRow, end() {} }
 }
 
-/** Applies --where early, for a command that sorts or completes the matching rows. */
+/** Applies --where early, for a command that counts or completes the matching rows. */
 export function filterBatches<Row>(
   batches: Batches<Row>,
   { matches, hasConditions }: RowSelection<Row>,

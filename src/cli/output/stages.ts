@@ -1,11 +1,13 @@
-// This module has the stages through which every row passes: select, count, format and write.
-// `row-list.ts` runs them for each batch of a list, and `result-rows.ts` for each response, also
-// of a watch. The first three share one loop, because a generator for each slows `find` by a tenth.
+// This module has the stages through which every row passes: select, sort, limit and count, format
+// and write. `row-list.ts` runs them for each batch of a list, and `result-rows.ts` for each
+// response, also of a watch. Without a sort, all but the last share one loop, because a generator
+// for each slows `find` by a tenth.
 import type { OutputBuffer } from './output-buffer.js'
+import type { OutputPlan } from './plan.js'
 import type { RowWriter } from './result.js'
 import type { RowSelection } from './selection/select-rows.js'
 
-/** The stages that choose the rows of one list or response. A sort would need all of them first. */
+/** The stages that choose the rows of one list or response, one row at a time. */
 export interface RowChoice<Row> {
   /** Selects a row by --where, and counts it. Returns whether it is to be printed. */
   accepts(row: Row): boolean
@@ -15,7 +17,10 @@ export interface RowChoice<Row> {
 }
 
 /** A `limit` of 0 means no limit. */
-export function chooseRows<Row>({ matches }: RowSelection<Row>, limit = 0): RowChoice<Row> {
+export function chooseRows<Row>(
+  { matches }: Pick<RowSelection<Row>, 'matches'>,
+  limit = 0,
+): RowChoice<Row> {
   let count = 0
   function accepts(row: Row): boolean {
     if (!matches(row)) return false
@@ -23,6 +28,23 @@ export function chooseRows<Row>({ matches }: RowSelection<Row>, limit = 0): RowC
     return true
   }
   return { accepts, count: () => count, isComplete: () => limit > 0 && count >= limit }
+}
+
+export const loadSorting = () => import('./selection/sort-rows.js')
+
+/** Selects, sorts and limits rows that are all known. */
+export type PickRows = <Row>(rows: readonly Row[], selection: RowSelection<Row>) => Row[]
+
+export async function loadPickRows({ sortField, limit }: OutputPlan): Promise<PickRows> {
+  const sorting = sortField === undefined ? undefined : await loadSorting()
+  return (rows, { matches, order }) => {
+    const matching = rows.filter(matches)
+    if (sorting === undefined || order === undefined)
+      return limit > 0 ? matching.slice(0, limit) : matching
+    const sorter = new sorting.RowSorter(order, { limit })
+    for (const row of matching) sorter.add(row)
+    return sorter.finish()
+  }
 }
 
 /**

@@ -45,7 +45,14 @@ function plan(command: keyof typeof commands, flags: string) {
 }
 
 describe('a line that is accepted', () => {
-  const plain = { columns: [], conditions: [], isCountOnly: false, needsRow: false, isRaw: false }
+  const plain = {
+    columns: [],
+    conditions: [],
+    limit: 0,
+    isCountOnly: false,
+    needsRow: false,
+    isRaw: false,
+  }
   const where = { conditions: ['key=a'] }
 
   test.each([

@@ -84,6 +84,7 @@ export const canICommand = defineCommand({
   options: createPermissionQueryParser('can-i'),
   formats: 'rows',
   rows: { columns },
+  sorting: 'none',
   async run(ctx, options) {
     const isAllowed = await hasPermission(ctx, options)
     await ctx.out.printRows(columns, [[{ ...options, isAllowed }]], (out) =>

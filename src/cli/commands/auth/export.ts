@@ -24,11 +24,12 @@ export async function exportAccess(
 ): Promise<void> {
   const state = await readAccess(ctx, from)
   const { isText, documentSyntax } = ctx.out.format
-  const isFile = (isText || documentSyntax) && (await ctx.out.namedColumns()).size === 0
-  if (!isFile) {
+  const hasRowFlags = ctx.out.plan.limit > 0 || (await ctx.out.namedColumns()).size > 0
+  if (hasRowFlags || !(isText || documentSyntax)) {
     await ctx.out.printRows(accessColumns, [toRows(state)])
     return
   }
+  ctx.out.countRows([...toRows(state)].length)
   const document = toAccessDocument(state)
   await ctx.out.write(
     documentSyntax === 'json' ? `${formatJson(document)}\n` : formatYaml(document),

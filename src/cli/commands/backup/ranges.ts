@@ -63,10 +63,14 @@ export const rangeColumns: readonly Column<RangeRow>[] = [
 
 /** Prints the ranges in the --write-out format. */
 export async function printRanges(ctx: CommandContext, chain: Chain, now: number): Promise<void> {
-  if (ctx.out.format.isText)
-    return ctx.out.write(formatRangesTable(chain, now, await loadTerminal(ctx.out.tableWidth)))
-  await ctx.out.printRows(rangeColumns, [toRows(chain)])
+  if (ctx.out.format.isText) {
+    ctx.out.countRows(toRows(chain).length)
+    await printRangesTable(ctx, chain, now)
+  } else await ctx.out.printRows(rangeColumns, [toRows(chain)])
 }
+
+export const printRangesTable = async (ctx: CommandContext, chain: Chain, now: number) =>
+  ctx.out.write(formatRangesTable(chain, now, await loadTerminal(ctx.out.tableWidth)))
 
 const describeHistoryStart = ({ histories }: Chain, number: number): string =>
   histories.some((history) => history.number === number && isAfterDamage(history))

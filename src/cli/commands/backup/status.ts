@@ -14,7 +14,7 @@ import { CommandError, defineCommand } from '../../framework/command.js'
 import type { Column } from '../../output/columns/column.js'
 import { humanSize } from '../../output/text/numbers.js'
 import { optionalFolderArg, readFolder, reportOwnerCheck } from './folder.js'
-import { printRanges, rangeColumns } from './ranges.js'
+import { printRanges, printRangesTable, rangeColumns } from './ranges.js'
 
 interface StatusRow extends BackupStatus {
   lagSeconds: number | undefined
@@ -64,7 +64,7 @@ export const backupStatusCommand = defineCommand({
       })
       if (ctx.isInteractive && ctx.out.format.isText) {
         await ctx.out.write('\n')
-        await printRanges(ctx, chain, now)
+        await printRangesTable(ctx, chain, now)
       }
     }
     // A liveness probe names the folder, and restarting the agent would not bring the data back.

@@ -34,6 +34,7 @@ export const verifyCommand = defineCommand({
   }),
   formats: 'rows',
   rows: () => ({ columns, isSimpleText: true }),
+  sorting: 'none',
   async run(ctx, options) {
     const { isLive, printsRow } = options
     const writeText = async (text: string): Promise<void> =>
@@ -74,6 +75,7 @@ export const verifyCommand = defineCommand({
       throw error
     } finally {
       if (printsRow) await ctx.out.printRows(columns, [[row]])
+      else ctx.out.countRows(1)
     }
     if (problems.length === 0) return
     throw new CommandError(`${problemCount} found in ${folder}`)

@@ -89,7 +89,7 @@ const textWidthMin = 16
 
 async function printRows(
   ctx: CommandContext,
-  rows: readonly FindingRow[],
+  findings: readonly FindingRow[],
   { isForReader, isOfCluster }: { isForReader: boolean; isOfCluster: boolean },
 ): Promise<void> {
   const margin = ' '.repeat(24)
@@ -99,6 +99,7 @@ async function printRows(
       .split('\n')
       .flatMap((line) => wrapLine(line, width))
       .join(`\n${margin}`)
+  const rows = await ctx.out.filterRows(findingColumns, findings)
   await ctx.out.printRows(findingColumns, [rows], (out, row) => {
     const { step, endpoint = '', seen, remedy } = row
     // Scripts depend on the labels in a pipe.

@@ -1,11 +1,6 @@
 // `find --deleted` prints the keys that no longer exist, each as it last was, with its deletion.
 
 import type { DeletedKey, Deletion } from '../../../data/keyspace/deleted/deleted-keys.js'
-import {
-  type FoundKey,
-  type SortOrder,
-  sortRows,
-} from '../../../data/keyspace/search/sort-results.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
 import { formatCount } from '../../../platform/plural.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
@@ -18,9 +13,11 @@ import {
   type Since,
 } from '../../framework/flags/deleted-flags.js'
 import { type Column, columnOfFlag, columnOfPart, idKind } from '../../output/columns/column.js'
+import type { KeyValueRow } from '../../output/columns/key-value-columns.js'
 import type { SimpleRowWriter } from '../../output/row-list.js'
+import type { RowRetention } from '../../output/selection/sort-rows.js'
 import { humanSize } from '../../output/text/numbers.js'
-import { type Listing, valueColumnNames } from './listing.js'
+import { type Listing, orderOfWord, valueColumnNames } from './listing.js'
 
 interface DeletedListing extends Listing {
   readonly since: Since | undefined
@@ -33,7 +30,7 @@ export async function printDeletedKeys(
   source: Source,
   listing: DeletedListing,
 ): Promise<void> {
-  const { directory, since, includesLeased, matches, order, limit, isLong } = listing
+  const { directory, since, includesLeased, matches, sortWord, isLong } = listing
   const columns = deletedColumns(listing.columns, includesLeased)
   const selection = await ctx.out.selectRows(columns)
   const withValues = listing.withValues || valueColumnNames.some(selection.uses)
@@ -48,29 +45,34 @@ export async function printDeletedKeys(
       yield listed
     }
   }
-  const rows = order === undefined ? matchingKeys() : [await sortKeys(matchingKeys(), order)]
+  const order =
+    selection.order ??
+    orderOfWord<DeletedKey>(sortWord, ctx.out.plan, {
+      size: ({ kv }) => kv.valueSize,
+      revision: ({ deletion }) => deletion.revisionBefore,
+      version: ({ kv }) => kv.version,
+    })
   const header = isLong ? longHeader : undefined
   const writeRow: SimpleRowWriter<DeletedKey> = (out, { kv, deletion }) => {
     if (isLong) out.text(`${formatDeletion(deletion)} ${humanSize(kv.valueSize).padStart(8)}  `)
     listing.writeKey(out, kv)
   }
-  await ctx.out.printRows(columns, rows, writeRow, { header, limit, isFiltered: true })
+  const list = { header, order, retention, isFiltered: true }
+  await ctx.out.printRows(columns, matchingKeys(), writeRow, list)
   if (leasedCount > 0) {
     const keys = formatCount(leasedCount, 'key had a lease and is', 'keys had a lease and are')
     ctx.warning(`${keys} left out; --include-leased lists such keys`)
   }
+  const { limit } = ctx.out.plan
   const isPartial = order === undefined && limit > 0 && keyCount >= limit
   reportSearch(ctx, deleted, { prefix: directory.prefix, keyCount, isPartial })
 }
 
-/** Sorts by size, by version, or by the revision of the deletion. */
-const sortKeys = (batches: AsyncIterable<readonly DeletedKey[]>, order: SortOrder) =>
-  sortRows<DeletedKey, DeletedKey>(batches, {
-    keep: (row) => row,
-    sizeOf: ({ kv }) => kv.to - kv.from,
-    rankOf: ({ kv, deletion }) =>
-      ({ size: kv.valueSize, version: kv.version, revision: deletion.revisionBefore })[order],
-  })
+/** The rows are not reused, so they need no copy. */
+const retention: RowRetention<DeletedKey> = {
+  copy: (row) => row,
+  sizeOf: ({ kv }) => kv.to - kv.from,
+}
 
 const timeWidth = '2026-12-25 14:05:01'.length
 const longHeader = `${'DELETED'.padEnd(timeWidth)}   REVISION     SIZE  KEY`
@@ -80,7 +82,7 @@ const formatDeletion = (deletion: Deletion): string =>
   formatDeletionRevision(deletion).padStart(10)
 
 export const deletedColumns = (
-  foundColumns: readonly Column<FoundKey>[],
+  foundColumns: readonly Column<KeyValueRow>[],
   includesLeased: boolean,
 ): readonly Column<DeletedKey>[] => [
   ...foundColumns

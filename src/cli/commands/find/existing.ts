@@ -2,15 +2,16 @@
 
 import type { Connection } from '../../../connection/connection.js'
 import { directoryRanges } from '../../../data/keyspace/key-directory.js'
-import { type FoundKey, sortResults } from '../../../data/keyspace/search/sort-results.js'
 import type { ReadDetail, Source } from '../../../data/keyspace/sources/source.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import type { CommandContext } from '../../framework/command.js'
 import { RemainingTtls } from '../../framework/sources/remaining-ttls.js'
 import { reportNoKeys } from '../../framework/sources/sources.js'
+import type { KeyValueRow } from '../../output/columns/key-value-columns.js'
 import type { SimpleRowWriter } from '../../output/row-list.js'
+import { keyRetention } from '../../output/selection/key-retention.js'
 import { humanSize } from '../../output/text/numbers.js'
-import { type Listing, valueColumnNames } from './listing.js'
+import { type Listing, orderOfWord, valueColumnNames } from './listing.js'
 
 interface ExistingListing extends Listing {
   /** What the search and the simple format need of each key. */
@@ -25,10 +26,10 @@ export async function printKeys(
   source: Source,
   listing: ExistingListing,
 ): Promise<void> {
-  const { directory, matches, order, limit, isLong, currentCluster, writeKey } = listing
+  const { directory, matches, sortWord, isLong, currentCluster, writeKey } = listing
   const ttls = new RemainingTtls()
   const columns = [...listing.columns, ttls.column]
-  const selection = await ctx.out.selectRows<FoundKey>(columns)
+  const selection = await ctx.out.selectRows<KeyValueRow>(columns)
   const { uses } = selection
   const needsSizes = listing.detail === 'keys' && ['size', 'lease', 'ttl'].some(uses)
   const detail = valueColumnNames.some(uses) ? 'values' : needsSizes ? 'sizes' : listing.detail
@@ -45,19 +46,26 @@ export async function printKeys(
       yield* transient ?? source.keyValues(range, options)
     }
   }
-  const matching = ttls.select<FoundKey>(ctx, { selection, currentCluster }, foundKeys())
+  const matching = ttls.select<KeyValueRow>(ctx, { selection, currentCluster }, foundKeys())
   const withValues = listing.keepsValues || valueColumnNames.some(selection.prints)
-  const rows = order === undefined ? matching : [await sortResults(matching, { order, withValues })]
-  const showsVersion = isLong && order === 'version'
+  const order =
+    selection.order ??
+    orderOfWord<KeyValueRow>(sortWord, ctx.out.plan, {
+      size: ({ valueSize }) => valueSize,
+      revision: ({ modRevision }) => modRevision,
+      version: ({ version }) => version,
+    })
+  const showsVersion = isLong && sortWord === 'version'
   const header = isLong ? `${showsVersion ? ' VERSION ' : ''}    SIZE   REVISION  KEY` : undefined
-  const writeRow: SimpleRowWriter<FoundKey> = (out, kv) => {
+  const writeRow: SimpleRowWriter<KeyValueRow> = (out, kv) => {
     if (showsVersion) out.text(`${String(kv.version).padStart(8)} `)
     if (isLong) out.text(formatSizeAndRevision(kv))
     writeKey(out, kv)
   }
-  await ctx.out.printRows(columns, rows, writeRow, { header, limit, isFiltered: true })
+  const list = { header, order, retention: keyRetention({ withValues }), isFiltered: true }
+  await ctx.out.printRows(columns, matching, writeRow, list)
   if (isEmpty) await reportNoKeys(ctx, source, directory)
 }
 
-const formatSizeAndRevision = ({ valueSize, modRevision }: FoundKey): string =>
+const formatSizeAndRevision = ({ valueSize, modRevision }: KeyValueRow): string =>
   `${humanSize(valueSize).padStart(8)} ${String(modRevision || '').padStart(10)}  `

@@ -11,18 +11,19 @@ export interface HintOptions extends ReadOptions {
   hasRevisionFilter: boolean
   decode: boolean
   exitCode: boolean
+  expectedCount: number | undefined
   raw: boolean
 }
 
 /**
- * Runs `get`, which passes its responses to `inspect` and returns whether a key has matched, and
+ * Runs `get`, which passes its responses to `inspect` and returns the number of matching keys, and
  * then prints the hints for them.
  */
 export async function withHints(
   ctx: CommandContext,
   options: HintOptions,
-  get: (inspect: Inspect) => Promise<boolean>,
-): Promise<boolean> {
+  get: (inspect: Inspect) => Promise<number>,
+): Promise<number> {
   const isForPeople = !options.raw && ctx.out.format.isForTerminal && showsHints(ctx)
   const values =
     isForPeople && printsEncodedValues(ctx, options)
@@ -30,16 +31,17 @@ export async function withHints(
       : undefined
   let isEmpty = true
   let needsDecoding = false
-  const hasMatch = await get((response, sent) => {
+  const count = await get((response, sent) => {
     isEmpty &&= !hasKeys(response, sent)
     needsDecoding ||= values?.hasKubernetesValue(response) === true
   })
   if (needsDecoding) ctx.hint('add --decode to print Kubernetes objects in a readable form')
-  // With --exit-code or a revision filter, an empty result is expected.
-  const isShown = isForPeople && !options.exitCode && !options.hasRevisionFilter
-  if (isEmpty && !hasMatch && (isShown || looksLikePrefix(options.keyArgs.key)))
+  // With these flags, an empty result is expected.
+  const mayBeEmpty = options.exitCode || options.expectedCount === 0 || options.hasRevisionFilter
+  const isShown = isForPeople && !mayBeEmpty
+  if (isEmpty && count === 0 && (isShown || looksLikePrefix(options.keyArgs.key)))
     await explainEmptyResult(ctx, options, { isShown })
-  return hasMatch
+  return count
 }
 
 async function explainEmptyResult(

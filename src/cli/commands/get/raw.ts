@@ -11,7 +11,7 @@ import { type ReadOptions, withRangeReader } from './read.js'
 const honoredFlags: readonly string[] = [
   ...['raw', 'exit-code', 'print-value-only', 'consistency', 'stream', 'rev', 'from', 'snapshot'],
   ...['min-create-rev', 'max-create-rev', 'min-mod-rev', 'max-mod-rev'],
-  ...['limit', 'order', 'sort-by', 'default'],
+  ...['limit', 'order', 'sort-by', 'default', 'expect-count'],
 ]
 
 /** With --columns, these flags decide what the fields of the value are. */
@@ -42,22 +42,22 @@ export function checkRawFlags({ explicitFlags, values }: CommandLine, args: read
   )
 }
 
-/** Prints the value, or the field that --columns names. Returns whether the key exists. */
+/** Prints the value, or the field that --columns names. Returns 1 if the key exists, or 0. */
 export async function printRawValue(
   ctx: CommandContext,
   options: ReadOptions & { exitCode: boolean; defaultValue: Buffer | undefined },
-): Promise<boolean> {
+): Promise<number> {
   const hasField = originOf('columns', ctx.settings) === 'flag'
   const fields = hasField ? await import('./raw-field.js') : undefined
   return withRangeReader(ctx, options, async (reader) => {
-    let hasKey = false
+    let count = 0
     for await (const message of reader.read(options.request)) {
       const [kv] = RangeResponse.decode(message).kvs
       if (kv === undefined) continue
-      hasKey = true
+      count = 1
       if (fields) await fields.printRawField(ctx, kv, options)
       else await ctx.out.write(kv.value)
     }
-    return hasKey
+    return count
   })
 }

@@ -8,6 +8,7 @@ import {
   type RangeRequest,
   RangeResponse,
 } from '../../../protocol/etcd/gen/rpc.js'
+import { summarizeRange } from '../../../protocol/etcd/range-summary.js'
 import { locateField, rangeTag } from '../../../protocol/etcd/wire.js'
 import type { CommandContext } from '../../framework/command.js'
 
@@ -126,6 +127,12 @@ export function hasKeys(response: Buffer, { count_only }: Request): boolean {
     if (field.tag === (count_only ? rangeTag.count : rangeTag.kvs)) return true
   }
   return false
+}
+
+/** Of the chunks of a stream, only the last has a count. */
+export function countKeys(response: Buffer, { count_only }: Request): number {
+  const { kvCount, metadata } = summarizeRange(response)
+  return count_only ? Number(metadata.count) : kvCount
 }
 
 /**

@@ -20,6 +20,7 @@ import {
 } from '../../output/columns/key-value-columns.js'
 import { keyValuesOf } from '../../output/formats/raw-range-simple.js'
 import type { Batches, SimpleRowWriter } from '../../output/row-list.js'
+import { keyRetention } from '../../output/selection/key-retention.js'
 import type { RowSelection } from '../../output/selection/select-rows.js'
 import {
   type Inspect,
@@ -71,19 +72,20 @@ export async function printKeyRows(
   }
   return withRangeReader(ctx, options, async (reader) => {
     const { currentCluster } = reader
-    const { hasConditions } = selection
+    const { hasConditions, order } = selection
     const read = (sent: Request) => readInspected(reader, sent, inspect)
     // etcd's own count ignores the revision filters.
     if (countOnly && !hasConditions && !hasRevisionFilter)
       return printCount(ctx, await readCount(read(request)))
     const printsValues = !request.keys_only && !countOnly
     const keys_only = !printsValues && (await isKeysOnlyEnough(ctx, selection, currentCluster))
-    // The server would count the keys that --where excludes.
-    const limit = hasConditions || countOnly ? '0' : (request.limit ?? '0')
+    // The server would count the keys that --where excludes, and cannot sort by a field.
+    const limit = hasConditions || order || countOnly ? '0' : (request.limit ?? '0')
     const batches = readKeys(read({ ...request, keys_only, count_only: false, limit }))
     const rows = ttls.select<KeyValueRow>(ctx, { selection, currentCluster }, batches)
     if (countOnly) return printCount(ctx, await countRows(rows))
-    const list = { isFiltered: true, limit: Number(request.limit) }
+    const retention = keyRetention({ withValues: !keys_only })
+    const list = { isFiltered: true, order, retention, limit: Number(request.limit) }
     return ctx.out.printRows(columns, rows, writeKey, list)
   })
 }
@@ -129,6 +131,9 @@ async function printBareCount(ctx: CommandContext, count: number): Promise<numbe
 
 async function printCountRow(ctx: CommandContext, count: number): Promise<number> {
   const writeCount: SimpleRowWriter<number> = (out) => out.ascii(`${count}\n`)
-  await ctx.out.printRows(countColumns(count), [[count]], writeCount, { isFiltered: true })
+  await ctx.out.printRows(countColumns(count), [[count]], writeCount, {
+    isFiltered: true,
+    order: 'none',
+  })
   return count
 }

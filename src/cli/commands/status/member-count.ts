@@ -8,16 +8,20 @@ import { CommandError } from '../../framework/command.js'
 export interface MemberGoal {
   /** The value of --count. */
   readonly count: number | undefined
+  /** That of --count and --expect-count which is given. */
+  readonly countFlag: { readonly name: string; readonly value: number } | undefined
   /** The number of members that must match. Without --count, --exit-code makes --wait need one. */
   readonly rowCountMin: number
   readonly hasConditions: boolean
 }
 
 /** Throws if the rows are those of proxies, whose number says nothing about the members. */
-export function requireCountable({ members }: ClusterHealth, { count }: MemberGoal): void {
-  if (count === undefined || !members.some(({ member }) => hasNoId(member))) return
+export function requireCountable({ members }: ClusterHealth, goal: MemberGoal): void {
+  if (goal.countFlag === undefined || !members.some(({ member }) => hasNoId(member))) return
   const cause = 'the endpoint lists itself instead of the members, as a gRPC proxy does'
-  throw new CommandError(`--count needs the address of a member in --endpoints: ${cause}`)
+  throw new CommandError(
+    `${goal.countFlag.name} needs the address of a member in --endpoints: ${cause}`,
+  )
 }
 
 export function describeTooFew(rowCount: number, { count, hasConditions }: MemberGoal): string {

@@ -28,7 +28,8 @@ export async function waitForHealth(
 ): Promise<ClusterHealth> {
   const endMs = ctx.clock.now() + waitMs
   const remainingMs = (): number => Math.max(0, endMs - ctx.clock.now())
-  const suffix = goal.count === undefined ? '' : ` and to reach --count ${goal.count}`
+  const { countFlag } = goal
+  const suffix = countFlag ? ` and to reach ${countFlag.name} ${countFlag.value}` : ''
   const cancelNotice = scheduleWaitingNotice(
     ctx,
     `waiting for the cluster to become healthy${suffix}`,
@@ -65,9 +66,12 @@ async function hasEnoughRows(
   health: ClusterHealth,
   goal: MemberGoal,
 ): Promise<boolean> {
-  if (goal.rowCountMin === 0) return true
+  const { expectedCount } = ctx.out.plan
+  if (goal.rowCountMin === 0 && expectedCount === undefined) return true
   requireCountable(health, goal)
   const rows = await ctx.out.filterRows(statusColumns, buildStatusRows(health))
   ctx.out.refuseMistypedConditions({ isFinal: false })
-  return rows.length >= goal.rowCountMin
+  return expectedCount === undefined
+    ? rows.length >= goal.rowCountMin
+    : rows.length === expectedCount
 }

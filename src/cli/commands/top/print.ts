@@ -4,14 +4,15 @@
 //     json, yaml                 one object with a list for each of these
 //     other formats              one list of rows, whose column `kind` says which they are
 //
-// With --columns or --where, every format prints that list.
+// With --columns, --where or a field in --sort-by, every format prints that list.
 
 import { formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
 import type { CommandContext } from '../../framework/command.js'
 import { requireFormat } from '../../framework/flags/supported-formats.js'
-import { booleanKind, type Column, toRowObject } from '../../output/columns/column.js'
+import { booleanKind, type Column, columnOfPart, toRowObject } from '../../output/columns/column.js'
 import { formatJson, type Value } from '../../output/columns/value.js'
 import { formatYaml } from '../../output/formats/yaml.js'
+import { loadSorting } from '../../output/stages.js'
 import { loadTerminal } from '../../output/terminal.js'
 import { escapeControlCharacters } from '../../output/text/display-text.js'
 import {
@@ -26,12 +27,22 @@ import {
   prefixDataColumns,
 } from './columns.js'
 import { capitalize, describeCoverage, type TopFinding, toSentence } from './findings/finding.js'
-import type { Report } from './report.js'
+import type { PrefixRow, Ranking, Report } from './report.js'
 
 /** Throws for a format or a column that a report does not have, before any time is spent. */
 export async function checkReportFormat(ctx: CommandContext): Promise<void> {
   requireFormat(ctx.out.format, 'rows')
   await ctx.out.selectRows(flatColumns)
+}
+
+/** Returns how --sort-by FIELD or --order ranks the prefixes, before --limit applies to them. */
+export async function loadPrefixOrder(
+  ctx: CommandContext,
+): Promise<Pick<Ranking, 'compare' | 'isAscending'>> {
+  const { order } = await ctx.out.selectRows(flatColumns)
+  if (order === undefined) return { isAscending: ctx.out.plan.direction === 'ascend' }
+  const column = columnOfPart(order.column, toFlatPrefixRow)
+  return { compare: (await loadSorting()).compareRows({ ...order, column }) }
 }
 
 /** `clusterName` is undefined for a report on a backup. The formats for programs omit it. */
@@ -122,12 +133,14 @@ type FlatRow = Readonly<Record<string, Value>>
 const toRecord = <Row>(columns: readonly Column<Row>[], row: Row): Record<string, Value> =>
   Object.fromEntries(columns.map(({ name, value }) => [name, value(row)]))
 
+const toFlatPrefixRow = (row: PrefixRow): FlatRow => ({
+  kind: row.prefix === undefined ? 'others' : 'prefix',
+  ...toRecord(prefixDataColumns, row),
+})
+
 const toFlatRows = (report: Report): FlatRow[] => [
   ...report.members.map((row) => ({ kind: 'member', ...toRecord(memberDataColumns, row) })),
-  ...report.prefixes.map((row) => ({
-    kind: row.prefix === undefined ? 'others' : 'prefix',
-    ...toRecord(prefixDataColumns, row),
-  })),
+  ...report.prefixes.map(toFlatPrefixRow),
   ...report.dominantKeys.map((row) => ({ kind: 'key', ...toRecord(keyDataColumns, row) })),
   ...report.calls.map((row) => ({ kind: 'call', ...toRecord(callDataColumns, row) })),
   ...report.findings.map((row) => ({ kind: row.kind, ...toRecord(findingColumns, row) })),

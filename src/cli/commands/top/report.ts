@@ -16,6 +16,10 @@ import type { Activity } from './monitor.js'
 
 export interface Ranking {
   readonly order: WriteOrder
+  /** Whether the lightest prefixes come first. */
+  readonly isAscending?: boolean
+  /** An order that takes precedence. */
+  readonly compare?: (a: PrefixRow, b: PrefixRow) => number
   /** The number of prefixes that get a row of their own. */
   readonly limit: number
 }
@@ -139,7 +143,7 @@ export function buildMemberRow(period: MemberPeriod): MemberRow {
 
 export function buildPrefixRows(
   { tally, durationMs }: TimedTally,
-  { order, limit }: Ranking,
+  { order, limit, isAscending, compare }: Ranking,
 ): PrefixRow[] {
   const toRow = (prefix: Buffer | undefined, counts: WriteCounts): PrefixRow => ({
     prefix,
@@ -153,8 +157,16 @@ export function buildPrefixRows(
       counts.compared === 0 ? undefined : Math.floor((100 * counts.unchanged) / counts.compared),
     growthBytesPerSecond: Math.round(perSecond(counts.growthBytes, durationMs)) || 0,
   })
-  const { prefixes, others } = tally.heaviest(order, limit)
-  const rows = prefixes.map(([prefix, counts]) => toRow(Buffer.from(prefix, 'latin1'), counts))
+  const isReordered = isAscending || compare !== undefined
+  const { prefixes, others } = tally.heaviest(order, isReordered ? Infinity : limit)
+  const ranked = prefixes.map(([prefix, counts]) => ({
+    counts,
+    row: toRow(Buffer.from(prefix, 'latin1'), counts),
+  }))
+  if (isAscending) ranked.sort((a, b) => a.counts[order] - b.counts[order])
+  if (compare) ranked.sort((a, b) => compare(a.row, b.row))
+  for (const { counts } of ranked.splice(limit)) others.addAll(counts)
+  const rows = ranked.map(({ row }) => row)
   return others.writes === 0 ? rows : [...rows, toRow(undefined, others)]
 }
 

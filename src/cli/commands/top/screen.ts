@@ -57,6 +57,7 @@ class TopScreen {
   readonly #stop = new AbortController()
   /** The prefixes that the user has opened, after the one that `top` was started with. */
   readonly #openedPrefixes: Buffer[] = []
+  readonly #ranking: Ranking
   #order: WriteOrder
   #activities: Activity[] = []
   /** The periods that stay on the screen while the display is paused. */
@@ -78,6 +79,7 @@ class TopScreen {
     this.#monitor = options.monitor
     this.#clusterName = options.clusterName
     this.#grouping = options.grouping
+    this.#ranking = options.ranking
     this.#order = options.ranking.order
     this.#terminal = new Terminal(options.deps.keyboard, options.deps.write)
   }
@@ -225,7 +227,8 @@ class TopScreen {
     const total = sumActivities(this.#pausedActivities ?? this.#activities)
     const text = this.#filter.toLowerCase()
     // A filter also finds the prefixes that are written too little to be listed without it.
-    const ranking = { order: this.#order, limit: text === '' ? prefixCountMax : Infinity }
+    const limit = text === '' ? prefixCountMax : Infinity
+    const ranking = { ...this.#ranking, order: this.#order, limit }
     this.#report = total && buildReport(this.#ctx, total, ranking)
     if (this.#report === undefined || text === '') return
     const matches = this.#report.prefixes.filter(

@@ -28,7 +28,7 @@ export class ValueError extends OperatingError {
  * `childCommand` announces a command after `--`.
  */
 export type ValueKind =
-  | ('key' | 'path' | 'source' | 'context' | 'member' | 'columns' | 'condition')
+  | ('key' | 'path' | 'source' | 'context' | 'member' | 'columns' | 'condition' | 'sortField')
   | ('urls' | 'name' | 'childCommand' | 'commandName')
   | readonly string[]
 

@@ -13,7 +13,7 @@ import {
   planOutput,
   throwIfRefused,
 } from '../../output/plan.js'
-import type { FormatSettings } from '../../output/result.js'
+import { type FormatSettings, UnsupportedFormatError } from '../../output/result.js'
 import { type RowSelection, selectRows } from '../../output/selection/select-rows.js'
 import { loadPaint } from '../../output/text/colors.js'
 import type { ValueDecoder } from '../../output/text/decode.js'
@@ -49,7 +49,7 @@ export class PlannedOutput {
     this.deps = deps
   }
 
-  /** Throws if the command cannot honor --columns or --where. Call it before all other members. */
+  /** Throws if the command cannot honor the flags for rows. Call it before all other members. */
   async checkRowFlags(argv: readonly string[]): Promise<void> {
     this.#declared = hasRowFlags(this.deps.flags) ? await this.#loadDeclared() : undefined
     if (this.#declared === undefined) return
@@ -99,10 +99,10 @@ export class PlannedOutput {
     return selectRows(columns, await this.settings(), comparable)
   }
 
-  /** Returns the declared columns that --columns or --where names. */
+  /** Returns the declared columns that --columns, --where or --sort-by names. */
   async namedColumns(): Promise<ReadonlySet<string>> {
-    const { columns, query } = await this.settings()
-    const declared = columns?.length || query ? await this.#loadDeclared() : undefined
+    const { columns, query, sort } = await this.settings()
+    const declared = columns?.length || query || sort ? await this.#loadDeclared() : undefined
     if (declared === undefined) return new Set()
     const { prints, compares } = await this.selectRows(declared.printable, declared.comparable)
     const names = declared.printable.map(({ name }) => name)
@@ -116,9 +116,14 @@ export class PlannedOutput {
     this.printNotices(reportMistake)
   }
 
-  /** For a command that waits for a condition: see `RowQuery.refuseMistyped()`. */
+  /** For a command whose exit code tests a condition: see `RowQuery.refuseMistyped()`. */
   refuseMistypedConditions(options: { isFinal: boolean }): void {
     this.#query?.refuseMistyped(options)
+    if (!options.isFinal || this.deps.flags.values.expectCount === undefined) return
+    // Any mistyped condition may find no row, and a script may expect just that.
+    this.#query?.reportDoubts()
+    const mistake = this.#mistakes.shift()
+    if (mistake !== undefined) throw new UnsupportedFormatError(mistake)
   }
 
   /** For a full screen, which escapes and draws its own lines. Other commands write spans. */
@@ -147,6 +152,8 @@ export class PlannedOutput {
 
   protected readonly settings = once(async (): Promise<FormatSettings> => {
     const { hex, tableStyle } = this.deps.globals()
+    const { columns, sortField: field, direction } = this.plan
+    const words = this.deps.flags.sorting?.words ?? []
     const decoder = await this.loadDecoder()
     this.#query = await this.#loadQuery(decoder)
     return {
@@ -157,7 +164,9 @@ export class PlannedOutput {
       isTerminal: this.isTerminal,
       width: this.tableWidth,
       rejectsWrites: !isTsctl(this.io),
-      columns: this.plan.columns,
+      columns,
+      sort:
+        field === undefined ? undefined : { field, isDescending: direction === 'descend', words },
       query: this.#query,
       onNotice: (notice) => this.#notices.push(notice),
       ...(decoder && { decode: decoder.decode, decodedText: decoder.renderText }),
@@ -166,8 +175,9 @@ export class PlannedOutput {
 
   /** Fields are read from decoded values even without --decode, which only adds its keys. */
   async #loadQuery(decoder: ValueDecoder | undefined): Promise<RowQuery | undefined> {
-    const { columns, conditions } = this.plan
-    if (conditions.length === 0 && !columns.some((name) => name.includes('.'))) return undefined
+    const { columns, conditions, sortField = '' } = this.plan
+    const hasPath = [...columns, sortField].some((name) => name.includes('.'))
+    if (conditions.length === 0 && !hasPath) return undefined
     const { createRowQuery } = await import('../../output/selection/row-query.js')
     return createRowQuery({
       conditions: conditions.map(argToBytes),

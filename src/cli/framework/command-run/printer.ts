@@ -13,10 +13,11 @@ import {
   UnsupportedFormatError,
 } from '../../output/result.js'
 import type { Batches, RowList, SimpleRowWriter } from '../../output/row-list.js'
-import { chooseRows, writeChunks } from '../../output/stages.js'
+import { loadPickRows, writeChunks } from '../../output/stages.js'
 import { noPaint, renderSpans, type StyledText } from '../../output/text/colors.js'
 import { escapeForTerminal } from '../../output/text/display-text.js'
 import { CommandError } from '../errors.js'
+import { checkExpectedCount } from '../flags/expected-count.js'
 import { once } from './once.js'
 import { PlannedOutput } from './planned-output.js'
 
@@ -31,7 +32,7 @@ const writeOutcomes: Partial<Record<Result['kind'], string>> = {
 
 export class Printer extends PlannedOutput {
   #format: Promise<Format> | undefined
-  /** The count of the last response or list. It is undefined if only a text was printed. */
+  /** The count of the last response or list. It is undefined until rows are printed. */
   #rowCount: number | undefined
   /** The watches of `watch -i` share the printer's buffer, so each response waits for the last. */
   #eventsWritten = Promise.resolve()
@@ -93,11 +94,17 @@ export class Printer extends PlannedOutput {
     await this.write(renderSpans(spans, await this.loadPaint(), escapeText))
   }
 
-  /** Selects and counts rows as `printRows()` does, for a command that formats them by itself. */
+  /** Picks and counts rows as `printRows()` does, for a command that formats them by itself. */
   async filterRows<Row>(columns: readonly Column<Row>[], rows: readonly Row[]): Promise<Row[]> {
-    const matching = rows.filter(chooseRows(await this.selectRows(columns)).accepts)
+    const pickRows = await loadPickRows(this.plan)
+    const matching = pickRows(rows, await this.selectRows(columns))
     this.#rowCount = matching.length
     return matching
+  }
+
+  /** Records the number of rows, for a command that prints a text in their place. */
+  countRows(count: number): void {
+    this.#rowCount = count
   }
 
   /** Loads the format, so that an invalid one fails the command before it writes to a cluster. */
@@ -105,12 +112,16 @@ export class Printer extends PlannedOutput {
     await this.#loadFormat('beforeConnecting')
   }
 
-  /** Prints the trailer of the format, if it has one. Throws if --exit-code has found no row. */
+  /** Prints the trailer of the format, if it has one. Throws if the count of rows fails a test. */
   async finish(): Promise<void> {
     const { end } = (await this.#format) ?? {}
     if (end !== undefined) await this.#writeOutput(end())
     if (this.#rowCount === 0 && this.plan.needsRow)
       throw new CommandError('', { code: 'conditionNotMet' })
+    const { expectedCount } = this.plan
+    if (expectedCount === undefined) return
+    if (this.#rowCount === undefined) throw new Error('internal error: the rows were not counted')
+    checkExpectedCount({ expected: expectedCount, found: this.#rowCount })
   }
 
   #loadFormat(moment?: RefusalMoment): Promise<Format> {

@@ -60,6 +60,7 @@ export async function findCompletions(
   const kind = flag === undefined ? positionalKind(resolved, scanned) : flag.parse.kind
   switch (kind) {
     case 'columns':
+    case 'sortField':
     case 'condition': {
       const candidates = await columnCandidates(kind, resolved, partial.slice(flagPrefix.length))
       return { ...base, candidates, mayContinue: true }
@@ -117,9 +118,9 @@ function scanArgs(resolved: ResolvedCommand): ScannedArgs & { pendingFlag: Flag 
 const toCandidates = (values: readonly string[] = []): Candidate[] =>
   values.map((value) => ({ value }))
 
-/** Completes the last name of a list for --columns, or the field of a condition for --where. */
+/** Completes the last name of a list for --columns, or the field of --where or --sort-by. */
 async function columnCandidates(
-  kind: 'columns' | 'condition',
+  kind: 'columns' | 'condition' | 'sortField',
   { node, remainingArgs, flags, declaredFlags }: ResolvedCommand,
   typed: string,
 ): Promise<readonly Candidate[]> {
@@ -131,7 +132,12 @@ async function columnCandidates(
       : undefined
   if (rows === undefined) return []
   const { printable, comparable } = await loadDeclaredColumns(rows)
-  if (kind === 'condition') return toCandidates(comparable.map(({ name }) => name))
+  const fields = comparable.map(({ name }) => name)
+  if (kind === 'condition') return toCandidates(fields)
+  if (kind === 'sortField') {
+    const words = (node?.kind === 'command' && node.sorting?.words) || []
+    return toCandidates([...new Set([...words, ...fields])])
+  }
   const chosen = typed.split(',').slice(0, -1)
   const names = printable.map(({ name }) => name).filter((name) => !chosen.includes(name))
   return toCandidates(names.map((name) => [...chosen, name].join(',')))

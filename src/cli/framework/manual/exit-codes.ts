@@ -35,7 +35,7 @@ export const exitCodeDescriptions: Readonly<
       'The input of `txn` or `watch -i` is invalid, although an unknown flag in a line of ' +
       '`watch -i` gives 128. `check` uses this code if the prefix for its test keys is not empty.',
   },
-  4: { meaning: '`-w`, `--where`, `get --sort-by` or `get --order` has an unsupported value.' },
+  4: { meaning: '`-w`, `--columns`, `--where`, `--sort-by` or `--order` has an unsupported value.' },
   5: {
     meaning: 'The command [did not finish](#code-5).',
     cases: [
@@ -53,6 +53,7 @@ export const exitCodeDescriptions: Readonly<
       '`auth can-i` found that the user lacks the permission.',
       '`get --raw` did not find the key or the field.',
       '`diff --exit-code` found a difference.',
+      'A command had `--expect-count`, and found another number of rows.',
       'A command such as `get` or `ls` had `--exit-code`, and ' +
         '[found nothing](output-formats.md#counts-and-exit-codes).',
       '`rollback`, `copy` or `import` had `--exit-code`, and ' +

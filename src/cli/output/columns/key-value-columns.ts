@@ -53,6 +53,9 @@ export const toKeyValueRow = (kv: KeyValue): KeyValueRow => ({
   lease: BigInt(kv.lease),
 })
 
+export const createRevisionOf = (row: KeyValueRow): number | bigint =>
+  row instanceof KeyValueView ? row.exactCreateRevision : row.createRevision
+
 export const modRevisionOf = (row: KeyValueRow): number | bigint =>
   row instanceof KeyValueView ? row.exactModRevision : row.modRevision
 
@@ -65,7 +68,7 @@ export const keyValueColumns = (
     name: 'createRevision',
     kind: countKind,
     fit: { minorRank: 1 },
-    value: (row) => (row instanceof KeyValueView ? row.exactCreateRevision : row.createRevision),
+    value: createRevisionOf,
   },
   {
     name: 'modRevision',

@@ -1,6 +1,6 @@
-// This module applies --columns and --where to the columns that a command offers. Every format that
-// prints rows uses it. Conditions and the fields of values need more code, which is loaded lazily
-// as a `RowQuery`.
+// This module applies --columns, --where and --sort-by to the columns that a command offers. Every
+// format that prints rows uses it. Conditions and the fields of values need more code, which is
+// loaded lazily as a `RowQuery`.
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import {
   type Column,
@@ -12,19 +12,26 @@ import {
 import { type FormatSettings, UnknownColumnError, UnsupportedFormatError } from '../result.js'
 import { findTitleProblem, splitTitle } from './column-titles.js'
 
+export interface RowOrder<Row> {
+  readonly column: Column<Row>
+  readonly isDescending: boolean
+}
+
 export interface RowSelection<Row> extends Pick<RowFilter<Row>, 'matches' | 'describeMismatch'> {
   /** The columns to print. */
   readonly columns: readonly Column<Row>[]
   readonly hasConditions: boolean
+  /** It is undefined unless --sort-by names a field. */
+  readonly order: RowOrder<Row> | undefined
   /** Returns whether `columns` has a column or one of its fields. */
   prints(name: string): boolean
-  /** Returns whether --where compares a column or one of its fields. */
+  /** Returns whether --where or --sort-by compares a column or one of its fields. */
   compares(name: string): boolean
   /** Returns whether a column is printed or compared. */
   uses(name: string): boolean
 }
 
-export type SelectionSettings = Pick<FormatSettings, 'columns' | 'query'>
+export type SelectionSettings = Pick<FormatSettings, 'columns' | 'query' | 'sort'>
 
 /**
  * Selects the named columns in the order of their names, or the default columns if there are no
@@ -33,17 +40,35 @@ export type SelectionSettings = Pick<FormatSettings, 'columns' | 'query'>
  */
 export function selectRows<Row>(
   offered: readonly Column<Row>[],
-  { columns: names = [], query }: SelectionSettings,
+  { columns: names = [], query, sort }: SelectionSettings,
   comparable: readonly Column<Row>[] | 'none' = offered,
 ): RowSelection<Row> {
   // A command that prints no rows has no columns, and ETCDCTL_COLUMNS is not meant for it.
   const named = offered.length === 0 ? [] : findNamedColumns(offered, names, query)
   const columns = named.length > 0 ? named : defaultColumns(offered)
   const filter = explainingTitles(columns, () => query?.createFilter(comparable)) ?? noFilter
-  const compares = (name: string): boolean => hasColumn(filter.columns, name)
+  const sortable = comparable === 'none' ? offered : comparable
+  const order = sort && explainingTitles(columns, () => findOrder(sortable, sort, query))
+  const compared = order ? [...filter.columns, order.column] : filter.columns
+  const compares = (name: string): boolean => hasColumn(compared, name)
   const prints = (name: string): boolean => hasColumn(columns, name)
   const uses = (name: string): boolean => prints(name) || compares(name)
-  return { ...filter, columns, hasConditions: filter.columns.length > 0, prints, compares, uses }
+  const hasConditions = filter.columns.length > 0
+  return { ...filter, columns, hasConditions, order, prints, compares, uses }
+}
+
+function findOrder<Row>(
+  columns: readonly Column<Row>[],
+  { field, isDescending, words }: NonNullable<FormatSettings['sort']>,
+  query: RowQuery | undefined,
+): RowOrder<Row> {
+  try {
+    return { column: query?.findField(columns, field) ?? findColumn(columns, field), isDescending }
+  } catch (error) {
+    if (!(error instanceof UnknownColumnError) || words.length === 0) throw error
+    const advice = `${error.advice}; --sort-by also takes ${words.join(', ')}`
+    throw new UnknownColumnError(error.typedName, advice)
+  }
 }
 
 /** A field is printed once without a title, and once more for each of its titles. */

@@ -20,9 +20,9 @@ export interface EntryUsage {
 }
 
 interface DirectoryUsage {
-  /** The entries, largest first. */
+  /** The entries, by default largest first. */
   readonly entries: readonly EntryUsage[]
-  /** The number of smaller entries that were omitted to stay within the limit. */
+  /** The number of later entries that were omitted to stay within the limit. */
   readonly omittedCount: number
   readonly total: EntryUsage
 }
@@ -31,15 +31,16 @@ interface DirectoryUsage {
  * The default limit on entries, more than a user would read. A directory may have millions, and
  * each one takes memory.
  */
-const entriesMaxDefault = 100_000
+export const entriesMaxDefault = 100_000
 
-export const usageOrders = ['size', 'keys'] as const
+/** The size by which entries are ordered. */
+export const totalBytes = ({ bytes, pastBytes = 0 }: EntryUsage): number => bytes + pastBytes
 
 interface UsageOptions {
   readonly depthMax: number
   readonly entriesMax?: number
-  /** What makes an entry larger than another. The default is its size. */
-  readonly order?: (typeof usageOrders)[number] | undefined
+  /** An order that takes precedence over the size. */
+  readonly compare?: ((a: EntryUsage, b: EntryUsage) => number) | undefined
   /** Selects the entries before the limit applies. The total includes all of them. */
   readonly isWanted?: ((entry: EntryUsage) => boolean) | undefined
 }
@@ -48,11 +49,11 @@ interface UsageOptions {
 export async function measureDirectory(
   source: Pick<Source, 'usage'>,
   directory: KeyDirectory,
-  { depthMax, entriesMax = entriesMaxDefault, order = 'size', isWanted }: UsageOptions,
+  { depthMax, entriesMax = entriesMaxDefault, compare, isWanted }: UsageOptions,
 ): Promise<DirectoryUsage> {
   const base = childPrefix(directory)
   const total = emptyUsage(base)
-  const largest = new LargestEntries(entriesMax, { order, isWanted })
+  const largest = new LargestEntries(entriesMax, { compare, isWanted })
   /**
    * The subdirectories that contain the last key, outermost first, each with its full key prefix.
    */
@@ -134,11 +135,11 @@ function addUsage(
  */
 class LargestEntries {
   readonly #max: number
-  readonly #selection: Pick<UsageOptions, 'order' | 'isWanted'>
+  readonly #selection: Pick<UsageOptions, 'compare' | 'isWanted'>
   #entries: EntryUsage[] = []
   #omittedCount = 0
 
-  constructor(max: number, selection: Pick<UsageOptions, 'order' | 'isWanted'>) {
+  constructor(max: number, selection: Pick<UsageOptions, 'compare' | 'isWanted'>) {
     this.#max = max
     this.#selection = selection
   }
@@ -150,10 +151,9 @@ class LargestEntries {
   }
 
   sorted(): Omit<DirectoryUsage, 'total'> {
-    const size = ({ bytes, pastBytes = 0 }: EntryUsage): number => bytes + pastBytes
-    const count = this.#selection.order === 'keys' ? (it: EntryUsage) => it.keyCount : () => 0
+    const { compare } = this.#selection
     this.#entries.sort(
-      (a, b) => count(b) - count(a) || size(b) - size(a) || Buffer.compare(a.path, b.path),
+      (a, b) => compare?.(a, b) || totalBytes(b) - totalBytes(a) || Buffer.compare(a.path, b.path),
     )
     this.#omittedCount += Math.max(0, this.#entries.length - this.#max)
     this.#entries = this.#entries.slice(0, this.#max)

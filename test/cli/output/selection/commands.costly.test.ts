@@ -267,8 +267,64 @@ test.each(plainReads.filter((line) => !line.startsWith('top')))(
   },
 )
 
+test.each([...plainReads, 'auth status'].filter((line) => !/^(top|diff)/.test(line)))(
+  '`%s` tests the number of its rows with --expect-count',
+  async (line) => {
+    const count = linesOf(await outputOf(line, '-w', 'jsonl')).length
+    for (const format of ['simple', 'table', 'json', 'yaml']) {
+      expect(await outputOf(line, '-w', format, `--expect-count=${count}`)).not.toBe('')
+      const failed = await tsctl(line, '-w', format, `--expect-count=${count + 1}`)
+      expect([failed.code, lastLine(failed)]).toEqual([7, expect.stringMatching(`found ${count}$`)])
+    }
+    await outputOf(line, '-w', 'jsonl', '--expect-count=0', await conditionOfNoRow(line))
+  },
+)
+
+const singleRowPattern = /^(lease timetolive|auth can-i|snapshot hashkv|backup verify)/
+const lists = plainReads.filter((line) => !singleRowPattern.test(line))
+
+test.each(lists)('`%s` sorts by each column, and then limits', async (line) => {
+  const names = (await columnsOf(line)).map(({ name }) => name)
+  const stableNames = names.filter((name) => !varyingPattern.test(name))
+  const print = async (...flags: string[]) =>
+    linesOf(await outputOf(line, '--columns', stableNames.join(), ...flags))
+  const unsorted = await print()
+  for (const name of stableNames) {
+    const flags = [`--sort-by=${name}`, '--order=descend']
+    const sorted = await print(...flags)
+    expect(sorted.toSorted(), name).toEqual(unsorted.toSorted())
+    // The limit of `top` counts only prefixes.
+    if (!line.startsWith('top')) expect(await print(...flags, '--limit=1')).toEqual([sorted[0]])
+  }
+})
+
+test.each(lists.filter((line) => !line.startsWith('top')))(
+  '`%s` applies --limit in every format, or refuses it',
+  async (line) => {
+    const count = linesOf(await outputOf(line, '-w', 'jsonl')).length
+    for (const format of ['simple', 'table', 'json', 'yaml']) {
+      const { code, text } = await tsctl(line, '-w', format, '--limit=1')
+      const isText = (await declarationOf(argsOf(line)))?.isSimpleText
+      expect(code).toBe(isText && ['simple', 'json'].includes(format) ? 4 : 0)
+      if (count > 1) expect(text).not.toBe(await outputOf(line, '-w', format))
+    }
+  },
+)
+
+test('top ranks its prefixes by the field before the limit applies', async () => {
+  const line = 'top --from DIR/backup --limit 1 --depth 1 --where kind=prefix --columns prefix'
+  expect(await outputOf(line)).toBe('/app/\n')
+  expect(await outputOf(line, '--order=ascend')).toBe('/gone\n')
+  expect(await outputOf(line, '--sort-by=deletions', '--order=descend')).toBe('/gone\n')
+})
+
+test.each([...previews, 'watch k', 'wait k'])('`%s` does not sort or limit', async (line) => {
+  for (const flag of ['--sort-by=key', '--limit=1'])
+    expect(await tsctl(line, flag)).toMatchObject({ code: 1, dialled: [] })
+})
+
 test.each(['watch k', 'wait k', 'top', 'status --watch'])('`%s` counts no rows', async (line) => {
-  for (const flag of ['--exit-code', '--count-only']) {
+  for (const flag of ['--exit-code', '--count-only', '--expect-count=1']) {
     const { code, dialled } = await tsctl(line, flag)
     expect([code, dialled]).toEqual([line === 'status --watch' ? 128 : 1, []])
   }

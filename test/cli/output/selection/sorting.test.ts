@@ -1,0 +1,133 @@
+// Tests --sort-by, --order, --limit and --expect-count where a command has rules of its own.
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { RowSorter } from '../../../../src/cli/output/selection/sort-rows.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { liveTsctl } from '../../framework/live-tsctl.js'
+import { lastLine, run } from '../../framework/run.js'
+
+let server: EmbeddedServer
+const summarize = liveTsctl(() => server)
+const tsctl = async (line: string) => (await summarize(...line.split(' '))).replaceAll('\n', ' ')
+
+// The revisions are 2 to 9. From the oldest to the newest, the keys are d, c, b/2, b/1 and a.
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+  const lease = (await tsctl('lease grant 6000 --columns id')).slice('0 | '.length)
+  await tsctl('put /s/d {"n":10,"pad":"-----------------------------"}')
+  await tsctl(`put /s/c {"n":9} --lease ${lease}`)
+  await tsctl('put /s/b/2 {"n":100}')
+  await tsctl('put /s/b/1 {}')
+  await tsctl('put /s/a {"n":-1,"x":1}')
+  await tsctl('put /s/b/1 {}')
+  await tsctl('put /gone/1 {"n":1}')
+  await tsctl('del /gone/1')
+})
+afterAll(() => server[Symbol.asyncDispose]())
+
+const get = 'get /s/ --prefix --columns name'
+const find = 'find /s --columns name'
+
+test.each([
+  [`${get} --sort-by value.n`, '0 | a c d 2 1'],
+  [`${get} --sort-by value.n --order descend --limit 2 --stream`, '0 | 2 d'],
+  [`${get} --sort-by size --keys-only`, '0 | 1 c 2 a d'],
+  [`${get} --sort-by ttl --limit 2`, '0 | c a'],
+  [`${get} --sort-by create --limit 2`, '0 | d c'],
+  [`${get} --sort-by CREATE --limit 2 --stream`, '0 | d c'],
+  [`${get} --sort-by CREATE --order DESCEND --limit 2`, '0 | a 1'],
+  // The word VALUE compares bytes, on the server.
+  [`${get} --sort-by value`, '0 | a d 2 c 1'],
+  ['get /s/ --prefix --count-only --sort-by size --limit 1', '0 | 5'],
+  [`${find} --sort-by size`, '0 | d a 2 c 1'],
+  [`${find} --sort-by SIZE --order ascend`, '0 | 1 c 2 a d'],
+  [`${find} --sort-by Revision --limit 2`, '0 | 1 a'],
+  [`${find} --sort-by modRevision --limit 2`, '0 | d c'],
+  [`${find} --order descend --limit 2`, '0 | d c'],
+  ['find /gone --deleted --sort-by value.n --columns key', '0 | /gone/1'],
+  ['du /s --columns name', '0 | d b/ a c'],
+  ['du /s --columns name --limit 1', '0 | d'],
+  ['du /s --columns name --order ascend --limit 2', '0 | c a'],
+  ['du /s --columns name --sort-by KEYS', '0 | b/ d a c'],
+  ['du /s --columns name --sort-by keys --order ascend', '0 | d a c b/'],
+  ['du /s --columns name --sort-by name --limit 3', '0 | a b/ c'],
+  ['ls /s --depth 2 --order descend', '0 | d c b/2 b/1 b/ a'],
+  ['history /s/ --order descend --limit 2 --columns modRevision', '0 | 7 6'],
+  ['diff /s --from 2 --sort-by key --order descend --limit 2 --columns key', '0 | /s/c /s/b/2'],
+  [`${get} --sort-by value.none --limit 1`, '0 | a | no value has the field value.none'],
+  [`${get} --sort-by size -w json`, '4 | Error: --columns does not work with the format json'],
+  ['get /s/ --prefix --sort-by size -w json', '4 | Error: --sort-by does not work with the format'],
+  ['find /s --sort-by modRevision -w json', '4 | Error: --sort-by does not work with the format'],
+  ['member list --order descend', '4 | Error: --order needs --sort-by FIELD'],
+  ['ls /s --order down', '4 | Error: --order is ascend or descend'],
+  [`${find} --columns N:value.n --sort-by N`, '4 | Error: unknown column "N"; that is a title'],
+])('%s', async (line, expected) => {
+  const summary = await tsctl(line)
+  expect(/Error|no value/.test(expected) ? summary.slice(0, expected.length) : summary).toBe(
+    expected,
+  )
+})
+
+test('the released words and limits work in json', async () => {
+  expect(await tsctl('find /s --sort-by size --limit 1 -w json')).toMatch(/^0 .*"\/s\/d"[^/]*$/)
+  expect(await tsctl('du /s --sort-by keys -w json')).toMatch(/^0 \| \[\s*{"name":"b\/"/)
+})
+
+test('an unknown field lists the fields and the words', async () => {
+  expect(await tsctl('find /s --sort-by age')).toMatch(
+    /^4 .*use one of: key, .*; --sort-by also takes size, revision, version$/,
+  )
+})
+
+test('under the name etcdctl, get sends what etcdctl sends', async () => {
+  const etcdctl = (...flags: string[]) =>
+    run(['get', '/s/', '--prefix', '--keys-only', '--endpoints', server.endpoint, ...flags], {
+      connection: 'real',
+      program: 'etcdctl',
+    })
+  expect(lastLine(await etcdctl('--sort-by=size'))).toBe('Error: bad sort target size')
+  const { stdout } = await etcdctl('--sort-by=CREATE', '--limit=2')
+  expect(`${stdout}`).toBe('/s/b/2\n\n/s/b/1\n\n')
+})
+
+test.each([
+  [`${get} --expect-count 5`, '0 | a 1 2 c d'],
+  [`${get} --expect-count 1`, '7 | a 1 2 c d | Error: expected 1 row, but found 5'],
+  ['get /s/c --expect-count 1', '0 | /s/c {"n":9}'],
+  ['get /s/c --raw --expect-count 0', '7 | {"n":9} | Error: expected 0 rows, but found 1'],
+  ['get /none --raw --expect-count 0', '0'],
+  ['get /s/ --prefix --count-only --expect-count 5', '0 | 5'],
+  ['get /s/ --prefix --count-only --min-mod-rev 6 --expect-count 2', '0 | 2'],
+  ['du /s --count-only --expect-count 4', '0 | 4'],
+  [`${find} --where value.n=7 --expect-count 0`, '0'],
+])('%s', async (line, expected) => {
+  expect(await tsctl(line)).toBe(expected)
+})
+
+test.each([
+  ['get /s/ --prefix -w json --expect-count 5', 0],
+  ['get /s/ --prefix -w json --stream --expect-count 4', 7],
+  ['get /s/ --prefix -w fields --count-only --stream --expect-count 5', 0],
+  ['get /s/ --prefix -w fields --count-only --min-mod-rev 6 --expect-count 5', 128],
+  ['get /s/ --prefix --limit 1 --expect-count 1', 128],
+  ['find /s --limit 1 --expect-count 1', 128],
+  ['find /s --where value.N=1 --expect-count 0', 4],
+  ['get /s/ --prefix --where value.N=1 --expect-count 0', 4],
+  ['find /s --where value.color=red --expect-count 0', 0],
+  ['status --wait 1m --expect-count 1', 0],
+  ['status --wait 0s --expect-count 2', 7],
+])('%s exits with %i', async (line, code) => {
+  expect((await tsctl(line)).split(' ')[0]).toBe(`${code}`)
+})
+
+test('a sort holds only the rows of its limit, and refuses more than its memory', () => {
+  const order = { column: { name: 'n', value: (n: number) => n }, isDescending: true }
+  const retention = { copy: (n: number) => n, sizeOf: () => 2 ** 20 }
+  function sort(limit: number): number[] {
+    const sorter = new RowSorter(order, { limit, retention })
+    for (let n = 0; n < 1000; n++) sorter.add(n)
+    return sorter.finish()
+  }
+  expect(sort(2)).toEqual([999, 998])
+  expect(sort(200)).toHaveLength(200)
+  expect(() => sort(0)).toThrow('cannot sort more than 256 rows')
+})
