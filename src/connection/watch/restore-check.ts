@@ -27,12 +27,7 @@ export interface RestoreCheckDeps {
   readonly call: CallOptions
 }
 
-interface Check extends RestoreCheckDeps, Baseline {
-  readonly range: KeyRange
-  readonly completeAfter: bigint
-  /** Whether a filter hides the deletions, so that any key may be gone without an event. */
-  readonly hidesDeletions: boolean
-}
+type Check = RestoreCheckDeps & Baseline & { range: KeyRange; completeAfter: bigint }
 
 /** A larger range is only counted, because a search loads all keys, for every client at once. */
 const maxSearchedKeys = 10_000
@@ -45,16 +40,16 @@ export async function findRestore(
   baseline: Baseline,
   deps: RestoreCheckDeps,
 ): Promise<string | undefined> {
-  const { revision, newestKey, lastDeletion, completeAfter = revision } = baseline
+  const { revision, lastDeletion, completeAfter = revision } = baseline
   const range = { key, range_end }
-  // A filter may hide the puts, and a listing hides the key that kine has for itself.
+  // A filter hides changes, and a listing hides the key that kine has for itself.
   const ownKey = completeAfter === 0n ? deps.connection.abilities.internalKey : undefined
   const isPartial =
-    filters.includes(WatchCreateRequest_FilterType.NOPUT) ||
-    (ownKey && rangesOverlap(range, { key: ownKey, range_end: noEnd }))
+    filters.length > 0 || (ownKey && rangesOverlap(range, { key: ownKey, range_end: noEnd }))
   const hidesDeletions = filters.includes(WatchCreateRequest_FilterType.NODELETE)
+  const newestKey = hidesDeletions ? undefined : baseline.newestKey
   const known = isPartial ? { completeAfter: revision, keyCount: undefined } : { completeAfter }
-  const check = { ...deps, ...baseline, ...known, range, hidesDeletions }
+  const check = { ...deps, ...baseline, ...known, newestKey, range }
   const checks = [lacksPut(check), lacksDeletion(check), hasOtherKeys(check)]
   // By the time of any later read, other clients may have written the missing revisions.
   const found = await Promise.all(checks).catch((error: unknown) => {
@@ -67,7 +62,7 @@ export async function findRestore(
 }
 
 async function lacksPut(check: Check): Promise<boolean> {
-  const { newestKey: put, lastDeletion, revision, completeAfter, hidesDeletions } = check
+  const { newestKey: put, lastDeletion, revision, completeAfter } = check
   if (put === undefined) return false
   const hasValue = (value: Buffer) => put.matchesValue?.(value) ?? put.value.equals(value)
   const isSame = (kv: KeyValue) => kv.mod_revision === put.mod_revision && hasValue(kv.value)
@@ -76,15 +71,12 @@ async function lacksPut(check: Check): Promise<boolean> {
   if (isLastPut) {
     const kvs = await readKey(check, put, revision)
     if (kvs === undefined) return false
-    if (kvs.length > 0 || !(lastDeletion || hidesDeletions)) return !kvs.some(isSame)
+    if (kvs.length > 0 || lastDeletion === undefined) return !kvs.some(isSame)
   }
   const kvs = await readKey(check, put, revisionOfKey(put))
   if (kvs === undefined || kvs.some(isSame)) return false
+  // The state file of an earlier release may have a put that its own transaction has undone.
   const isPut = ({ isDeletion, pair }: Change) => !isDeletion && hasValue(pair.value)
-  // An event's own transaction may have deleted the key again. A baseline leaves such a put out,
-  // unless the deletion was hidden, or an earlier release has written the state file.
-  const mayBeUndone = hidesDeletions && check.keyCount === undefined && kvs.length === 0
-  if (mayBeUndone) return (await isReplayed(check, put, isPut)) === false
   return isLastPut || (await isReplayed(check, put, isPut)) !== true
 }
 
@@ -116,8 +108,7 @@ async function hasOtherKeys(check: Check): Promise<boolean> {
     keyCount ?? (lastChangeAt < revision ? countAt(lastChangeAt) : undefined),
   ])
   if (count === undefined) return false
-  const surplus = Number(count) - Number(expected)
-  if (surplus > 0 || (surplus < 0 && !check.hidesDeletions)) return true
+  if (Number(count) !== Number(expected)) return true
   if (count === '0' || Number(count) > maxSearchedKeys || lastPutAt >= revision) return false
   const search = { min_mod_revision: String(lastPutAt + 1n), keys_only: true, limit: '1' }
   // The revision is compared again, because another implementation may ignore the filter.

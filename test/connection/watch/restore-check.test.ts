@@ -2,7 +2,6 @@
 // that has not reached the baseline's revision.
 import { expect, test } from 'vitest'
 import { findRestore } from '../../../src/connection/watch/restore-check.js'
-import { WatchCreateRequest_FilterType } from '../../../src/protocol/etcd/gen/rpc.js'
 import { prefixRange } from '../../../src/protocol/etcd/key-range.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 import { connected } from '../connecting.js'
@@ -39,22 +38,4 @@ test.each([
   expect(await findRestore(range, { revision: 4n, ...seen }, deps)).toBe(
     'it no longer has revision 4',
   )
-})
-
-test.each([
-  ['a deleted key is no evidence', 'config', 'delete', undefined],
-  ['a lost put is evidence', 'copy', 'delete', 'it no longer has the event of revision 3'],
-  ['a put that was not received is evidence', 'config', 'put', 'it has other keys at revision 4'],
-])('if a filter hides the deletions, %s', async (_name, putKey, lastChange, evidence) => {
-  await using server = await startEmbedded({ storage: 'memory' })
-  await using connection = await connected(server.endpoint)
-  const [other, value] = [Buffer.from('color'), Buffer.from('1')]
-  await connection.kv.put({ key: other })
-  await connection.kv.put({ key: Buffer.from(putKey), value })
-  if (lastChange === 'put') await connection.kv.put({ key: other })
-  else await connection.kv.deleteRange({ key: Buffer.from(putKey) })
-  const filters = [WatchCreateRequest_FilterType.NODELETE]
-  const request = { ...prefixRange(Buffer.from('co')), filters }
-  const baseline = { revision: 4n, newestKey: { key, value, mod_revision: '3' }, completeAfter: 2n }
-  expect(await findRestore(request, baseline, { connection, call: {} })).toBe(evidence)
 })

@@ -102,10 +102,7 @@ export const watchCommand =
     ]
     const check = () => ledger.checkComplete()
     if (!flags.state) {
-      if (only === 'put' && random(2) > 0) {
-        args.push('--prev-kv')
-        ledger.recordHiddenDeletions()
-      }
+      if (only === 'put' && random(2) > 0) args.push('--prev-kv')
       startProcess(deps, args, { ledger, onSuccess: () => deps.fail('it has exited with 0') })
       return { check }
     }

@@ -16,8 +16,6 @@ export interface Resumption {
   /** The revision up to which it has followed the lost history. */
   readonly revision: number
   readonly only: 'put' | 'delete' | undefined
-  /** Whether the server has left the deletions out of its watch. */
-  readonly hidesDeletions: boolean
   readonly wasKilledBeforeSaving: boolean
   /** Whether the library has resumed from a stored position, and has received no put since. */
   readonly hasOnlyPosition: boolean
@@ -85,15 +83,6 @@ function keepsTheLastDeletionOfOnlyDelete({ only, events, isKept, restored }: Fa
   return only === 'delete' && (!last || isKept(last) || restored.compactRevision >= last.revision)
 }
 
-/** Without the deletions, a key that the restore has removed looks like one that was deleted. */
-function looksLikeHiddenDeletions(facts: Facts): boolean {
-  const { hidesDeletions, events, lastPut, isKept, keys, restored } = facts
-  const put = events.findLast(isPut) ?? lastPut
-  const newest = Math.max(put?.revision ?? 0, facts.hasListed ? 0 : facts.startRevision)
-  if (!hidesDeletions || keys.restored.some(({ revision }) => revision > newest)) return false
-  return put === undefined || isKept(put) || restored.compactRevision >= put.revision
-}
-
 function followsAKill({ wasKilledBeforeSaving }: Facts): boolean {
   return wasKilledBeforeSaving
 }
@@ -108,7 +97,6 @@ const exceptions = [
   differsOnlyInEarlierDeletions,
   isHiddenByCompaction,
   keepsTheLastDeletionOfOnlyDelete,
-  looksLikeHiddenDeletions,
   followsAKill,
   followsAStoredPosition,
 ]

@@ -32,8 +32,6 @@ interface Start {
   readonly isSampled?: boolean
 }
 
-type Restarts = Pick<Resumption, 'wasKilledBeforeSaving' | 'hasOnlyPosition'>
-
 export class Ledger implements Traffic {
   /** Set once nothing more is expected of the consumer. */
   isClosed = false
@@ -44,7 +42,7 @@ export class Ledger implements Traffic {
   /** The consumer's last listing, or else the revision after which its first watch began. */
   #start: Start | undefined
   /** Where the consumer has first continued in another history than that of `#start`. */
-  #resumption: Omit<Resumption, keyof Restarts> | undefined
+  #resumption: Omit<Resumption, 'wasKilledBeforeSaving' | 'hasOnlyPosition'> | undefined
   /** The last event that the consumer has reported since `#start`. */
   #last: { history: History; event: ModelEvent } | undefined
   /** The last put of each key that the consumer has reported. */
@@ -58,7 +56,6 @@ export class Ledger implements Traffic {
   /** The revision of the last listing, or the one after which the last watch began. */
   #requestedRevision = 0
   #hasOnlyPosition = false
-  #hidesDeletions = false
   /** Whether it was told of a restore only as a compaction, and may list only the newer keys. */
   #mayLackOldValues = false
   readonly #firstHistory: History
@@ -107,7 +104,6 @@ export class Ledger implements Traffic {
       range,
       hasListed,
       only: this.#only,
-      hidesDeletions: this.#hidesDeletions,
       startRevision: isSampled && revision >= startRevision ? startRevision - 1 : startRevision,
       revision: Math.max(revision, this.#last?.event.revision ?? startRevision),
     }
@@ -135,11 +131,6 @@ export class Ledger implements Traffic {
   /** Records that the consumer resumes from a position, and has forgotten all else. */
   recordStoredPosition(): void {
     this.#hasOnlyPosition = true
-  }
-
-  /** Records that the consumer may let the server leave out the deletions. */
-  recordHiddenDeletions(): void {
-    this.#hidesDeletions = true
   }
 
   reportListed(reports: readonly Report[]): void {

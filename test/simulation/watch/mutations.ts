@@ -62,7 +62,7 @@ const mutations: readonly SourceMutation[] = [
   {
     name: 'the keys are not counted',
     file: `${watch}/restore-check.ts`,
-    original: 'if (surplus > 0 || (surplus < 0 && !check.hidesDeletions)) return true',
+    original: 'if (Number(count) !== Number(expected)) return true',
     replacement: '',
   },
   {
@@ -92,20 +92,8 @@ const mutations: readonly SourceMutation[] = [
   {
     name: 'a baseline is taken to be complete after --only delete',
     file: `${watch}/restore-check.ts`,
-    original: 'filters.includes(WatchCreateRequest_FilterType.NOPUT) ||',
+    original: 'filters.length > 0 ||',
     replacement: '',
-  },
-  {
-    name: 'a deletion that --only put hides is taken for a restore',
-    file: `${watch}/restore-check.ts`,
-    original: 'surplus < 0 && !check.hidesDeletions',
-    replacement: 'surplus < 0',
-  },
-  {
-    name: 'the last put is not compared after --only put',
-    file: `${watch}/restore-check.ts`,
-    original: 'return (await isReplayed(check, put, isPut)) === false',
-    replacement: 'return false',
   },
   {
     name: 'the handled events of a transaction are repeated',

@@ -204,24 +204,15 @@ async function followParamsOf(watch: RunningWatch): Promise<FollowParams<KeyValu
   return { ...params, openReader }
 }
 
-const requestOf = (options: ResumableWatchOptions): WatchCreate => ({
-  ...options.createRequest,
+const requestOf = ({ createRequest, stateFile, only }: ResumableWatchOptions): WatchCreate => ({
+  ...createRequest,
   // Progress notifications keep the checkpoint of an idle watch ahead of the compactions.
-  progress_notify:
-    options.createRequest.progress_notify === true || options.stateFile !== undefined,
-  filters: filtersOf(options),
+  progress_notify: createRequest.progress_notify === true || stateFile !== undefined,
+  // `--only put` receives the deletions too. They keep its position ahead of the compactions, and
+  // distinguish a deleted key from one that a restore has lost. A second watch could receive them
+  // without their values, but etcd does not order the events of two watches.
+  ...(only === 'delete' && { filters: [WatchCreateRequest_FilterType.NOPUT] }),
 })
-
-/**
- * `--only put` makes use of deletions: they keep its position ahead of the compactions, and
- * distinguish a deleted key from one that a restore has lost. It does without them only if each
- * would carry a value, and no state file depends on them.
- */
-function filtersOf({ only, createRequest, stateFile }: ResumableWatchOptions) {
-  const { NOPUT, NODELETE } = WatchCreateRequest_FilterType
-  if (only === 'delete') return [NOPUT]
-  return only === 'put' && createRequest.prev_kv && stateFile === undefined ? [NODELETE] : []
-}
 
 async function openState({ files }: CommandContext, options: ResumableWatchOptions) {
   if (options.stateFile === undefined) return undefined

@@ -199,8 +199,8 @@ missing or empty file means that this is the first run.
 + A watch with --state cannot resume if the saved revision is compacted, or if the cluster was
 restored. The watch then exits with 1. With --initial, it continues instead, and warns that it may
 have missed deletions.
-+ With --state, --only put still receives the deletions. With --prev-kv or --diff, it then downloads
-the value of every deleted key.
++ With --only put, the watch still receives the deletions, because it needs them to resume and to
+notice a restore. With --prev-kv or --diff, it therefore downloads the value of every deleted key.
 + An event that does not match --where is not printed, does not count for --count, and does not run
 your command.
 + A deletion has no value. \`--where value.state=done\` therefore omits deletions, and

@@ -257,11 +257,9 @@ test('--only put saves its last put, and a later deletion is no restore', async 
   expect(parseRows(await tsctl(...args))).toMatchObject([{ key: 'p/a', event: 'DELETE' }])
 })
 
-test.each([
-  [['--prev-kv'], 'f/b'],
-  [['--diff'], 'f/b'],
-  [[], 'f/a'],
-])('--only put %j receives a deletion only if that has no value', async (flags, firstKey) => {
+const previousFlags = [[['--prev-kv']], [['--diff']], [[]]]
+
+test.each(previousFlags)('--only put %j receives the deletions, to resume', async (flags) => {
   await etcd.put('f/a', 'old')
   const { stdout } = await run(['del', 'f/a', '-w=json', `--endpoints=${server.endpoint}`], {
     connection: 'real',
@@ -272,7 +270,7 @@ test.each([
     received.push(...events.map(({ kv }) => `${kv?.key}`)) > 0
   const from = `--rev=${JSON.parse(`${stdout}`).header.revision}`
   await watchUntil(isLast, 'f/', '--prefix', '--only=put', from, ...flags)
-  expect(received[0]).toBe(firstKey)
+  expect(received[0]).toBe('f/a')
 })
 
 test('--only put advances while keys are only deleted, and so survives a compaction', async () => {
