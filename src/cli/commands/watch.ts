@@ -33,12 +33,12 @@ import {
 import { reportOutages } from '../framework/hints/waiting-notice.js'
 import { canceledError, followWithHints } from './watch/hints.js'
 import type { InteractiveOptions } from './watch/interactive.js'
+import { confirmsWatch, observeReader } from './watch/reader.js'
 import type { ResumableWatchOptions } from './watch/resumable.js'
 import {
   type FollowOptions,
   parseWatchEnvironment,
   parseWatchOptions,
-  printAll,
   type RunWatch,
   type WatchOptions,
 } from './watch/single-watch.js'
@@ -90,7 +90,9 @@ export const watchCommand = defineCommand({
   countFlags: [],
   sorting: 'none',
   startsChildren: ({ mode }) => mode === 'interactive', // Each input line may have a command.
-  endsWithReader: true,
+  // The exit code says whether --count was reached, and -i fails at the end of its input.
+  endsWithReader: (options) =>
+    options.mode === 'plain' || (options.mode === 'resumable' && options.eventCount === undefined),
   async run(ctx, options) {
     await watchInMode(ctx, options).catch((error: unknown) => {
       const isCanceled = causeChain(error).some((cause) => hasErrorCode(cause, 'canceled'))
@@ -123,7 +125,15 @@ async function watchPlain(ctx: CommandContext, options: FollowOptions): Promise<
   using _outages = reportOutages(ctx, connection)
   const watchOptions = { signal: ctx.signal, decodesLate: true }
   const responses = connection.watch(options.createRequest, watchOptions)
-  const { cancellation } = await followWithHints(ctx, printAll(responses), options)
+  const startRevision = BigInt(options.createRequest.start_revision ?? 0)
+  const runWatch: RunWatch = async (print) => {
+    for await (const response of responses) {
+      await print(response, responses)
+      if (confirmsWatch(response, startRevision))
+        observeReader(ctx, { hasEvents: response.events.length > 0 })
+    }
+  }
+  const { cancellation } = await followWithHints(ctx, runWatch, options)
   if (!ctx.signal.aborted) throw canceledError(options, cancellation)
 }
 
@@ -138,7 +148,6 @@ async function watchResumable(ctx: CommandContext, options: FollowOptions & Resu
   const remainingMs = await waitForLogin(connection, {
     waitMs: timeoutMs ?? Number.POSITIVE_INFINITY,
     dialTimeoutMs: ctx.globals.dialTimeoutMs,
-    signal: ctx.signal,
   })
   const remaining = { ...options, timeoutMs: timeoutMs && remainingMs }
   const runWatch: RunWatch = (print) => runResumableWatch(ctx, { connection, print }, remaining)

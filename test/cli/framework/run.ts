@@ -3,6 +3,7 @@
 import { PassThrough, Readable, Writable } from 'node:stream'
 import type { Io } from '../../../src/cli/framework/command-run/io.js'
 import type { ProgramName } from '../../../src/cli/framework/process/program.js'
+import type { ProcessIo } from '../../../src/cli/host/process-io.js'
 import { main } from '../../../src/cli/main.js'
 import {
   type ConnectDeps,
@@ -42,6 +43,7 @@ export interface RunOptions {
     | 'real'
     | ((options: ConnectOptions, deps: ConnectDeps) => ConnectionStub | Promise<ConnectionStub>)
   stdout?: Io['stdout']
+  onReaderGone?: ProcessIo['onReaderGone']
   files?: Files
   resolveSrv?: Io['resolveSrv']
   lookup?: Io['lookup']
@@ -65,7 +67,7 @@ export async function run(argv: readonly string[], runOptions: RunOptions = {}):
   const dialled: ConnectOptions[] = []
   let closedCount = 0
   const asTerminal = runOptions.terminal && { ...runOptions.terminal, ...terminal }
-  const io: Io = {
+  const io: ProcessIo = {
     stdin: stdinOf(runOptions),
     stdout: runOptions.stdout ?? Object.assign(sink(out, all), asTerminal),
     stderr: Object.assign(sink(err, all), asTerminal),
@@ -80,6 +82,7 @@ export async function run(argv: readonly string[], runOptions: RunOptions = {}):
     fastPathResult: runOptions.fastPathResult,
     onInterrupt: () => () => undefined,
     stayAwake: () => () => undefined,
+    ...(runOptions.onReaderGone && { onReaderGone: runOptions.onReaderGone }),
     resolveSrv: runOptions.resolveSrv ?? (async () => []),
     ...(runOptions.lookup !== undefined && { lookup: runOptions.lookup }),
     async connect(options, deps) {

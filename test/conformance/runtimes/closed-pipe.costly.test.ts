@@ -29,10 +29,8 @@ const run = (script: string, env: Record<string, string> = {}) =>
 describe('the built program ends a watch whose reader has gone', needsLinuxShell, () => {
   test.each([
     ['a plain watch', 'watch k --rev $revision'],
-    ['before --count is reached', 'watch k --initial --count 2'],
-    ['before --timeout', 'watch k --initial --count 2 --timeout 1h'],
+    ['before --timeout', 'watch k --initial --timeout 1h'],
     ['with a command', 'watch k --rev $revision -- true'],
-    ['with -i', 'exec 3<>gate; echo "watch k --rev $revision" >&3; watch -i <&3'],
   ])('%s', async (_what, watch) => {
     const result = await run(`${watch} | reader`)
     expect(result).toEqual({ code: 0, stdout: 'done\n', stderr: 'exit 0\n' })
@@ -40,19 +38,15 @@ describe('the built program ends a watch whose reader has gone', needsLinuxShell
 
   test.each([
     ['without any event', 'watch idle'],
-    ['with -i, before the first request', 'watch -i <>gate'],
     ['with a condition that no event has met', 'watch k --initial --where value=other'],
   ])('%s', async (_what, watch) => {
     expect(await run(`${watch} | true`)).toEqual({ code: 0, stdout: '', stderr: 'exit 0\n' })
   })
 
-  test.each(['', '--state state --timeout 1h', '--user a:b --timeout 1h'])(
-    'while no server is reachable: watch k %s',
-    async (flags) => {
-      const { stderr } = await run(`ETCDCTL_ENDPOINTS=unix://$PWD/none watch k ${flags} | true`)
-      expect(stderr).toMatch(/exit 0\n$/)
-    },
-  )
+  test('after a first run with --state has saved its file', async () => {
+    const result = await run('watch k --state state | true; [ $(cat state) = $revision ]')
+    expect(result).toEqual({ code: 0, stdout: '', stderr: 'exit 0\n' })
+  })
 
   test('with output that is still queued, which --state then repeats', async () => {
     const result = await run(`
@@ -81,20 +75,15 @@ describe('the built program ends a watch whose reader has gone', needsLinuxShell
     const stdout = `done\n${saved}`
     expect(result).toEqual({ code: 0, stdout, stderr: expect.stringMatching(stderr) })
   })
-
-  test('after a running command of -i that fails', async () => {
-    const { stderr } = await run(`
-      echo 'read _ <gate; exit 3' >job; mkfifo input; exec 3<>input
-      echo "watch k --rev $revision -- sh job" >&3
-      watch -i <&3 | { reader; exec <&-; later; echo >gate; }`)
-    expect(stderr).toMatch(/exit status 3\)\nexit 1\n$/)
-  })
 })
 
 describe('the built program continues a watch', needsLinuxShell, () => {
-  const twoEvents = 'watch k --rev $revision --count 2'
+  // A watch with --count would not observe its reader, so a failing command ends this one.
+  const stopAtNext = '-- sh -c "! printenv ETCD_WATCH_VALUE | grep -q next"'
+  const twoEvents = `watch k --rev $revision ${stopAtNext}`
   const putNext = 'later; tsctl put k next >/dev/null'
-  const expected = { code: 0, stdout: 'done\nPUT\nk\nnext\n', stderr: 'exit 0\n' }
+  const stderr = expect.stringMatching(/^command .*exit status 1\)\n(exit 1\n)?$/)
+  const expected = { code: 0, stdout: 'done\nPUT\nk\nnext\n', stderr }
 
   test('whose reader is only slow, and leaves the pipe blocking', async () => {
     const flags = 'grep flags /proc/self/fdinfo/3 3>&1'
@@ -118,11 +107,11 @@ describe('the built program continues a watch', needsLinuxShell, () => {
 
   test('whose socket the peer has shut down for sending', async () => {
     const peer = `
-      const args = ['watch', 'k', '--rev', process.argv[1], '--count', '2']
+      const args = ['watch', 'k', ...process.argv.slice(1)]
       const shell = ['-c', 'exec tsctl "$@" >&3', 'sh', ...args]
       const socket = child_process.spawn('sh', shell, { stdio: [0, 1, 2, 'pipe'] }).stdio[3]
       socket.end().pipe(process.stdout)`
-    const script = `node -e "$PEER" $revision | { reader; ${putNext}; cat; }`
-    expect(await run(script, { PEER: peer })).toEqual({ ...expected, stderr: '' })
+    const script = `node -e "$PEER" -- --rev $revision ${stopAtNext} | { reader; ${putNext}; cat; }`
+    expect(await run(script, { PEER: peer })).toEqual(expected)
   })
 })

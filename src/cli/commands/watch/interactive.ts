@@ -4,7 +4,6 @@
 // expect that.
 
 import type { Watch } from '../../../connection/connect.js'
-import { ContextError } from '../../../platform/abort/context-error.js'
 import { LinkedAbortController } from '../../../platform/abort/linked-abort.js'
 import type { ArgsDeclarer } from '../../framework/arguments/declaration.js'
 import { readLines, SyntaxProblem, tokenize } from '../../framework/arguments/input-lines.js'
@@ -23,7 +22,6 @@ import type { EventFilter } from './rows.js'
 import {
   followWatch,
   parseWatchOptions,
-  printAll,
   type RunWatch,
   type WatchEnvironment,
   type WatchOptions,
@@ -73,9 +71,6 @@ export async function runInteractiveWatch(
     fail = reject
   })
   failed.catch(() => {})
-  // The next line of input may never come. A running command finishes first, because it may fail.
-  const stopReading = (): void =>
-    void Promise.all(watchTasks).then(() => fail(new ContextError('canceled')))
 
   /**
    * Starts a watch and resolves on its first response. The caller waits for that response before it
@@ -87,7 +82,9 @@ export async function runInteractiveWatch(
     watches.add(watch)
     return new Promise((resolve) => {
       // The watches print in turn, so each passes only one response at a time.
-      const runWatch: RunWatch = (print) => printAll(watch)((response) => print(response))
+      const runWatch: RunWatch = async (print) => {
+        for await (const response of watch) await print(response)
+      }
       const task = followWatch(ctx, runWatch, {
         ...options,
         matches,
@@ -105,9 +102,7 @@ export async function runInteractiveWatch(
   const flags = allFlags.filter(({ name }) => lineFlags.includes(name))
   if (ctx.isInteractive && showsHints(ctx))
     ctx.hint('reading requests such as `watch KEY`, one on each line, until Ctrl-C')
-  ctx.signal.addEventListener('abort', stopReading)
   try {
-    if (ctx.signal.aborted) return
     for await (const line of untilFailure(readLines(ctx.input.stream()), failed)) {
       const request = parseRequestLine(line, { flags, environment, warning: ctx.warning })
       if (request.kind === 'problem') ctx.writeStderr(`${request.text}\n`)

@@ -31,6 +31,7 @@ import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { timeoutError, type WatchLimits, type WatchProgress } from './limits.js'
+import { confirmsWatch, observeReader } from './reader.js'
 import { selectEvents } from './selection.js'
 import type { PrintResponse } from './single-watch.js'
 import type { StateFile } from './state-file.js'
@@ -112,8 +113,12 @@ async function follow(watch: RunningWatch): Promise<void> {
 
 /** Prints and saves each update. Returns the loss that has ended them, if it is one. */
 async function printUpdates(watch: RunningWatch): Promise<Loss | undefined> {
-  const { connection, print, options, state, progress } = watch
+  const { ctx, connection, print, options, state, progress } = watch
   const startsNow = watch.checkpoint === undefined
+  const startRevision = watch.checkpoint
+    ? watch.checkpoint.revision + 1n
+    : BigInt(options.createRequest.start_revision ?? 0)
+  let hasEvents = false
   for await (const update of followRange(connection, await followParamsOf(watch))) {
     progress.hasResponse = true
     if (update.kind === 'lost') {
@@ -129,6 +134,12 @@ async function printUpdates(watch: RunningWatch): Promise<Loss | undefined> {
     watch.checkpoint = checkpoint ?? watch.checkpoint
     if (checkpoint) await state?.save(checkpoint)
     if (checkpoint && isFirst) await state?.addCounters(watch, checkpoint)
+    hasEvents ||= Boolean(response?.events.length)
+    const isConfirmed =
+      update.kind === 'response'
+        ? confirmsWatch(update.response, startRevision)
+        : update.kind === 'listed'
+    if (isConfirmed) observeReader(ctx, { hasEvents })
     // Only the next update shows whether these were the last keys, which the state file must say.
     if (progress.remainingCount <= 0 && !(state && mayEndListing)) break
   }

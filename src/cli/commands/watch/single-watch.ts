@@ -128,12 +128,6 @@ export type PrintResponse = (
 /** Runs a watch, and passes its responses to `print`. */
 export type RunWatch = (print: PrintResponse) => Promise<void>
 
-export const printAll =
-  (watch: Watch): RunWatch =>
-  async (print) => {
-    for await (const response of watch) await print(response, watch)
-  }
-
 /** Returns the error with which the server canceled the watch, if it did. */
 export async function followWatch(
   ctx: CommandContext,

@@ -88,6 +88,12 @@ export class Printer extends PlannedOutput {
   /** Writes raw data. Resolves when standard output can accept more. */
   readonly write = (data: string | Uint8Array): Promise<void> => this.deps.output.writer.write(data)
 
+  /**
+   * If the command `endsWithReader`, then from now on `ctx.signal` is aborted once its pipe has no
+   * reader. Call it when the command has passed the checks that decide its exit code.
+   */
+  readonly observeReader = once((): void => this.deps.output.observeReader?.())
+
   /** Writes text with styles. On a terminal, the text is escaped. */
   async writeStyled(spans: StyledText): Promise<void> {
     const escapeText = this.isTerminal ? escapeForTerminal : undefined

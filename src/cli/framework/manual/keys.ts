@@ -179,7 +179,9 @@ after that time, and exits with 2.
 + The value of a DELETE event is an empty line.
 + On Linux, the watch exits with 0 once the reader of its pipe has gone, as in
 \`tsctl watch KEY | grep -m1 done\`. If your command is running, it finishes first.
-+ On other systems, and with a named FIFO or a socket, the watch notices that only when it prints
++ A watch with --count or -i notices that only when it prints again. So does a watch that may still
+fail to start, or that --strict may still refuse.
++ On other systems, and with a named FIFO or a socket, every watch notices that only when it prints
 again. To wait for one event everywhere, use \`tsctl watch KEY --count 1 --where value=done\`.
 + The watch resumes after a lost connection, and after a quick restart of its member.
 + As in etcdctl, the watch exits with 5 once its member has had no leader for some seconds. With

@@ -1,0 +1,83 @@
+// Tests a watch whose reader has gone before it starts. It learns that as soon as it observes the
+// reader, so a watch that does that too early exits with 0.
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { type RunOptions, run } from '../../framework/run.js'
+
+let server: EmbeddedServer
+let dir = ''
+
+const tsctl = (args: readonly string[], options: RunOptions = {}) =>
+  run([`--endpoints=${server.endpoint}`, ...args], { connection: 'real', ...options })
+
+const withoutReader = { onReaderGone: (listener: () => void) => listener() }
+
+const watch = (args: string, stdin = '') =>
+  tsctl(['watch', ...args.split(' ').map((it) => it.replace('DIR', dir))], {
+    ...withoutReader,
+    stdin,
+  })
+
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+  dir = await mkdtemp(path.join(tmpdir(), 'watch-reader-'))
+  for (const state of ['new', 'running', 'done'])
+    await tsctl(['put', '/app/job', JSON.stringify({ state })])
+  await tsctl(['compaction', '4'])
+  await writeFile(`${dir}/compacted`, '1\n')
+  await writeFile(`${dir}/current`, '4\n')
+})
+afterAll(async () => {
+  await server.stop()
+  await rm(dir, { recursive: true })
+})
+
+test.each([
+  'idle',
+  'idle --timeout 1h',
+  'idle --rev 100',
+  'idle --initial',
+  'idle --state DIR/current',
+  '/app/job --rev 4',
+  '/app/job --rev 4 --only put',
+  '/app/job --rev 4 --strict',
+  '/app/job --initial --strict',
+])('watch %s ends with its reader', async (args) => {
+  expect(await watch(args)).toMatchObject({ code: 0, stderr: '' })
+})
+
+test.each([
+  ['idle --count 1 --timeout 100ms', 7],
+  ['idle --rev 2', 5],
+  ['idle --rev 2 --only put', 5],
+  ['idle --state DIR/compacted', 1],
+  ['/app/ --strict', 1],
+  ['/app/job --initial --where value.stat=done --timeout 1s --strict', 1],
+])('watch %s still exits with %i', async (args, code) => {
+  expect((await watch(args)).code).toBe(code)
+})
+
+test('watch -i still fails at the end of its input', async () => {
+  expect((await watch('-i', 'watch idle\n')).code).toBe(3)
+})
+
+test('--count still waits for its events', async () => {
+  const onReaderGone = () => expect.fail('the watch has observed its reader')
+  const args = ['watch', '/app/job', '--initial', '--count=1']
+  expect((await tsctl(args, { onReaderGone })).code).toBe(0)
+})
+
+test.each(['', ' --initial'])('a first run with --state%s saves its file', async (flag) => {
+  const name = `first${flag.trim()}`
+  expect((await watch(`idle --state DIR/${name}${flag}`)).code).toBe(0)
+  expect(await readFile(`${dir}/${name}`, 'utf8')).toBe('4\n')
+  expect(await readFile(`${dir}/.${name}.tsctl-origin`, 'utf8')).not.toBe('')
+})
+
+test('a watch that reaches no server still fails', async () => {
+  const args = ['watch', 'k', '--timeout=100ms', `--endpoints=unix://${dir}/none`]
+  expect((await run(args, { connection: 'real', ...withoutReader })).code).toBe(2)
+})
