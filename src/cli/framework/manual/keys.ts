@@ -24,6 +24,8 @@ $ tsctl get /app/ --prefix --count-only
 $ tsctl get --decode /limits
 - print fields of the JSON values that meet a condition
 $ tsctl get /limits --columns key,value.zones.0 --where value.cpu=2
+- list the two keys with the largest values
+$ tsctl get / --prefix --sort-by size --order descend --limit 2 --columns key,size
 - get the value at an older revision
 < tsctl put /app/port 8080
 $ tsctl get /app/port --rev 4 --print-value-only

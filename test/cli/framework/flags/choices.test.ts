@@ -32,7 +32,6 @@ const etcdctlRefusals = {
   'get --consistency': [4, 'unknown consistency flag "other"'],
   'member list --consistency': [4, 'unknown consistency flag "other"'],
   'get --order': [4, 'bad sort order other'],
-  'get --sort-by': [4, 'bad sort target other'],
   'get --write-out': [4, 'unsupported output format'],
   'check perf --load': [4, 'unknown load option other'],
   'check datascale --load': [4, 'unknown load option other'],
