@@ -5,6 +5,7 @@
 
 import { isLeaderStatus } from '../../protocol/etcd/leader-status.js'
 import { MemberUrlError, memberUrlForm, parseMemberUrl } from '../../protocol/etcd/member-url.js'
+import { describeEmpty } from '../framework/arguments/declaration.js'
 import { anyText, textOf } from '../framework/arguments/flag-values.js'
 import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
 import {
@@ -152,13 +153,30 @@ export const memberCommand = defineGroup({
     },
   }),
   remove: subcommand('Removes a member from the cluster', {
-    declareArgs: (command) => command.argument('<memberID>', 'member').option(...yesFlag),
-    options: parseRemovalOptions,
+    declareArgs: (command) =>
+      command
+        .argument('<memberID>', 'member')
+        .option('--if-present', 'succeed if the cluster has no such member', false)
+        .option(...yesFlag),
+    options(flags, args, line) {
+      const options = parseRemovalOptions(flags, args, line)
+      // `parseMemberRef` takes white space for a name, which no member would have.
+      if (flags.ifPresent && /^[\s"']*$/.test(options.argument))
+        throw new UsageError(describeEmpty('the member argument'))
+      return { ...options, acceptsHost: true, ifPresent: flags.ifPresent }
+    },
     outcome: { kind: 'memberRemove' },
     async run(ctx, options) {
+      const confirm = (removeId: string) => confirmChange(ctx, { removeId }, options)
+      if (options.ifPresent) {
+        await requireSingleCluster(ctx)
+        const { removeIfPresent } = await import('./member/remove-if-present.js')
+        const removal = await removeIfPresent(ctx, options, confirm)
+        return ctx.out.print({ kind: 'memberRemove', ...removal })
+      }
       const member = await resolveTargetMember(ctx, options)
       const { memberId } = member
-      await confirmChange(ctx, { removeId: memberId }, options)
+      await confirm(memberId)
       const { removeMember } = await import('./member/removal.js')
       const response = await removeMember(ctx, member)
       await ctx.out.print({ kind: 'memberRemove', response, memberId })

@@ -77,7 +77,8 @@ export type Result =
       /** Whether --if-absent has found the member, so that nothing was added. */
       wasPresent?: boolean
     }
-  | { kind: 'memberRemove'; response: rpc.MemberRemoveResponse; memberId: string }
+  /** `memberId` is undefined if --if-present has found no member, so that nothing was removed. */
+  | { kind: 'memberRemove'; response: rpc.MemberRemoveResponse; memberId: string | undefined }
   | { kind: 'memberUpdate'; response: rpc.MemberUpdateResponse; memberId: string }
   | { kind: 'memberPromote'; response: rpc.MemberPromoteResponse; memberId: string }
   /** The rows are in the order in which the responses arrived. */

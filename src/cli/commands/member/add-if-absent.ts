@@ -1,13 +1,11 @@
 // This module implements `member add --if-absent`, which accepts a member that an earlier or a
 // concurrent run has added. A member has no name until it starts, so its peer URLs identify it.
 
-import { servesRead } from '../../../connection/diagnosis/read-check.js'
-import { isTransientFailure } from '../../../connection/failure-rules.js'
 import { findByPeerUrls, hasStarted, nameOrId } from '../../../health/member-status.js'
 import type { Member, MemberAddResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { showsRemedies } from '../../framework/hints/shows-hints.js'
-import { refuseProxyList } from './grpc-proxy.js'
+import { readMembers, staleListError } from './current-members.js'
 
 interface WantedMember {
   readonly name: string
@@ -46,34 +44,13 @@ async function findAddition(
   const member = findMember(members, wanted)
   // Adding a voter to a single member costs the quorum until that voter starts, and it needs the
   // printed settings for that. In any other case, a list that may be stale is no evidence.
-  if (!isCurrent && (member === undefined || hasStarted(member))) {
-    const cause = 'the endpoint serves no linearizable read, so its member list may be out of date'
-    throw new CommandError(`nothing was changed: ${cause}; check that the cluster has a quorum`)
-  }
+  if (!isCurrent && (member === undefined || hasStarted(member))) throw staleListError()
   if (member === undefined) return undefined
   if (hasStarted(member) && showsRemedies(ctx)) {
     const remedy = 'if that is lost, use `member replace`'
     ctx.hint(`${member.name} has started before, so it needs its data directory; ${remedy}`)
   }
   return { response: { header, member, members }, wasPresent: true }
-}
-
-async function readMembers(ctx: CommandContext) {
-  const connection = await ctx.connect()
-  const list = (options: { linearizable: boolean }) =>
-    connection.cluster.memberList(options, ctx.commandTimeout())
-  // This request also fails for an unreachable endpoint, which the read would take for no quorum.
-  refuseProxyList(await list({ linearizable: false }))
-  // etcd 3.4 ignores `linearizable` in a request for the list, but a read makes it catch up.
-  const call = { ...ctx.commandTimeout(), signal: ctx.signal }
-  try {
-    if (await servesRead(connection, call))
-      return { ...(await list({ linearizable: true })), isCurrent: true }
-  } catch (error) {
-    // A concurrent run may have cost the quorum between the two requests.
-    if (!isTransientFailure(error)) throw error
-  }
-  return { ...(await list({ linearizable: false })), isCurrent: false }
 }
 
 /**

@@ -1,8 +1,9 @@
 // This module lets commands identify a member by its name (`member remove m3`) or by a peer URL,
-// where etcdctl accepts only IDs. An existing member ID takes precedence over a name that looks
-// like an ID. When the program is invoked as `etcdctl`, only IDs are accepted.
+// where etcdctl accepts only IDs. `member remove` also accepts a host. An existing member ID takes
+// precedence over a name that looks like an ID, and a name over a host. When the program is invoked
+// as `etcdctl`, only IDs are accepted.
 
-import type { Member } from '../../../protocol/etcd/gen/rpc.js'
+import type { Member, MemberListResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import { describeEmpty } from '../../framework/arguments/declaration.js'
 import {
@@ -14,13 +15,18 @@ import {
   UsageError,
 } from '../../framework/command.js'
 import { isProxyList, refuseProxyList } from './grpc-proxy.js'
+import { hasHost } from './member-host.js'
 
-/** A command-line argument that identifies a member by ID, name or peer URL. */
+/** A command-line argument that identifies a member by ID, name, peer URL or host. */
 export interface MemberRef {
+  /** The argument as typed. */
+  readonly argument: string
   /** The member ID in decimal, as in API messages. Empty if the argument is not a valid ID. */
   readonly memberId: string
   /** The argument as typed, to be tried as a name or URL. It is absent if only IDs are accepted. */
   readonly name?: string
+  /** Whether `name` is also tried as a host. */
+  readonly acceptsHost?: boolean
 }
 
 /**
@@ -40,7 +46,7 @@ export function parseMemberRef(
     throw new UsageError(describeInvalidId(problem), 'invalidArguments', hint)
   }
   const memberId = problem === undefined ? String(parseHex(arg)) : ''
-  return acceptsNames ? { memberId, name: arg } : { memberId }
+  return acceptsNames ? { argument: arg, memberId, name: arg } : { argument: arg, memberId }
 }
 
 export interface ResolvedMember {
@@ -53,9 +59,10 @@ export interface ResolvedMember {
 /** Returns the ID of the member, looking up its name in the member list if necessary. */
 export async function resolveMember(
   ctx: CommandContext,
-  { memberId, name }: MemberRef,
+  ref: MemberRef,
   describeInvalidId: (problem: string) => string,
 ): Promise<ResolvedMember> {
+  const { memberId, name } = ref
   if (name === undefined) return { memberId }
   const { cluster } = await ctx.connect()
   const listPromise = cluster.memberList({ linearizable: false }, ctx.commandTimeout())
@@ -63,13 +70,9 @@ export async function resolveMember(
   // ignored. If the cluster is unreachable, the command's own request will report that.
   const list = memberId === '' ? await listPromise : await listPromise.catch(() => undefined)
   if (list === undefined) return { memberId }
-  const { members } = list
-  const clusterId = list.header?.cluster_id
-  if (members.some(({ ID }) => ID === memberId)) return { memberId, clusterId }
-  const [match, ...otherMatches] = members.filter((member) => isNamedBy(member, name))
-  if (otherMatches.length > 0)
-    throw new UsageError(`several members are named ${name}; specify an ID`, 'failure')
-  if (match !== undefined) return { memberId: match.ID, clusterId }
+  const { members, header } = await refreshForHost(ctx, ref, list)
+  const match = findMember(members, ref)
+  if (match !== undefined) return { memberId: match.ID, clusterId: header?.cluster_id }
   if (memberId !== '') {
     // The list may be out of date, so the server decides. A name such as `e1` is a valid ID.
     if (!isProxyList(list)) ctx.hint(describeMembers(name, members))
@@ -83,6 +86,47 @@ export async function resolveMember(
   const message = describeInvalidId(describeHexParseError(name, 'unsigned') ?? '')
   throw new UsageError(message, 'invalidArguments', describeMembers(name, members))
 }
+
+/** Unlike a name, a host can pass from one member to another, so it needs a current list. */
+async function refreshForHost(
+  ctx: CommandContext,
+  ref: MemberRef,
+  list: MemberListResponse,
+): Promise<MemberListResponse> {
+  if (findByIdOrName(list.members, ref) || filterByHost(list.members, ref).length === 0) return list
+  return (await import('./current-members.js')).readCurrentMembers(ctx)
+}
+
+/**
+ * Returns the member that the argument selects, or undefined if it selects none.
+ * @throws UsageError if several members have the name or the host
+ */
+export function findMember(members: readonly Member[], ref: MemberRef): Member | undefined {
+  const named = findByIdOrName(members, ref)
+  if (named !== undefined) return named
+  const matches = filterByHost(members, ref)
+  if (matches.length <= 1) return matches[0]
+  const problem = `several members have the host ${ref.argument}`
+  const candidates = matches.map(describeMember).join(', ')
+  throw new UsageError(`${problem}: ${candidates}; specify an ID`, 'failure')
+}
+
+function findByIdOrName(members: readonly Member[], ref: MemberRef): Member | undefined {
+  const { memberId, name } = ref
+  const owner = members.find(({ ID }) => ID === memberId)
+  if (owner !== undefined || name === undefined) return owner
+  const [match, ...otherMatches] = members.filter((member) => isNamedBy(member, name))
+  if (otherMatches.length > 0)
+    throw new UsageError(`several members are named ${name}; specify an ID`, 'failure')
+  return match
+}
+
+const filterByHost = (members: readonly Member[], { name, acceptsHost }: MemberRef): Member[] =>
+  name !== undefined && acceptsHost ? members.filter((member) => hasHost(member, name)) : []
+
+/** Returns the name and the ID of a member. One without a name is known by its peer URLs. */
+export const describeMember = ({ name, ID, peerURLs }: Member): string =>
+  `${name || `the unstarted member at ${peerURLs.join(',')}`} (${hexId(ID)})`
 
 /** Returns the hint for an argument that names no member. */
 function describeMembers(argument: string, members: readonly Member[]): string {

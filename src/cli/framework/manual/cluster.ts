@@ -77,6 +77,16 @@ reused. To add another member in its place, use \`member replace\`.
 - remove a member by name or ID
 $ tsctl member remove m3
 ! needs a cluster of three
+- remove the member on a machine that was shut down, in a script that may run again
+$ tsctl member remove 10.0.0.3 --if-present
+* A host selects a member if no member has that ID or name, and exactly one has the host in a peer
+or client URL. Names are not resolved in DNS. Under the name etcdctl, only IDs are accepted.
+* If --if-present finds no member, it says so on standard error, and the exit code is 0. \`-w json\`
+and \`-w protobuf\` then print the members as after a removal, and the other formats print no row.
+* --if-present needs a quorum. The exit code is 1 if the argument is ambiguous, or may be another
+spelling of a member, such as its ID in decimal or its client URL.
+* A member has no name until it starts. While the cluster has such a member, --if-present accepts
+only an ID, a URL or an IP address as absent.
 
 # member replace
 Removes a member, whether it has failed or not, and adds a learner with the same name. It then
@@ -184,13 +194,19 @@ member on standard error and succeeds. A member that status shows as not checked
 
 # move-leader
 Transfers leadership to another member, for example before you stop the leader. --endpoints must
-include the current leader, or a load balancer in front of it.
+include the current leader, or a load balancer in front of it. With --cluster, the endpoint of any
+voting member will do.
 - transfer leadership before shutting down the leader's machine
 $ tsctl move-leader m2
+! needs a cluster of three
+- do the same without knowing which member leads
+$ tsctl move-leader m2 --cluster
 ! needs a cluster of three
 - list the IDs of the members that can take over
 $ tsctl endpoint status --cluster --where isLeader=false --where isLearner=false --columns id
 ! needs a cluster of three
+* --cluster connects to the leader at its client URL, or else through --endpoints. Other members may
+be down. The variable ETCDCTL_CLUSTER does not apply to this command.
 
 # downgrade
 Prepares a cluster for members of the previous minor version. Run \`validate\`, then \`enable\`, and

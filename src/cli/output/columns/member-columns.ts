@@ -34,7 +34,7 @@ export const memberColumns: readonly Column<Member>[] = [
   },
 ]
 
-const hostOf = (url: string): string =>
+export const hostOf = (url: string): string =>
   url.replace(/^\w+:\/\/|:\d+\/?$/g, '').replace(/^\[(.*)\]$/, '$1')
 
 function urlsColumn(

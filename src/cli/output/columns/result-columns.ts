@@ -38,7 +38,12 @@ import {
   watchColumns,
 } from './key-value-columns.js'
 import { memberColumns } from './member-columns.js'
-import { isSingleRowKind, type SingleRowKind, singleRowColumns } from './single-row-columns.js'
+import {
+  isSingleRowKind,
+  type SingleRowKind,
+  singleRowColumns,
+  singleRowOf,
+} from './single-row-columns.js'
 import { parseInteger } from './value.js'
 
 export type RowResultKind = RowResult['kind']
@@ -104,7 +109,7 @@ interface TableDefinition<R, Row> {
 
 function definitionOf(kind: RowResultKind): TableDefinition<RowResult, unknown> {
   if (isSingleRowKind(kind)) {
-    return { columns: (_, settings) => singleRowColumns(kind, settings), rows: (it) => [it] }
+    return { columns: (_, settings) => singleRowColumns(kind, settings), rows: singleRowOf }
   }
   // The cast is safe because the caller passes only results of this kind.
   return definitions[kind] as TableDefinition<RowResult, unknown>

@@ -37,6 +37,10 @@ export function singleRowColumns(
   }))
 }
 
+/** Returns the result as its only row. A removal that has found no member has none. */
+export const singleRowOf = (result: Result): readonly Result[] =>
+  result.kind === 'memberRemove' && result.memberId === undefined ? [] : [result]
+
 const columnTraits: Readonly<Record<string, Pick<Column<never>, 'kind' | 'isNamedOnly'>>> = {
   enabled: { kind: booleanKind },
   initialCluster: { isNamedOnly: true },
@@ -44,7 +48,7 @@ const columnTraits: Readonly<Record<string, Pick<Column<never>, 'kind' | 'isName
 
 const revision: Field<{ response: { header: ResponseHeader | undefined } }> = ({ response }) =>
   parseInteger(response.header?.revision ?? '0')
-const id: Field<{ memberId: string }> = ({ memberId }) => hexId(memberId)
+const id: Field<{ memberId: string | undefined }> = ({ memberId }) => memberId && hexId(memberId)
 const role: Field<{ role: string }> = (result) => result.role
 const user: Field<{ user: string }> = (result) => result.user
 

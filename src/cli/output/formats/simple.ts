@@ -140,7 +140,9 @@ const resultWriters: { [K in TextKind]: (out: OutputBuffer, result: ResultOf<K>)
   },
   memberList: (out, { response }) => writeRows(out, memberColumns, response.members),
   memberAdd: (out, result) => writeMemberAdd(out, result),
-  memberRemove: (out, result) => out.text(formatMemberChange(result, 'removed from')),
+  memberRemove(out, { response, memberId }) {
+    if (memberId !== undefined) out.text(formatMemberChange({ response, memberId }, 'removed from'))
+  },
   memberUpdate: (out, result) => out.text(formatMemberChange(result, 'updated in')),
   memberPromote: (out, result) => out.text(formatMemberChange(result, 'promoted in')),
   endpointStatus: (out, result) => writeRows(out, statusColumnsOf(result), result.rows),
@@ -267,7 +269,7 @@ function writeMemberAdd(
   )
 }
 
-type MemberChange = Pick<ResultOf<'memberRemove'>, 'response' | 'memberId'>
+type MemberChange = Pick<ResultOf<'memberUpdate'>, 'response' | 'memberId'>
 
 const formatMemberChange = ({ response, memberId }: MemberChange, change: string): string =>
   `Member ${spacePaddedId(memberId)} ${change} cluster ` +

@@ -101,6 +101,8 @@ export const maintenanceScenarios: readonly Scenario[] = [
     async run(trial) {
       await trial.tsctl('move-leader m3')
       expect((await findLeader(trial.members.all)).name).toBe('m3')
+      await trial.tsctl('move-leader m2 --cluster')
+      expect((await findLeader(trial.members.all)).name).toBe('m2')
     },
     refusal: {
       on: withoutMembers,
@@ -108,6 +110,7 @@ export const maintenanceScenarios: readonly Scenario[] = [
         // The code is that of etcdctl for endpoints without the leader.
         const code = trial.setting.route.reach === 'one member' ? 128 : 1
         await trial.refused('move-leader m3', { code })
+        await trial.refused('move-leader m3 --cluster')
         expect((await findLeader(trial.members.all)).name).toBe('m1')
       },
     },

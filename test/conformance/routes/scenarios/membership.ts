@@ -92,6 +92,7 @@ export const membershipScenarios: readonly Scenario[] = [
     name: 'removing a member by its name',
     commands: ['member remove'],
     async run(trial) {
+      await trial.tsctl('member remove m4 --if-present')
       await trial.tsctl('member remove m3')
       expect((await trial.state()).members).toEqual(['m1', 'm2'])
     },
@@ -99,6 +100,7 @@ export const membershipScenarios: readonly Scenario[] = [
       on: grpcProxy,
       async run(trial) {
         await trial.refused('member remove m3')
+        await trial.refused('member remove m3 --if-present')
       },
     },
   },

@@ -12,7 +12,6 @@ import {
 import { type Member, MemberAddRequest } from '../../../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../../../protocol/etcd/ids.js'
 import { surveyMembers } from '../../cluster/member-survey.js'
-import { formatSuggestedCommand } from '../suggested-command.js'
 import type { Failure, Refinement, Remedy } from './remedy.js'
 
 export const findDownMember: Refinement = async (failure) => {
@@ -47,7 +46,7 @@ export const findDownMember: Refinement = async (failure) => {
 }
 
 export const findLeader: Refinement = async (failure) => {
-  const { ctx, command } = failure
+  const { command } = failure
   const { members } = await checkMembers(failure)
   const leaderId = members.find(({ result }) => result)?.result?.status.leader
   const leader = members.find(({ member }) => member.ID === leaderId)
@@ -55,10 +54,9 @@ export const findLeader: Refinement = async (failure) => {
   const problem = `only the leader, ${memberLabel(leader)}, accepts this request`
   if (leader.result === undefined)
     return { text: `${problem}, but it cannot be reached from here; ${routeAdvice}` }
-  const target = { endpoints: [leader.result.endpoint] }
   return {
     text: `${problem}; to send it there`,
-    command: formatSuggestedCommand(['move-leader', ...command.args], ctx, target),
+    command: failure.format(['move-leader'], command.args, ['--cluster']),
   }
 }
 

@@ -20,7 +20,7 @@ for (const program of ['tsctl', 'etcd'] as const)
       return Object.assign(cluster, { leader, follower, other })
     }
 
-    test('move-leader through a follower names the endpoint of the leader', async () => {
+    test('move-leader through a follower names the leader, and suggests --cluster', async () => {
       await using cluster = await start()
       const { leader, follower, other } = cluster
       const endpoint = follower.endpoint.replace('127.0.0.1', 'localhost')
@@ -28,6 +28,7 @@ for (const program of ['tsctl', 'etcd'] as const)
       expect(shown).toMatch(
         new RegExp(`^Hint: only the leader, ${leader.name}, .*\n.*\nError.*\n$`),
       )
+      expect(shown).toContain('--cluster')
       await paste(shown)
       await eventually('the transfer', async () => {
         return (await waitForLeader(cluster.members)) === other || undefined
