@@ -8,7 +8,8 @@
 // carriage return at the end of the last field.
 //
 // A spreadsheet evaluates text that starts like a formula. Such text is prefixed with an
-// apostrophe, which by convention marks it as literal text.
+// apostrophe, which by convention marks it as literal text. A negative number is no formula, and a
+// sum would omit it if it had the apostrophe.
 import { isUtf8 } from 'node:buffer'
 import { bufferView, quoteGoString } from '../../../protocol/etcd/quote.js'
 import { type CellRenderer, type Column, renderValue } from '../columns/column.js'
@@ -92,4 +93,7 @@ const renderBytes = (bytes: Uint8Array): string =>
  */
 const formulaPattern = /^(?:[\t\r]|[\s\p{Cf}"'`“”‘’]*[=+\-@＝＋－＠﹦﹢﹣﹫−])/u
 
-const escapeFormula = (text: string): string => (formulaPattern.test(text) ? `'${text}` : text)
+const negativeNumberPattern = /^-(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d+)?$/
+
+const escapeFormula = (text: string): string =>
+  formulaPattern.test(text) && !negativeNumberPattern.test(text) ? `'${text}` : text

@@ -24,6 +24,17 @@ test('escapes cells that start a formula, even after characters that spreadsheet
   expect(await cells(['a=1', '1-1', "it's", 'a@b'])).toEqual(['"a=1"', '"1-1"', `"it's"`, '"a@b"'])
 })
 
+test.each(['-40', '-0.5', '-.5', '-1.5e-3'])('the number %s has no apostrophe', async (text) => {
+  expect(await cells([text, bytes(text)])).toEqual([`"${text}"`, `"${text}"`])
+})
+
+test.each(['-1+A1', '-1-1', '-', '-.', '-E1', '-1e', '-1\n=A1', '-1\n', '-1,=A1', ' -1', '+1'])(
+  '%j keeps the apostrophe',
+  async (text) => {
+    expect(await formatAsRows('csv', [bytes(text)])).toBe(`a\n"'${text}"\n`)
+  },
+)
+
 test('keeps line breaks and tabs, and escapes invalid bytes and other control characters', async () => {
   expect(await formatAsRows('csv', [bytes('a\r\n\tb')])).toBe('a\n"a\r\n\tb"\n')
   expect(await cells([bytes('\u001b[2J'), Buffer.of(0x61, 0xff)])).toEqual([
