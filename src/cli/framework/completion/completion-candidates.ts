@@ -2,6 +2,7 @@
 // Commands and flags come from the same declarations that the parser and help use, so completion
 // never suggests one that does not exist.
 
+import { withoutTitle } from '../../output/selection/column-titles.js'
 import { defaultFlagValues, kindOf } from '../arguments/declaration.js'
 import type { ValueKind } from '../arguments/flag-values.js'
 import { type Flag, type ParsedArgs, parseCommandLine } from '../arguments/parse.js'
@@ -138,9 +139,11 @@ async function columnCandidates(
     const words = (node?.kind === 'command' && node.sorting?.words) || []
     return toCandidates([...new Set([...words, ...fields])])
   }
-  const chosen = typed.split(',').slice(0, -1)
+  const chosen = typed.split(',').slice(0, -1).map(withoutTitle)
+  // The title of `TITLE:FIELD` stays as it was typed.
+  const start = /^(?:.*,)?(?:(?!value\.)[^:]*:)?/is.exec(typed)?.[0] ?? ''
   const names = printable.map(({ name }) => name).filter((name) => !chosen.includes(name))
-  return toCandidates(names.map((name) => [...chosen, name].join(',')))
+  return toCandidates(names.map((name) => start + name))
 }
 
 const flagCandidates = ({ flags }: ResolvedCommand): readonly Candidate[] => [

@@ -25,6 +25,10 @@ test('completes keys from the cluster that the command line names', async () => 
 
 test.each([
   ['get k --columns key,v', 'key,value key,version'],
+  ['get k --columns NAME:k', 'NAME:key'],
+  ['get k --columns=V:value,W:v', '--columns=V:value,W:version'],
+  ['lease grant 60 --columns ID:id,Seconds:', 'ID:id,Seconds:ttl'],
+  ['get k --columns value.a:', ''],
   ['get k --count-only --columns=', '--columns=count'],
   ['get k --count-only --where t', 'ttl'],
   ['lease grant 60 --columns ', 'id ttl'],

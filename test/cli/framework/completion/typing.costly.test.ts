@@ -36,6 +36,7 @@ const commonCases = [
   ['import ~/files/loc\t', 'HOME/files/local file.json'],
   ['ls --from su\t\t', 'sub/a.db'],
   ['get k --columns lea\t', 'lease'],
+  ['get k --columns K:key,L:lea\t', 'K:key,L:lease'],
 ]
 
 /** Ctrl-B moves the cursor before the closing quote, where only zsh leaves it. */
