@@ -23,7 +23,7 @@ export async function printRawField(
   const field = fields.findColumn([valueColumn({})], name)?.value(toKeyValueRow(kv))
   if (field !== undefined) return ctx.out.write(fieldText(field))
   const isDocument = problem === undefined
-  if (fields.hasOtherSpelling) fields.reportUnseenFields()
+  if (fields.hasSuggestion) fields.reportUnseenFields()
   if (defaultValue !== undefined && isDocument) {
     if (problem !== undefined) ctx.warning(problem)
     return ctx.out.write(defaultValue)

@@ -16,6 +16,7 @@ import {
 import { noSecret, Secret } from '../../../platform/secret.js'
 import { listWithoutUserInfo, maskUserInfo } from '../../../platform/user-info.js'
 import { formatNames } from '../../output/format-traits.js'
+import { explainQuotes } from '../../output/selection/foreign-paths.js'
 import {
   emptyMeans,
   optionalText,
@@ -197,9 +198,18 @@ const endpointsKind = {
   parse: (arg: string, previous: unknown) => listKind().parse(listWithoutUserInfo(arg), previous),
 }
 
+function parseColumns(arg: string, previous: unknown): readonly string[] {
+  try {
+    return listKind().parse(arg, previous)
+  } catch (cause) {
+    if (!(cause instanceof ValueError)) throw cause
+    throw new ValueError(`${cause.message}; ${explainQuotes(arg)}`, { cause })
+  }
+}
+
 const columnsKind = {
   ...listKind(),
-  parse: emptyMeans('off', withKind('columns', listKind().parse)),
+  parse: emptyMeans('off', withKind('columns', parseColumns)),
 }
 
 const contextKind = { ...stringKind(), parse: emptyMeans('off', textOf('context')) }

@@ -96,9 +96,8 @@ function createExclusion<Row extends KeyedRow>(
         texts.find(isMeant) ?? (readings.some((it) => !it.holds(row)) ? texts[0] : undefined)
     },
     describeProblem(): string | undefined {
-      const field = fields.spellingOf(column.name)
-      if (field !== undefined)
-        return `no value has the field ${column.name}, but one has ${quoteGoString(field)}`
+      const misspelling = fields.describeMisspelling(column.name)
+      if (misspelling !== undefined) return misspelling
       const word = sameWord ?? (hasEqualRow ? undefined : similarWord)
       if (word === undefined) return undefined
       const advice = 'add a != with that exact text to keep such keys, or delete them with ='

@@ -11,6 +11,7 @@ import {
 } from '../columns/column.js'
 import { type FormatSettings, UnknownColumnError, UnsupportedFormatError } from '../result.js'
 import { findTitleProblem, splitTitle } from './column-titles.js'
+import { suggestField } from './foreign-paths.js'
 
 export interface RowOrder<Row> {
   readonly column: Column<Row>
@@ -135,7 +136,14 @@ export function findColumn<Row>(columns: readonly Column<Row>[], name: string): 
     columns.find((candidate) => isSameName(candidate.name, name)) ??
     columns.find((candidate) => isSameName(columnTitle(candidate), name))
   if (column !== undefined) return column
-  throw new UnknownColumnError(name, `use one of: ${validNames(columns).join(', ')}`)
+  const list = `use one of: ${validNames(columns).join(', ')}`
+  const suggestion = suggestField(name, {
+    find: (step) => columns.find((candidate) => isSameName(candidate.name, step))?.name,
+    parent: columns.find(({ fieldSource }) => fieldSource)?.name,
+  })
+  // Without a leading dot, the name may as well be a misspelled column.
+  const guess = suggestion && (/^\w/.test(name) ? `${list}; for a path, ${suggestion}` : suggestion)
+  throw new UnknownColumnError(name, guess ?? list)
 }
 
 export const validNames = (columns: readonly Column<never>[]): string[] =>

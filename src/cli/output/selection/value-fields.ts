@@ -1,17 +1,16 @@
 // This module implements the columns `value.PATH`, each of which is a field of a JSON value or of a
 // Kubernetes object.
 
-import { JsonText, parseIndex } from '../../../data/values/json-text.js'
+import { JsonText } from '../../../data/values/json-text.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import type { Column, StoredValue } from '../columns/column.js'
-import { type Decode, formatJson, isList, type Value } from '../columns/value.js'
+import { type Decode, formatJson, type Value } from '../columns/value.js'
 import { UnsupportedFormatError } from '../result.js'
 import { decodeValue } from '../text/decode.js'
 import { displayText } from '../text/display-text.js'
-import { isMistyped } from './other-spelling.js'
+import { fieldAt, parseFieldPath } from './field-path.js'
+import { describeMisspelledFields, MissingField } from './missing-field.js'
 import { isPathOf } from './select-rows.js'
-
-type FieldPath = readonly string[]
 
 export interface FieldReaderOptions {
   /** The default decodes JSON, and Kubernetes objects that are not encrypted. */
@@ -28,10 +27,8 @@ export class FieldReader {
   readonly #decode: Decode | undefined
   readonly #onWarning: FieldReaderOptions['onWarning']
   /** The requested fields that no value has had yet, by column name. */
-  readonly #unseenPaths = new Map<string, FieldPath>()
+  readonly #unseenFields = new Map<string, MissingField>()
   readonly #requestedNames = new Set<string>()
-  /** The name that a value has had in place of an unseen field, by column name. */
-  readonly #spellings = new Map<string, string>()
   #documentCount = 0
   #hasReportedOtherValue = false
   #lastRow: unknown
@@ -54,7 +51,7 @@ export class FieldReader {
       const rule = 'dots separate names, as in value.db.host, and \\. is a dot in a name'
       throw new UnsupportedFormatError(`${quoteGoString(name)} has an empty name; ${rule}`)
     }
-    if (!this.#requestedNames.has(name)) this.#unseenPaths.set(name, path)
+    if (!this.#requestedNames.has(name)) this.#unseenFields.set(name, new MissingField(name, path))
     this.#requestedNames.add(name)
     const value = (row: Row): Value => {
       if (row !== this.#lastRow) this.#lastDocument = this.#readDocument(fieldSource(row))
@@ -81,28 +78,32 @@ export class FieldReader {
     this.#lastRow = undefined
   }
 
-  /** Returns the other spelling that a value has of a field that no value has had. */
-  spellingOf(name: string): string | undefined {
-    return this.#unseenPaths.has(name) ? this.#spellings.get(name) : undefined
+  /** Returns the problem of a field that no value has had, if one has had another spelling. */
+  describeMisspelling(name: string): string | undefined {
+    const field = this.#unseenFields.get(name)
+    return field?.spelling === undefined ? undefined : field.describe()
   }
 
-  /** Whether `spellingOf` has a result for any field. */
+  /** Whether `reportUnseenFields` would report a mistake. */
   get hasOtherSpelling(): boolean {
-    return [...this.#spellings.keys()].some((name) => this.#unseenPaths.has(name))
+    return [...this.#unseenFields.values()].some(({ isMistake }) => isMistake)
+  }
+
+  /** Whether `reportUnseenFields` would name a field or a path to use instead. */
+  get hasSuggestion(): boolean {
+    return [...this.#unseenFields.values()].some((it) => it.isMistake || it.isMalformed)
   }
 
   /** Warns of the fields that no value has had. */
   reportUnseenFields(): void {
-    const names = this.#documentCount > 0 ? [...this.#unseenPaths.keys()] : []
-    if (names.length === 0) return
-    const rule = names.some((name) => /[[*]/.test(name))
-      ? 'a path has no wildcards, and an index is written as in value.ports.0'
-      : 'names must match exactly, and \\. is a dot in a name'
-    const spelling = names.map((name) => this.spellingOf(name)).find(Boolean)
-    const found = spelling === undefined ? '' : `, but one has ${quoteGoString(spelling)}`
-    const problem = `no value has the field ${names.join(' or ')}`
-    this.#onWarning(`${problem}${found}; ${rule}`, { isMistake: spelling !== undefined })
-    this.#unseenPaths.clear()
+    if (this.#documentCount === 0) return
+    const fields = [...this.#unseenFields.values()]
+    this.#unseenFields.clear()
+    for (const field of fields)
+      if (field.isMalformed) this.#onWarning(field.describe(), { isMistake: field.isMistake })
+    const others = fields.filter(({ isMalformed }) => !isMalformed)
+    const isMistake = others.some((field) => field.isMistake)
+    if (others.length > 0) this.#onWarning(describeMisspelledFields(others), { isMistake })
   }
 
   #readDocument(stored: StoredValue | undefined): Value {
@@ -117,13 +118,10 @@ export class FieldReader {
       return undefined
     }
     this.#documentCount++
-    if (this.#unseenPaths.size === 0) return document
-    for (const [name, path] of this.#unseenPaths) {
-      if (fieldAt(document, path) !== undefined) this.#unseenPaths.delete(name)
-      else if (this.#documentCount <= searchedDocumentsMax) {
-        const spelling = this.#spellings.get(name) ?? findOtherSpelling(document, path)
-        if (spelling !== undefined) this.#spellings.set(name, spelling)
-      }
+    if (this.#unseenFields.size === 0) return document
+    for (const [name, field] of this.#unseenFields) {
+      if (fieldAt(document, field.path) !== undefined) this.#unseenFields.delete(name)
+      else if (this.#documentCount <= searchedDocumentsMax) field.search(document)
     }
     return document
   }
@@ -134,37 +132,6 @@ export class FieldReader {
     const problem = `the value of ${displayText(key)} is ${description}`
     this.#onWarning(`${problem}; the fields of such values are empty`, { isMistake: false })
   }
-}
-
-/** Splits a path at its dots. `\.` is a dot in a name, and `\\` is a backslash. */
-function parseFieldPath(text: string): FieldPath {
-  const names = ['']
-  for (const [token, escaped] of text.matchAll(/\\([.\\])|./gs)) {
-    names.push(token === '.' ? '' : `${names.pop()}${escaped ?? token}`)
-  }
-  return names
-}
-
-/** Returns the name that `document` has in place of the first missing name of `path`. */
-function findOtherSpelling(document: Value, path: FieldPath): string | undefined {
-  const [name = '', ...rest] = path
-  const field = fieldAt(document, [name])
-  if (field !== undefined) return findOtherSpelling(field, rest)
-  if (typeof document !== 'object' || document === null) return undefined
-  const names = document instanceof JsonText ? document.children().keys() : Object.keys(document)
-  // The path may also have a wildcard, an index in brackets, or a dot without its backslash.
-  const stem = name.replace(/\[.*/, '')
-  return [...names].find((it) => name === '*' || it === path.join('.') || isMistyped(stem, it))
-}
-
-function fieldAt(document: Value, path: FieldPath): Value {
-  if (path.length === 0) return document
-  if (document instanceof JsonText) return document.at(path)
-  if (typeof document !== 'object' || document === null || document instanceof Uint8Array)
-    return undefined
-  const [name = '', ...rest] = path
-  if (isList(document)) return fieldAt(document[parseIndex(name)], rest)
-  return Object.hasOwn(document, name) ? fieldAt(document[name], rest) : undefined
 }
 
 /** Returns an object or an array as `JsonText`, because a list would be joined with commas. */

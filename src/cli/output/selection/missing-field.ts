@@ -1,0 +1,171 @@
+// This module explains a `value.PATH` that no value has. It searches the values for the path that
+// the user has meant, so that the message can name it.
+import { parseIndex } from '../../../data/values/json-text.js'
+import { quoteGoString } from '../../../protocol/etcd/quote.js'
+import type { Value } from '../columns/value.js'
+import { childrenOf, containerType, type FieldPath, fieldAt } from './field-path.js'
+import {
+  advisePath,
+  anyChild,
+  dotRule,
+  type ForeignPath,
+  type PathStep,
+  parseForeignPath,
+} from './foreign-paths.js'
+import { isMistyped } from './other-spelling.js'
+
+/** A path that a value has, and that differs from the typed one in more than its spelling. */
+interface Correction {
+  readonly names: FieldPath
+  /** Whether the typed path passes through a list without an index. */
+  readonly lacksIndex: boolean
+  /** Whether `names` ends at an index of that list, because no item has the rest of the path. */
+  readonly isPartial: boolean
+}
+
+/** The items of a list are usually alike, so a search of the first ones is enough. */
+const searchedChildrenMax = 100
+
+const indexRule = 'a list needs an index'
+const spellingRule = `names must match exactly, and ${dotRule}`
+
+/** What the values have shown about a requested field that none of them has had. */
+export class MissingField {
+  /** The name of the column, such as `value.host`. */
+  readonly name: string
+  readonly path: FieldPath
+  readonly #parentName: string
+  readonly #foreignPath: ForeignPath
+  #spelling: string | undefined
+  #found: Correction | undefined
+  /** The largest numbers of names of `path` that have led to an object, and to a list. */
+  #objectDepth = -1
+  #listDepth = -1
+
+  constructor(name: string, path: FieldPath) {
+    const dot = name.indexOf('.')
+    this.name = name
+    this.path = path
+    this.#parentName = name.slice(0, dot)
+    this.#foreignPath = parseForeignPath(name.slice(dot + 1))
+  }
+
+  /** A list lacks no index if other values have an object in its place, which the path may mean. */
+  get #correction(): Correction | undefined {
+    const found = this.#found
+    if (!found?.lacksIndex) return found
+    const mayMeanObject = this.#listDepth >= 0 && this.#objectDepth >= this.#listDepth
+    return mayMeanObject || (found.isPartial && this.#spelling !== undefined) ? undefined : found
+  }
+
+  /** The name that a value has in place of the first missing name of the path. */
+  get spelling(): string | undefined {
+    return this.#spelling
+  }
+
+  /**
+   * Whether --strict refuses the field. Of the corrections, only a missing index counts, because
+   * the others are guesses at a syntax, and a strict script must not begin to fail on those.
+   */
+  get isMistake(): boolean {
+    const correction = this.#correction
+    return (
+      this.#spelling !== undefined || (correction?.lacksIndex === true && !correction.isPartial)
+    )
+  }
+
+  /** Whether the problem is the form of the path, so that the field needs a message of its own. */
+  get isMalformed(): boolean {
+    return this.#correction !== undefined || this.#foreignPath.brokenRule !== undefined
+  }
+
+  /** Looks for the intended field in a value that lacks the path. */
+  search(document: Value): void {
+    this.#spelling ??= findOtherSpelling(document, this.path)
+    this.#recordDepths(document)
+    if (this.#found?.isPartial === false) return
+    const { steps, brokenRule } = this.#foreignPath
+    const found = findPath(document, steps)
+    if (found === undefined) return
+    const hasEscapeProblem = found.names.some((name) => /[.\\]/.test(name))
+    const isOnlyMisspelled = !found.lacksIndex && brokenRule === undefined && !hasEscapeProblem
+    if (!isOnlyMisspelled) this.#found = found
+  }
+
+  #recordDepths(document: Value): void {
+    let field = document
+    for (const [depth, name] of this.path.entries()) {
+      const type = containerType(field)
+      if (type === 'object') this.#objectDepth = Math.max(this.#objectDepth, depth)
+      if (type === 'array') this.#listDepth = Math.max(this.#listDepth, depth)
+      field = fieldAt(field, [name])
+    }
+  }
+
+  describe(): string {
+    if (!this.isMalformed) return describeMisspelledFields([this])
+    const { steps, brokenRule } = this.#foreignPath
+    const correction = this.#correction
+    const rules = [brokenRule ?? [], correction?.lacksIndex ? indexRule : []].flat()
+    const advice = advisePath([this.#parentName, ...(correction?.names ?? steps)], rules)
+    const lead = correction?.isPartial === false ? ', but one has' : '; try'
+    return `no value has the field ${this.name}${lead} ${advice.path}${advice.rules}`
+  }
+}
+
+/** Returns one message for all the fields, none of which `isMalformed`. */
+export function describeMisspelledFields(fields: readonly MissingField[]): string {
+  const spelling = fields.map((field) => field.spelling).find(Boolean)
+  const found = spelling === undefined ? '' : `, but one has ${quoteGoString(spelling)}`
+  const names = fields.map(({ name }) => name).join(' or ')
+  return `no value has the field ${names}${found}; ${spellingRule}`
+}
+
+function findOtherSpelling(document: Value, path: FieldPath): string | undefined {
+  const [name = '', ...rest] = path
+  const field = fieldAt(document, [name])
+  if (field !== undefined) return findOtherSpelling(field, rest)
+  // The path may also have a wildcard, an index in brackets, or a dot without its backslash.
+  const stem = name.replace(/\[.*/, '')
+  const names = [...childrenOf(document).keys()]
+  return names.find((it) => name === '*' || it === path.join('.') || isMistyped(stem, it))
+}
+
+/** Follows the steps, and allows for missing indexes, unescaped dots and mistyped names. */
+function findPath(field: Value, steps: readonly PathStep[]): Correction | undefined {
+  const [step] = steps
+  if (step === undefined) return { names: [], lacksIndex: false, isPartial: false }
+  const children = childrenOf(field)
+  const lacksIndex = step !== anyChild && containerType(field) === 'array' && parseIndex(step) < 0
+  let partial: Correction | undefined
+  for (const { name, stepCount } of matchChildren([...children.keys()], steps, { lacksIndex })) {
+    const rest = findPath(children.get(name), steps.slice(stepCount))
+    if (rest === undefined) continue
+    const names = [name, ...rest.names]
+    const found = { ...rest, names, lacksIndex: lacksIndex || rest.lacksIndex }
+    if (!found.isPartial) return found
+    partial ??= found
+  }
+  return partial ?? (lacksIndex ? { names: ['0'], lacksIndex, isPartial: true } : undefined)
+}
+
+/** Returns the children that the first steps may mean, the likeliest first. */
+function matchChildren(
+  names: readonly string[],
+  steps: readonly PathStep[],
+  { lacksIndex }: { lacksIndex: boolean },
+): { name: string; stepCount: number }[] {
+  if (lacksIndex || steps[0] === anyChild) {
+    const stepCount = lacksIndex ? 0 : 1
+    return names.slice(0, searchedChildrenMax).map((name) => ({ name, stepCount }))
+  }
+  const end = steps.includes(anyChild) ? steps.indexOf(anyChild) : steps.length
+  // The shell removes the backslash of an unquoted `\.`, which splits one name into several.
+  const exact = steps
+    .slice(0, end)
+    .map((_, index) => ({ name: steps.slice(0, index + 1).join('.'), stepCount: index + 1 }))
+    .filter(({ name }) => names.includes(name))
+  if (exact.length > 0) return exact
+  const similar = names.find((name) => isMistyped(String(steps[0]), name))
+  return similar === undefined ? [] : [{ name: similar, stepCount: 1 }]
+}
