@@ -26,6 +26,8 @@ $ tsctl get --decode /limits
 $ tsctl get /limits --columns key,value.zones.0 --where value.cpu=2
 - list the two keys with the largest values
 $ tsctl get / --prefix --sort-by size --order descend --limit 2 --columns key,size
+- print a table with your own column titles
+$ tsctl get /limits --columns NAME:key,CPUS:value.cpu -w table
 - get the value at an older revision
 < tsctl put /app/port 8080
 $ tsctl get /app/port --rev 4 --print-value-only
