@@ -13,7 +13,7 @@ import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
 import { sortByFlag } from '../framework/flags/sort-flags.js'
 import { separatorFlag } from '../framework/flags/source-flag.js'
 import { fromFlag, parseSeparator, reportNoKeys, withSource } from '../framework/sources/sources.js'
-import type { Column } from '../output/columns/column.js'
+import { bytesKind, type Column } from '../output/columns/column.js'
 import { findWord } from '../output/plan.js'
 import type { RowOrder } from '../output/selection/select-rows.js'
 import { loadSorting } from '../output/stages.js'
@@ -102,6 +102,7 @@ const nameColumn: Column<EntryUsage> = {
 const countColumn: Column<EntryUsage> = { name: 'keys', value: ({ keyCount }) => keyCount }
 const bytesColumn: Column<EntryUsage> = {
   name: 'bytes',
+  kind: bytesKind,
   title: 'SIZE',
   value: (usage) => usage.bytes,
   cell: (usage) => formatOptionalSize(usage.bytes),
@@ -109,6 +110,7 @@ const bytesColumn: Column<EntryUsage> = {
 
 const oldRevisionsColumn: Column<EntryUsage> = {
   name: 'pastBytes',
+  kind: bytesKind,
   onlyFrom: 'SNAPSHOT',
   title: 'OLD REVISIONS',
   value: ({ pastBytes }) => pastBytes,

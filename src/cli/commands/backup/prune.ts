@@ -18,7 +18,7 @@ import {
   explicitFormat,
   UsageError,
 } from '../../framework/command.js'
-import type { Column } from '../../output/columns/column.js'
+import { bytesKind, type Column } from '../../output/columns/column.js'
 import { humanSize } from '../../output/text/numbers.js'
 import { openFolder, optionalFolderArg } from './folder.js'
 
@@ -74,7 +74,7 @@ export const pruneCommand = defineCommand({
 /** Public format: the fields of `backup prune --dry-run`. */
 const fileColumns: readonly Column<{ name: string; size: number }>[] = [
   { name: 'name', isLeftAligned: true, value: ({ name }) => name },
-  { name: 'size', value: ({ size }) => size, cell: ({ size }) => humanSize(size) },
+  { name: 'size', kind: bytesKind, value: ({ size }) => size, cell: ({ size }) => humanSize(size) },
 ]
 
 /** Returns a warning if the backup is in a bucket that keeps the content of deleted objects. */

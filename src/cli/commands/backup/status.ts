@@ -11,7 +11,7 @@ import { formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
 import { formatDuration } from '../../../platform/time/durations.js'
 import { parseLongDurationMs } from '../../framework/arguments/flag-values.js'
 import { CommandError, defineCommand } from '../../framework/command.js'
-import type { Column } from '../../output/columns/column.js'
+import { bytesKind, type Column, secondsKind } from '../../output/columns/column.js'
 import { humanSize } from '../../output/text/numbers.js'
 import { optionalFolderArg, readFolder, reportOwnerCheck } from './folder.js'
 import { printRanges, printRangesTable, rangeColumns } from './ranges.js'
@@ -100,7 +100,7 @@ const columns: readonly Column<StatusRow>[] = [
     isLeftAligned: true,
     value: ({ reachedSample }) => formatIsoTime(reachedSample?.time),
   },
-  { name: 'lagSeconds', value: ({ lagSeconds }) => lagSeconds },
+  { name: 'lagSeconds', kind: secondsKind, value: ({ lagSeconds }) => lagSeconds },
   { name: 'lagRevisions', value: ({ lagRevisions }) => lagRevisions },
   { name: 'snapshots', value: ({ snapshots }) => snapshots.length },
   {
@@ -109,7 +109,7 @@ const columns: readonly Column<StatusRow>[] = [
     value: ({ snapshots }) => formatIsoTime(snapshots.at(-1)?.time),
   },
   { name: 'gaps', fit: { isRequired: true }, value: ({ gaps }) => gaps.length },
-  { name: 'sizeBytes', value: ({ sizeBytes }) => sizeBytes },
+  { name: 'sizeBytes', kind: bytesKind, value: ({ sizeBytes }) => sizeBytes },
   {
     name: 'verified',
     isLeftAligned: true,

@@ -27,7 +27,7 @@ import {
 } from '../../framework/command.js'
 import { onceForEach } from '../../framework/command-run/once.js'
 import { type Destination, openDestination } from '../../framework/sources/destination.js'
-import type { Column } from '../../output/columns/column.js'
+import { type Column, secondsKind } from '../../output/columns/column.js'
 import { alignColumns } from '../../output/tables/aligned-columns.js'
 import { loadTerminal, type Terminal } from '../../output/terminal.js'
 import { escapeInvisible } from '../../ui/model/format.js'
@@ -183,7 +183,11 @@ const columns: readonly Column<StatusRow>[] = [
     value: ({ state }) => state,
   },
   { name: 'revision', value: ({ revision }) => revision },
-  { name: 'lagSeconds', value: ({ lagMs }) => lagMs && Math.round(Math.max(0, lagMs) / 100) / 10 },
+  {
+    name: 'lagSeconds',
+    kind: secondsKind,
+    value: ({ lagMs }) => lagMs && Math.round(Math.max(0, lagMs) / 100) / 10,
+  },
   { name: 'agent', isLeftAligned: true, value: ({ agent }) => agent },
   { name: 'reason', isLeftAligned: true, isOptional: true, value: ({ reason }) => reason },
   { name: 'keys', value: ({ keyCount }) => keyCount },

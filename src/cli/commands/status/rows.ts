@@ -10,7 +10,7 @@ import { nameOrId } from '../../../health/member-status.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import { clusterIdColumn } from '../../output/columns/cluster-columns.js'
-import { type Column, idKind } from '../../output/columns/column.js'
+import { bytesKind, type Column, idKind } from '../../output/columns/column.js'
 import { parseInteger } from '../../output/columns/value.js'
 import { humanSize } from '../../output/text/numbers.js'
 
@@ -100,6 +100,7 @@ function sizeColumn(
   return {
     name,
     title,
+    kind: bytesKind,
     value: ({ result }) => result && parseInteger(result.status[field]),
     cell: ({ result }) => result && humanSize(result.status[field]),
   }
@@ -138,6 +139,7 @@ export const statusColumns: readonly Column<StatusRow>[] = [
   { ...sizeColumn('dbSizeInUse', 'IN USE', 'dbSizeInUse'), fit: { minorRank: 3 } },
   {
     name: 'quota',
+    kind: bytesKind,
     fit: { minorRank: 2 },
     value: ({ quotaBytes }) => quotaBytes,
     cell({ quotaBytes, result, member }) {

@@ -24,7 +24,7 @@ export class RemainingTtls {
 
   readonly column: Column<LeasedKey> = {
     name: 'ttl',
-    kind: countKind,
+    kind: { ...countKind, unit: 'seconds' },
     isNamedOnly: true,
     value: ({ lease }) => this.#secondsByLease.get(lease),
   }

@@ -4,7 +4,7 @@ import type { ResponseHeader, StatusResponse } from '../../../protocol/etcd/gen/
 import { hexId } from '../../../protocol/etcd/ids.js'
 import type { ResultOf } from '../result.js'
 import { humanSize, notInUsePercent } from '../text/numbers.js'
-import { booleanKind, type Column, idKind, listKind } from './column.js'
+import { booleanKind, bytesKind, type Column, idKind, listKind } from './column.js'
 import { parseInteger } from './value.js'
 
 type StatusRow = ResultOf<'endpointStatus'>['rows'][number]
@@ -13,7 +13,8 @@ const memberId = ({ response }: StatusRow): string => response.header?.member_id
 
 function sizeColumn(name: string, title: string, field: keyof StatusResponse & `dbSize${string}`) {
   const value = ({ response }: StatusRow) => parseInteger(response[field])
-  return { name, title, value, cell: (row: StatusRow) => humanSize(row.response[field]) }
+  const cell = (row: StatusRow) => humanSize(row.response[field])
+  return { name, title, kind: bytesKind, value, cell }
 }
 
 const notInUseText = ({ response: { dbSizeInUse, dbSize } }: StatusRow): string =>
@@ -146,6 +147,7 @@ export const snapshotStatusColumns: readonly Column<ResultOf<'snapshotStatus'>['
     { name: 'totalKeys', value: ({ status }) => status.totalKey },
     {
       name: 'totalSize',
+      kind: bytesKind,
       value: ({ status }) => status.totalSize,
       cell: ({ status }) => humanSize(status.totalSize),
     },

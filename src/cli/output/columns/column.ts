@@ -70,6 +70,9 @@ export const countKind: ColumnKind = { isCount: true }
 
 export const bytesKind: ColumnKind = { isCount: true, unit: 'bytes' }
 
+/** A number of seconds, which may have a fraction or a sign. */
+export const secondsKind: ColumnKind = { unit: 'seconds' }
+
 export const listKind: ColumnKind = { isList: true }
 
 export interface StoredValue {

@@ -29,7 +29,16 @@ import {
   snapshotStatusColumns,
   statusColumnsOf,
 } from './cluster-columns.js'
-import { booleanKind, type Column, columnOfFlag, columnOfPart, idKind, listKind } from './column.js'
+import {
+  booleanKind,
+  bytesKind,
+  type Column,
+  columnOfFlag,
+  columnOfPart,
+  idKind,
+  listKind,
+  secondsKind,
+} from './column.js'
 import {
   eventRows,
   type KeyValueSettings,
@@ -253,7 +262,7 @@ interface FindingRow {
 
 const findingColumns: readonly Column<FindingRow>[] = [
   { name: 'digest', kind: { words: ['valid', 'wrong', 'missing'] }, value: ({ digest }) => digest },
-  { name: 'offset', value: ({ finding }) => finding?.offset },
+  { name: 'offset', kind: bytesKind, value: ({ finding }) => finding?.offset },
   {
     name: 'finding',
     isLeftAligned: true,
@@ -278,7 +287,12 @@ const leaseIdColumn: Column<{ ID: string }> = {
 
 const grantColumns: readonly Column<{ ID: string; TTL: string }>[] = [
   leaseIdColumn,
-  { name: 'ttl', fit: { isRequired: true }, value: ({ TTL }) => parseInteger(TTL) },
+  {
+    name: 'ttl',
+    kind: secondsKind,
+    fit: { isRequired: true },
+    value: ({ TTL }) => parseInteger(TTL),
+  },
 ]
 
 const isExpired = ({ grantedTTL, TTL }: LeaseTimeToLiveResponse): boolean =>
@@ -288,10 +302,12 @@ const timeToLiveColumns: readonly Column<LeaseTimeToLiveResponse>[] = [
   leaseIdColumn,
   {
     name: 'grantedTtl',
+    kind: secondsKind,
     value: (lease) => (isExpired(lease) ? undefined : parseInteger(lease.grantedTTL)),
   },
   {
     name: 'ttl',
+    kind: secondsKind,
     title: 'REMAINING',
     fit: { isRequired: true },
     value: ({ TTL }) => parseInteger(TTL),
