@@ -339,7 +339,7 @@ export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>)
 
 export const whereFlag = [
   '--where <condition>',
-  "select by FIELD=TEXT, FIELD!=TEXT or 'FIELD>NUMBER' (also >=, < and <=); can be repeated",
+  'select by FIELD=TEXT, or with !=, <, <=, > or >=; repeat it for several conditions',
   withKind('condition', (text: string, previous: readonly string[] = []) => [...previous, text]),
 ] as const
 

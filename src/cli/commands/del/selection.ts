@@ -11,7 +11,7 @@ import { argToBytes, type CommandContext, UsageError } from '../../framework/com
 import { RemainingTtls } from '../../framework/sources/remaining-ttls.js'
 import type { Column } from '../../output/columns/column.js'
 import { type KeyValueRow, keyValueColumns } from '../../output/columns/key-value-columns.js'
-import { conditionPattern } from '../../output/selection/condition.js'
+import { equalityPattern } from '../../output/selection/condition.js'
 import { createDeletionFilter } from '../../output/selection/deletion-conditions.js'
 import { createRowQuery } from '../../output/selection/row-query.js'
 import { selectRows } from '../../output/selection/select-rows.js'
@@ -34,7 +34,7 @@ export function createSelection(
   range: KeyRange,
   { where = [], ...patterns }: Selectors,
 ) {
-  const empty = where.find((it) => conditionPattern.exec(it)?.[0] === it)
+  const empty = where.find((it) => equalityPattern.exec(it)?.[0] === it)
   if (empty !== undefined) throw new UsageError(describeEmpty(`the text of --where ${empty}`))
   const isWanted = createKeyMatcher(patterns)
   if (patterns.regex !== undefined) refuseEmptyAlternative(patterns.regex, range)

@@ -1,16 +1,21 @@
-// This module parses one condition of --where, and compares it with rows as the kind of its column
-// demands.
+// This module parses one condition of --where, and tests `=` and `!=` as the kind of its column
+// demands. The other operators are in `comparison.ts`.
 import { JsonText } from '../../../data/values/json-text.js'
 import { ownValue } from '../../../platform/own-value.js'
 import { bufferView, quoteGoString } from '../../../protocol/etcd/quote.js'
 import type { Column } from '../columns/column.js'
 import { isList, type Value } from '../columns/value.js'
 import { UnsupportedFormatError } from '../result.js'
+import { type Comparison, createComparison } from './comparison.js'
 import { fieldText } from './field-text.js'
 import { findColumn, validNames } from './select-rows.js'
 import type { FieldReader } from './value-fields.js'
 
-export interface Condition<Row> {
+export type Condition<Row> = Equality<Row> | Comparison<Row>
+
+/** A condition with `=` or `!=`. */
+export interface Equality<Row> {
+  readonly kind: 'equality'
   readonly column: Column<Row>
   /** The text to compare, in the column's own spelling. */
   readonly bytes: Buffer
@@ -21,10 +26,11 @@ export interface Condition<Row> {
 }
 
 /**
- * Matches the field and the operator. A field that ends with a space or with part of another
- * operator, as in `value.n>=5`, is a mistake and not a name.
+ * These match the field and the operator. A field that ends with a space or with part of another
+ * operator, as in `value.n~=5`, is a mistake and not a name.
  */
-export const conditionPattern = /^([^=]*[^=!<>~ \t])(!?==?)/
+export const equalityPattern = /^([^=]*[^=!<>~ \t])(!?==?)/
+export const comparisonPattern = /^([^=<>]*[^=!<>~ \t])([<>]=?)/
 
 /** Throws `UnsupportedFormatError` for a malformed condition or an unknown column. */
 export function parseCondition<Row>(
@@ -32,16 +38,42 @@ export function parseCondition<Row>(
   columns: readonly Column<Row>[],
   fields: FieldReader,
 ): Condition<Row> {
-  const [start, field, operator] = conditionPattern.exec(argument.toString()) ?? []
-  if (start === undefined || field === undefined) {
-    throw new UnsupportedFormatError(
-      `invalid condition ${quoteGoString(argument)}; ` +
-        'use FIELD=TEXT or FIELD!=TEXT, without spaces, ' +
-        `with one of: ${validNames(columns).join(', ')}`,
-    )
+  const text = argument.toString()
+  const equality = equalityPattern.exec(text)
+  const comparison = comparisonPattern.exec(text)
+  if (equality) {
+    const [start, field = '', operator = ''] = equality
+    // The name of a value's field may contain `<` and `>`, so `value.a>b=c` is no comparison.
+    const column =
+      fields.findColumn(columns, field) ?? (comparison ? undefined : findColumn(columns, field))
+    const typed = argument.subarray(Buffer.byteLength(start))
+    if (column) return createEquality(column, { operator, typed })
   }
+  if (!comparison) throw malformedError(argument, columns)
+  const [start, field = '', operator = ''] = comparison
   const column = fields.findColumn(columns, field) ?? findColumn(columns, field)
-  const typed = argument.subarray(Buffer.byteLength(start))
+  return createComparison(column, { operator, text: text.slice(start.length) })
+}
+
+function malformedError(argument: Buffer, columns: readonly Column<never>[]): Error {
+  const isBareField = /^[^=<>]+$/.test(argument.toString())
+  const quoting = 'quote a condition that has < or >, which a shell takes for a redirection; '
+  return new UnsupportedFormatError(
+    `invalid condition ${quoteGoString(argument)}; ${isBareField ? quoting : ''}` +
+      'use FIELD=TEXT, FIELD!=TEXT or a comparison such as FIELD>=NUMBER, without spaces, ' +
+      `with one of: ${validNames(columns).join(', ')}`,
+  )
+}
+
+export const isMet = <Row>(condition: Condition<Row>, value: Value): boolean =>
+  condition.kind === 'equality'
+    ? condition.isEqual(value) === condition.wantsEqual
+    : condition.test(value) === true
+
+function createEquality<Row>(
+  column: Column<Row>,
+  { operator, typed }: { operator: string; typed: Buffer },
+): Equality<Row> {
   const lowerCase = typed.toString().toLowerCase()
   const { words, synonyms = {}, isId } = column.kind ?? {}
   const word = ownValue(synonyms, lowerCase) ?? words?.find((it) => it.toLowerCase() === lowerCase)
@@ -55,9 +87,10 @@ export function parseCondition<Row>(
   }
   const isUnknownWord = words !== undefined && word === undefined && typed.length > 0
   return {
+    kind: 'equality',
     column,
     bytes,
-    wantsEqual: !operator?.startsWith('!'),
+    wantsEqual: !operator.startsWith('!'),
     wordProblem: isUnknownWord
       ? `${column.name} is never ${quoteGoString(typed)}; use one of: ${words.join(', ')}`
       : undefined,

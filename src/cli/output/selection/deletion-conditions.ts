@@ -1,5 +1,6 @@
 // This module has the rules that `del` adds to --where. A mistyped `=` selects nothing, but a
-// mistyped `!=` selects every key, so it selects only what it can compare.
+// mistyped `!=` selects every key, so it selects only what it can compare. `<` and `>` do that in
+// every command.
 import { JsonText } from '../../../data/values/json-text.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import type { Column } from '../columns/column.js'
@@ -7,7 +8,12 @@ import { UnsupportedFormatError } from '../result.js'
 import { displayText } from '../text/display-text.js'
 import { itemsOf, parseCondition } from './condition.js'
 import { fieldText } from './field-text.js'
-import { matchesAsPattern, otherReadings } from './foreign-syntax.js'
+import {
+  matchesAsPattern,
+  otherReadings,
+  separatorRule,
+  splitAtSeparators,
+} from './foreign-syntax.js'
 import { isMistyped, isSameWord } from './other-spelling.js'
 import { FieldReader } from './value-fields.js'
 
@@ -46,22 +52,24 @@ export function createDeletionFilter<Row extends KeyedRow>(
   }
 }
 
-/** Returns what observes the rows for a `!=`, or undefined for an `=`. */
+/** Returns what observes the rows for a `!=`, or undefined for another operator. */
 function createExclusion<Row extends KeyedRow>(
   argument: Buffer,
   columns: readonly Column<Row>[],
   { fields, warn }: { fields: FieldReader; warn(text: string): void },
 ) {
-  const { column, bytes, wantsEqual, isEqual } = parseCondition(argument, columns, fields)
-  if (wantsEqual) return undefined
+  const condition = parseCondition(argument, columns, fields)
+  if (condition.kind !== 'equality' || condition.wantsEqual) return undefined
+  const { column, bytes, isEqual } = condition
   const text = `${bytes}`
   refuseImpossibleText(column, text)
   const isWord = !/^(null|true|false)$/i.test(text) && JsonText.parse(text) === undefined
   let hasWarned = false
   const readings = otherReadings(`${argument}`, { column, columns }, undefined)
+  const parts = splitAtSeparators(text)
   // A space alone separates no items, because `not done` does not mean `done`.
-  const items = text
-    .split(/[\n\t,;|()[\]{}"']/)
+  const items = parts
+    .flatMap((it) => it.split(/[\n\t,;|()[\]{}"']/))
     .map((it) => it.trim())
     .filter(Boolean)
   const isMeant = (actual: string): boolean =>
@@ -100,7 +108,10 @@ function createExclusion<Row extends KeyedRow>(
       if (misspelling !== undefined) return misspelling
       const word = sameWord ?? (hasEqualRow ? undefined : similarWord)
       if (word === undefined) return undefined
-      const advice = 'add a != with that exact text to keep such keys, or delete them with ='
+      const advice =
+        parts.length > 1
+          ? separatorRule
+          : 'add a != with that exact text to keep such keys, or delete them with ='
       return `${quoteGoString(argument)} also selects ${quoteGoString(word)}; ${advice}`
     },
   }

@@ -1,18 +1,21 @@
 // This module recognizes the syntax of other tools in a condition of --where. Quotes, commas and
 // spaces are valid text, so they are a mistake only if no row has that text.
+import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import type { Column } from '../columns/column.js'
 import type { Decode } from '../columns/value.js'
 import { UnsupportedFormatError } from '../result.js'
-import { conditionPattern, parseCondition } from './condition.js'
+import { displayText } from '../text/display-text.js'
+import { InvalidBoundError } from './comparison.js'
+import { comparisonPattern, equalityPattern, isMet, parseCondition } from './condition.js'
 import { FieldReader } from './value-fields.js'
 
 const quotedPattern = /^(?:"(.*)"|'(.*)'|[“„‘](.*)[”“’])$/s
 
 /** Matches a comma, `&&` or `and` that is followed by another condition. */
-const separatorPattern = /(?: ?(?:,|&&) ?| and )(?=[\w.\\/-]+ ?!?=)/i
+const separatorPattern = /(?: ?(?:,|&&) ?| and )(?=[\w.\\/-]+ ?(?:!?=|[<>]))/i
 
 const quoteRule = '--where compares quotes too'
-const separatorRule = 'repeat --where for several conditions'
+export const separatorRule = 'repeat --where for several conditions'
 
 const rules = [
   { pattern: separatorPattern, rule: separatorRule },
@@ -23,6 +26,24 @@ const rules = [
 /** Returns the rule that the author of a text may not know, if it looks like foreign syntax. */
 export const findBrokenRule = (text: string): string | undefined =>
   rules.find(({ pattern }) => pattern.test(text))?.rule
+
+/** Splits a text that looks like several conditions. Any other text is the only part. */
+export const splitAtSeparators = (text: string): string[] => text.split(separatorPattern)
+
+/** Returns whether the field of an `=` or `!=` has swallowed a comparison, as in `n<3 && a=b`. */
+export function beginsWithComparison(argument: string): boolean {
+  const [first = '', ...rest] = splitAtSeparators(argument)
+  return rest.length > 0 && !first.includes('=') && /[<>]/.test(first)
+}
+
+/** Returns the warning for `n=>3` or `n=<3`, which compare the text `>3` or `<3`. */
+export function describeSwappedOperator(argument: string): string | undefined {
+  const { start, text } = splitCondition(argument)
+  // A text such as `<none>` is no bound.
+  if (!/[^!=]=$/.test(start) || !/^[<>] ?-?\d/.test(text)) return undefined
+  const problem = `${displayText(Buffer.from(argument))} tests for the text ${quoteGoString(text)}`
+  return `${problem}; write ${text[0]}= to compare, or ==${text[0]} if you mean that text`
+}
 
 /** Returns whether `actual` would match if `text` were a pattern, such as `run*` or `~run`. */
 export function matchesAsPattern({ text, actual }: { text: string; actual: string }): boolean {
@@ -39,7 +60,7 @@ export interface Reading<Row> {
   holds(row: Row): boolean
 }
 
-/** Returns the readings that differ from the literal one. Most conditions have none. */
+/** Returns the readings of an `=` or `!=` that differ from the literal one. Most have none. */
 export function otherReadings<Row>(
   argument: string,
   { column, columns }: { column: Column<Row>; columns: readonly Column<Row>[] },
@@ -51,10 +72,10 @@ export function otherReadings<Row>(
   function read(parts: readonly string[], quantifier: 'every' | 'some') {
     if (parts[0] === argument) return undefined
     try {
-      const conditions = parts.map((part) => parseCondition(Buffer.from(part), columns, fields))
+      const conditions = parts.map((part) => parseGuess(part, columns, fields))
       return (row: Row): boolean => {
         fields.startRow()
-        return conditions[quantifier]((it) => it.isEqual(it.column.value(row)) === it.wantsEqual)
+        return conditions[quantifier]((holds) => holds(row))
       }
     } catch (error) {
       // A text such as `a=1,b=2` in a value is no list of conditions if there is no column `b`.
@@ -62,7 +83,7 @@ export function otherReadings<Row>(
       throw error
     }
   }
-  const conditions = read(argument.split(separatorPattern).map(unquote), 'every')
+  const conditions = read(splitAtSeparators(argument).map(trimComparison).map(unquote), 'every')
   // Commas are the own spelling of a list.
   const isList = column.kind?.isList || separatorPattern.test(text)
   const texts = text.split(isList ? '|' : /[,|]/).filter((it) => it.trim() !== '')
@@ -79,9 +100,27 @@ export function otherReadings<Row>(
   return readings.flatMap(({ holds, ...reading }) => (holds ? { ...reading, holds } : []))
 }
 
+function parseGuess<Row>(
+  part: string,
+  columns: readonly Column<Row>[],
+  fields: FieldReader,
+): (row: Row) => boolean {
+  try {
+    const condition = parseCondition(Buffer.from(part), columns, fields)
+    return (row) => isMet(condition, condition.column.value(row))
+  } catch (error) {
+    // `value.n<$max` is meant as a condition even if its variable is unset.
+    if (error instanceof InvalidBoundError) return () => false
+    throw error
+  }
+}
+
+const trimComparison = (condition: string): string =>
+  condition.replace(/^([^=<> ]+) ?([<>]=?) ?/, '$1$2')
+
 /** `start` is the field and the operator. */
 function splitCondition(condition: string): { start: string; text: string } {
-  const [start = ''] = conditionPattern.exec(condition) ?? []
+  const [start = ''] = equalityPattern.exec(condition) ?? comparisonPattern.exec(condition) ?? []
   return { start, text: condition.slice(start.length) }
 }
 

@@ -4,9 +4,18 @@ import type { Column, RowFilter, RowQuery } from '../columns/column.js'
 import { UnsupportedFormatError } from '../result.js'
 import { displayText } from '../text/display-text.js'
 import { previewValue } from '../text/value-text.js'
-import { type Condition, itemsOf, parseCondition } from './condition.js'
+import { type Comparison, describeIncomparable } from './comparison.js'
+import { type Equality, itemsOf, parseCondition } from './condition.js'
 import { fieldText } from './field-text.js'
-import { findBrokenRule, matchesAsPattern, otherReadings, type Reading } from './foreign-syntax.js'
+import {
+  beginsWithComparison,
+  describeSwappedOperator,
+  findBrokenRule,
+  matchesAsPattern,
+  otherReadings,
+  type Reading,
+  separatorRule,
+} from './foreign-syntax.js'
 import { FieldReader, type FieldReaderOptions } from './value-fields.js'
 
 interface RowQueryOptions extends FieldReaderOptions {
@@ -20,11 +29,16 @@ interface Evidence {
   /** The text as it is compared, and the rule that it breaks if it looks like foreign syntax. */
   text?: Buffer
   brokenRule?: string | undefined
+  /** Whether the foreign syntax is in the field. Any row that has the field then counts as equal. */
+  isFieldInDoubt?: boolean
   /** It is undefined until a row has been compared. */
   hasEqualRow?: boolean
   hasPatternMatch?: boolean
   /** Another reading of the condition that has disagreed with it on a row. */
   otherReading?: Omit<Reading<never>, 'holds'> | undefined
+  /** For a comparison: whether any row could be compared, and the warning if none could. */
+  hasComparableRow?: boolean
+  incomparableWarning?: string
 }
 
 /** Two different `=` on a stored value or its field. Only the rows show whether that is a list. */
@@ -50,9 +64,10 @@ export function createRowQuery({ conditions, decode, onWarning }: RowQueryOption
   const contradictions = new Map<string, Contradiction>()
 
   function createTests<Row>(columns: readonly Column<Row>[]): RowTest<Row>[] {
-    const earlier: Condition<Row>[] = []
+    const earlier: Equality<Row>[] = []
     return allEvidence.map((evidence) => {
       const condition = parseCondition(evidence.argument, columns, fields)
+      if (condition.kind === 'comparison') return observeComparison(condition, evidence)
       const { column, bytes, wantsEqual, wordProblem } = condition
       if (wordProblem !== undefined && wantsEqual) throw new UnsupportedFormatError(wordProblem)
       if (wordProblem !== undefined) warn(wordProblem)
@@ -61,10 +76,14 @@ export function createRowQuery({ conditions, decode, onWarning }: RowQueryOption
       if (warning !== undefined && !column.isStoredValue) warn(warning)
       else if (warning !== undefined && !contradictions.has(column.name))
         contradictions.set(column.name, { warning })
+      const argument = `${evidence.argument}`
+      const swapped = describeSwappedOperator(argument)
+      if (swapped !== undefined) warn(swapped, { isMistake: false })
       evidence.text = bytes
-      evidence.brokenRule = findBrokenRule(`${bytes}`)
-      const readings = otherReadings(`${evidence.argument}`, { column, columns }, decode)
-      return observe(condition, { evidence, contradictions, readings })
+      evidence.isFieldInDoubt = beginsWithComparison(argument)
+      evidence.brokenRule = evidence.isFieldInDoubt ? separatorRule : findBrokenRule(`${bytes}`)
+      const readings = otherReadings(argument, { column, columns }, decode)
+      return observeEquality(condition, { evidence, contradictions, readings })
     })
   }
 
@@ -79,6 +98,8 @@ export function createRowQuery({ conditions, decode, onWarning }: RowQueryOption
         const doubt = describeDoubt(evidence)
         const isMistake = Boolean(evidence.otherReading ?? evidence.hasPatternMatch)
         if (doubt !== undefined) warn(doubt, { isMistake })
+        if (evidence.incomparableWarning !== undefined && !evidence.hasComparableRow)
+          warn(evidence.incomparableWarning, { isMistake: false })
       }
       for (const { warning, hasList } of contradictions.values())
         if (hasList === false) warn(warning)
@@ -95,15 +116,17 @@ export function createRowQuery({ conditions, decode, onWarning }: RowQueryOption
   }
 }
 
-function describeDoubt({ text, hasEqualRow, brokenRule, otherReading }: Evidence) {
+function describeDoubt(evidence: Evidence): string | undefined {
+  const { argument, text, hasEqualRow, brokenRule, otherReading } = evidence
   const rule = otherReading?.rule ?? brokenRule
   if (text === undefined || hasEqualRow !== false || rule === undefined) return undefined
+  if (evidence.isFieldInDoubt) return `${displayText(argument)} is read as one condition; ${rule}`
   return `no row has the text ${displayText(text)}; ${rule}`
 }
 
 function describeContradiction<Row>(
-  { column, bytes, wantsEqual }: Condition<Row>,
-  earlier: readonly Condition<Row>[],
+  { column, bytes, wantsEqual }: Equality<Row>,
+  earlier: readonly Equality<Row>[],
 ): string | undefined {
   if (!wantsEqual || column.kind?.isList) return undefined
   const other = earlier.find(
@@ -120,8 +143,8 @@ interface Observation<Row> {
 }
 
 /** Returns the test of a condition, which also records what each row shows. */
-function observe<Row>(
-  { column, bytes, isEqual, wantsEqual }: Condition<Row>,
+function observeEquality<Row>(
+  { column, bytes, isEqual, wantsEqual }: Equality<Row>,
   { evidence, contradictions, readings }: Observation<Row>,
 ): RowTest<Row> {
   return {
@@ -130,7 +153,7 @@ function observe<Row>(
       const value = column.value(row)
       const hasText = isEqual(value)
       const holds = hasText === wantsEqual
-      evidence.hasEqualRow ||= hasText
+      evidence.hasEqualRow ||= evidence.isFieldInDoubt ? value !== undefined : hasText
       if (evidence.brokenRule !== undefined && value !== undefined)
         evidence.hasPatternMatch ||= matchesAsPattern({
           text: `${bytes}`,
@@ -141,6 +164,21 @@ function observe<Row>(
       const contradiction = value === undefined ? undefined : contradictions.get(column.name)
       if (contradiction) contradiction.hasList ||= itemsOf(value, column) !== undefined
       return holds
+    },
+  }
+}
+
+function observeComparison<Row>(comparison: Comparison<Row>, evidence: Evidence): RowTest<Row> {
+  const { column, test } = comparison
+  return {
+    column,
+    holds(row) {
+      const value = column.value(row)
+      const result = test(value)
+      if (result !== undefined) evidence.hasComparableRow = true
+      else if (value !== undefined)
+        evidence.incomparableWarning ??= describeIncomparable(comparison, value)
+      return result === true
     },
   }
 }

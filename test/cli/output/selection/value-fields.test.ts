@@ -177,7 +177,7 @@ test('other values, and the paths that no value has, each cause one warning', as
   expect((await print(values, 'simple', ['value.a'], 'key=k1')).warnings).toEqual([])
 })
 
-test.each(['key', '=a', 'value.n>=5', 'value.n<=5', 'value.a = b', 'key~=a'])(
+test.each(['key', '=a', '>5', 'value.n >= 5', 'value.a = b', 'key~=a'])(
   'the condition %s is refused with the valid names',
   async (condition) => {
     await expect(print([], 'simple', ['key'], condition)).rejects.toThrow(
