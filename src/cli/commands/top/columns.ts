@@ -6,7 +6,7 @@ import {
   type LatencyBounds,
 } from '../../../health/metrics/histogram.js'
 import { formatNumber } from '../../../platform/plural.js'
-import { bytesKind, type Column, idKind } from '../../output/columns/column.js'
+import type { Column } from '../../output/columns/column.js'
 import { humanSize } from '../../output/text/numbers.js'
 import { formatKeyCount, formatRate } from '../../ui/model/format.js'
 import type { TopFinding } from './findings/finding.js'
@@ -35,7 +35,6 @@ const byteRateColumn = <Name extends string>(
   title: string,
 ): Column<Readonly<Record<Name, number | undefined>>> => ({
   ...rateColumn(name, title),
-  kind: { unit: 'bytes' },
   cell(row) {
     const rate = row[name]
     return rate === undefined ? undefined : formatByteRate(rate)
@@ -88,20 +87,14 @@ export const memberColumns: readonly Column<MemberRow>[] = [
     value: ({ watchers }) => watchers,
     cell: ({ watchers }) => (watchers === undefined ? undefined : formatNumber(watchers)),
   },
-  {
-    name: 'dbSize',
-    kind: bytesKind,
-    title: 'DATABASE',
-    value: ({ sizeBytes }) => sizeBytes,
-    cell: formatUsage,
-  },
+  { name: 'dbSize', title: 'DATABASE', value: ({ sizeBytes }) => sizeBytes, cell: formatUsage },
   { ...byteRateColumn('sentBytesPerSecond', 'SENT/S'), fit: { minorRank: 1 } },
 ]
 
 export const memberDataColumns: readonly Column<MemberRow>[] = [
   ...memberColumns,
-  { name: 'quota', kind: bytesKind, value: ({ quotaBytes }) => quotaBytes },
-  { name: 'id', kind: idKind, isLeftAligned: true, value: ({ id }) => id },
+  { name: 'quota', value: ({ quotaBytes }) => quotaBytes },
+  { name: 'id', isLeftAligned: true, value: ({ id }) => id },
   { name: 'isLeader', value: ({ isLeader }) => isLeader },
 ]
 

@@ -9,7 +9,13 @@
 import { formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
 import type { CommandContext } from '../../framework/command.js'
 import { requireFormat } from '../../framework/flags/supported-formats.js'
-import { booleanKind, type Column, columnOfPart, toRowObject } from '../../output/columns/column.js'
+import {
+  booleanKind,
+  bytesKind,
+  type Column,
+  columnOfPart,
+  toRowObject,
+} from '../../output/columns/column.js'
 import { formatJson, type Value } from '../../output/columns/value.js'
 import { formatYaml } from '../../output/formats/yaml.js'
 import { loadSorting } from '../../output/stages.js'
@@ -154,6 +160,11 @@ const flatKinds: Readonly<Record<string, Pick<Column<never>, 'kind'>>> = {
     },
   },
   isLeader: { kind: booleanKind },
+  dbSize: { kind: bytesKind },
+  quota: { kind: bytesKind },
+  bytesPerSecond: { kind: { unit: 'bytes' } },
+  sentBytesPerSecond: { kind: { unit: 'bytes' } },
+  growthBytesPerSecond: { kind: { unit: 'bytes' } },
 }
 
 /** Public format: scripts may read csv by position, so a new column goes at the end. */

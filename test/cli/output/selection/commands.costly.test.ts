@@ -236,7 +236,7 @@ test.each([...reads, ...previews])('`%s` prints each column in each format', asy
 })
 
 async function conditionOfNoRow(line: string): Promise<string> {
-  const column = (await columnsOf(line)).find(({ kind }) => kind === undefined)
+  const column = (await columnsOf(line)).find(({ kind }) => kind === undefined || kind.unit)
   return `--where=${column?.name}=nothing`
 }
 
@@ -365,6 +365,13 @@ test.each([...reads, 'auth status'].filter((line) => !line.includes('--count-onl
     }
   },
 )
+
+test.each(plainReads)('`%s` declares the unit of each size and duration', async (line) => {
+  for (const { name, kind } of await columnsOf(line)) {
+    if (/bytes|size|quota/i.test(name)) expect(kind?.unit, name).toBe('bytes')
+    if (/(ttl|seconds)$/i.test(name)) expect(kind?.unit, name).toBe('seconds')
+  }
+})
 
 test.each(plainReads)('`%s` compares each column with --where', async (line) => {
   const names = (await columnsOf(line)).map(({ name }) => name)
