@@ -84,8 +84,10 @@ export function otherReadings<Row>(
     }
   }
   const conditions = read(splitAtSeparators(argument).map(trimComparison).map(unquote), 'every')
-  // Commas are the own spelling of a list.
-  const isList = column.kind?.isList || separatorPattern.test(text)
+  // Commas are the own spelling of a list. In `a,b<3`, they may separate alternatives unless `b`
+  // is a field.
+  const hasConditions = separatorPattern.test(text) && (conditions || /[^<>]=/.test(text))
+  const isList = column.kind?.isList || hasConditions
   const texts = text.split(isList ? '|' : /[,|]/).filter((it) => it.trim() !== '')
   const alternatives = texts.map((it) => unquote(start + it.trim()))
   const readings = [

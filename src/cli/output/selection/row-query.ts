@@ -29,7 +29,7 @@ interface Evidence {
   /** The text as it is compared, and the rule that it breaks if it looks like foreign syntax. */
   text?: Buffer
   brokenRule?: string | undefined
-  /** Whether the foreign syntax is in the field. Any row that has the field then counts as equal. */
+  /** Whether the foreign syntax is in the field. A row that has the field then counts as equal. */
   isFieldInDoubt?: boolean
   /** It is undefined until a row has been compared. */
   hasEqualRow?: boolean

@@ -164,6 +164,10 @@ test('del refuses a second condition whose field is unknown', async () => {
   expect(await tsctl('del /j/ --prefix', 'value.state!=done && n<3')).toMatch(/^4 .*repeat --where/)
 })
 
+test('a comma before a comparison of an unknown field does not decide an exit code', async () => {
+  expect(await tsctl(`${getJobs} --exit-code`, 'value.state!=done,n<3')).toMatch(/^4 /)
+})
+
 test.each([
   'value.state=done && value.n<3',
   'value.n<3 && value.state=done',
