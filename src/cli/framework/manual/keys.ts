@@ -28,6 +28,8 @@ $ tsctl get /limits --columns key,value.zones.0 --where value.cpu=2
 $ tsctl get / --prefix --sort-by size --order descend --limit 2 --columns key,size
 - print a table with your own column titles
 $ tsctl get /limits --columns NAME:key,CPUS:value.cpu -w table
+- compare a number, a size or a time; the shell needs the quotes
+$ tsctl get /limits --columns key --where 'value.cpu>=2' --where 'size<1k'
 - get the value at an older revision
 < tsctl put /app/port 8080
 $ tsctl get /app/port --rev 4 --print-value-only
@@ -103,7 +105,8 @@ $ tsctl del /jobs/ --prefix --where value.state=done
 + With --where, --name or --regex, tsctl first reads the keys, and then deletes them in batches. The
 deletion is therefore not atomic. If another client changes a key in between, that key is kept, and
 the exit code is 7.
-+ --where keeps a key whose value lacks the field of the condition.
++ --where keeps a key whose value lacks the field of the condition. With <, <=, > or >=, it also
+keeps a key whose field cannot be compared, such as null or text.
 
 # txn
 Runs a transaction atomically: if all comparisons are true, one list of requests runs, and otherwise
@@ -210,7 +213,8 @@ notice a restore. With --prev-kv or --diff, it therefore downloads the value of 
 + An event that does not match --where is not printed, does not count for --count, and does not run
 your command.
 + A deletion has no value. \`--where value.state=done\` therefore omits deletions, and
-\`--where value.state!=done\` includes them.
+\`--where value.state!=done\` includes them. A comparison of the value, such as
+\`--where 'value.n<3'\`, omits them.
 + With -i, each line of standard input is \`progress\` or \`watch KEY\`. Such a line accepts only
 --prefix, --rev, --prev-kv and --progress-notify. Put --decode and --where on the command line.
 
@@ -245,6 +249,9 @@ $ tsctl wait db/migrated --timeout 1s; echo "exit code $?"
 - wait for a field of a JSON value
 < tsctl put jobs/42 '{"state":"done"}'
 $ tsctl wait jobs/42 --where value.state=done
+- wait until a number reaches a limit
+< tsctl put jobs/finished 12
+$ tsctl wait jobs/finished --where 'value>=10'
 - wait until no job is running
 $ tsctl wait jobs/ --prefix --deleted --where value.state=running
 * The exit code is 7 if the timeout expires.
