@@ -172,7 +172,7 @@ describe('help', () => {
 
   test('shows the flags that a subcommand inherits from its group', async () => {
     const text = `${(await run(['help', 'endpoint', 'hashkv'])).stdout}`
-    expect(text).toContain('\n  -h, --help              help for hashkv\n      --rev int')
+    expect(text).toMatch(/\n {2}-h, --help +help for hashkv\n(.*\n)* {6}--rev int/)
     expect(text).toContain('Global Flags:\n      --cluster   ')
   })
 

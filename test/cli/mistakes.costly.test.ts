@@ -121,9 +121,9 @@ const failures: [string, number, string, string, string][] = [
   ],
   ['count /app/', 1, '\tget --prefix --count-only', 'get --prefix --count-only /app/', '2\n'],
   [
-    'get /app/ --sort-by modRevision',
+    'get /app/ --sort-by modified',
     4,
-    'CREATE, MODIFY',
+    'CREATE, KEY, MODIFY',
     'get /app/ --prefix --sort-by MODIFY',
     '1\n/app/a',
   ],

@@ -121,7 +121,7 @@ export const getCommand = defineCommand({
   rows: async (flags) => (await import('./get/rows.js')).declareRows(flags),
   // The server counts for --count-only, unless `get/rows.ts` must count the matching rows.
   countFlags: [],
-  sorting: { words: sortWords, ownFlags: ['sort-by', 'order', 'limit'] },
+  sorting: { words: sortWords, defaultField: 'KEY', ownFlags: ['sort-by', 'order', 'limit'] },
   async run(ctx, options) {
     const mode = chooseMode(ctx, options)
     const { exitCode, expectedCount } = options

@@ -74,7 +74,7 @@ export interface OutputPlan {
  */
 export type RefusalMoment = 'beforeNames' | 'afterNames' | 'beforeConnecting'
 
-const directions = ['ascend', 'descend'] as const
+export const directions = ['ascend', 'descend'] as const
 type Direction = (typeof directions)[number]
 
 type RowFlags = Pick<OutputPlan, 'conditions' | 'sortField' | 'limit'>
@@ -82,7 +82,7 @@ type RowFlags = Pick<OutputPlan, 'conditions' | 'sortField' | 'limit'>
 export const hasRowFlags = (flags: OutputFlags): boolean =>
   flags.explicitFlags.has('columns') ||
   findRowFlag(readRowFlags(flags)) !== undefined ||
-  findOrderProblem(flags) !== undefined
+  lacksSortField(flags)
 
 /** Returns the name of a flag that removes or reorders rows, if there is one. */
 export function findRowFlag({ conditions, sortField, limit }: RowFlags): string | undefined {
@@ -134,19 +134,20 @@ export function planOutput(request: OutputRequest, declared?: DeclaredColumns): 
   const counting = { isCountOnly, needsRow, expectedCount: isExpected ? expectCount : undefined }
   const plan = { format, columns, ...rowFlags, direction, ...counting, isRaw }
   const isSimpleText = declared?.isSimpleText === true
-  const orderProblem = findOrderProblem(request)
-  const facts = { ...plan, requested, hasRows, isSimpleText, rowFlag, orderProblem }
+  const facts = {
+    ...plan,
+    requested,
+    hasRows,
+    isSimpleText,
+    rowFlag,
+    lacksSortField: lacksSortField(request),
+  }
   const rule = refusalRules.find(({ applies }) => applies(facts))
   return { ...plan, refusal: rule && { moment: rule.moment, error: rule.error(facts) } }
 }
 
-function findOrderProblem({ values, sorting }: OutputFlags): string | undefined {
-  const { order, sortBy } = values
-  if (sorting === undefined || order === undefined || sorting.ownFlags?.includes('order'))
-    return undefined
-  if (!findWord(directions, order)) return `--order is ${directions.join(' or ')}`
-  return (sortBy ?? sorting.defaultField) ? undefined : '--order needs --sort-by FIELD'
-}
+const lacksSortField = ({ values, sorting }: OutputFlags): boolean =>
+  sorting !== undefined && values.order !== undefined && !(values.sortBy || sorting.defaultField)
 
 /** Returns the plan of a command line that has nothing but this --write-out. */
 export function planFormat(writeOut: string): OutputPlan {
@@ -173,7 +174,7 @@ interface Facts extends Omit<OutputPlan, 'refusal'> {
   readonly isSimpleText: boolean
   /** The result of `findRowFlag()`. */
   readonly rowFlag: string | undefined
-  readonly orderProblem: string | undefined
+  readonly lacksSortField: boolean
 }
 
 interface RefusalRule {
@@ -186,8 +187,8 @@ interface RefusalRule {
 const refusalRules: readonly RefusalRule[] = [
   {
     moment: 'beforeNames',
-    applies: ({ orderProblem }) => orderProblem !== undefined,
-    error: ({ orderProblem = '' }) => new UnsupportedFormatError(orderProblem),
+    applies: (facts) => facts.lacksSortField,
+    error: () => new UnsupportedFormatError('--order needs --sort-by FIELD'),
   },
   {
     moment: 'beforeNames',

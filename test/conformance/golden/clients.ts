@@ -21,6 +21,8 @@ export interface LaunchOptions {
   isTerminal: boolean
   /** True if the command starts child processes that share its output streams. */
   runsCommands: boolean
+  /** The name under which the program runs, if it is not its own. */
+  programName?: 'etcdctl' | undefined
 }
 
 /** A running command. */
@@ -69,7 +71,7 @@ const clockWithoutDelDelay: Clock = {
   after: (delayMs, callback) => systemClock.after(delayMs === 2000 ? 0 : delayMs, callback),
 }
 
-function startInProcess({ argv, env }: LaunchOptions): RunningClient {
+function startInProcess({ argv, env, programName }: LaunchOptions): RunningClient {
   const out: Buffer[] = []
   const err: Buffer[] = []
   const stdin = new PassThrough()
@@ -89,6 +91,7 @@ function startInProcess({ argv, env }: LaunchOptions): RunningClient {
     stdout,
     stderr: sink(err),
     env,
+    ...(programName && { program: programName }),
     // Other commands have timeouts of two seconds, which must not fire at once.
     clock: argv.includes('del') ? clockWithoutDelDelay : systemClock,
     random: systemRandom,
@@ -135,6 +138,7 @@ function startProcess(program: readonly string[], launch: LaunchOptions): Runnin
   const { PATH = '', HOME = '' } = process.env
   const child = spawn(file, args, {
     cwd,
+    ...(launch.programName && { argv0: launch.programName }),
     env: { PATH, HOME, LC_ALL: 'C.UTF-8', SHELL: '/bin/bash', ...env },
   })
   const out: Buffer[] = []

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import {
   encryptionKeyOf,
   encryptionProviderOf,
-} from '../../../src/data/kubernetes/encryption-header.js'
+} from '../../../src/data/values/encryption-header.js'
 
 /** Returns the header and 32 bytes of ciphertext that begin with `start`. */
 const stored = (header: string, start = ''): Buffer =>

@@ -119,11 +119,11 @@ export class PlannedOutput {
   /** For a command whose exit code tests a condition: see `RowQuery.refuseMistyped()`. */
   refuseMistypedConditions(options: { isFinal: boolean }): void {
     this.#query?.refuseMistyped(options)
-    if (!options.isFinal || this.deps.flags.values.expectCount === undefined) return
+    if (!options.isFinal || !this.expectsCount) return
     // Any mistyped condition may find no row, and a script may expect just that.
     this.#query?.reportDoubts()
-    const mistake = this.#mistakes.shift()
-    if (mistake !== undefined) throw new UnsupportedFormatError(mistake)
+    if (this.#mistakes.length > 0)
+      throw new UnsupportedFormatError(this.#mistakes.splice(0).join('; '))
   }
 
   /** For a full screen, which escapes and draws its own lines. Other commands write spans. */
@@ -187,6 +187,10 @@ export class PlannedOutput {
     })
   }
 
+  protected get expectsCount(): boolean {
+    return this.deps.flags.values.expectCount !== undefined
+  }
+
   protected get hasNotices(): boolean {
     return this.#notices.length > 0 || this.#mistakes.length > 0
   }
@@ -195,6 +199,8 @@ export class PlannedOutput {
     // A watch calls this for every response.
     if (!this.hasNotices) return
     for (const notice of this.#notices.splice(0)) this.deps.output.notify(notice)
+    // `refuseMistypedConditions()` turns them into an error.
+    if (this.expectsCount) return
     for (const text of this.#mistakes.splice(0)) reportMistake(text)
   }
 }

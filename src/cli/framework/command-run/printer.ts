@@ -124,7 +124,8 @@ export class Printer extends PlannedOutput {
     if (end !== undefined) await this.#writeOutput(end())
     if (this.#rowCount === 0 && this.plan.needsRow)
       throw new CommandError('', { code: 'conditionNotMet' })
-    const { expectedCount } = this.plan
+    // Making the plan would fail for an invalid variable, even in a command that prints no rows.
+    const expectedCount = this.expectsCount ? this.plan.expectedCount : undefined
     if (expectedCount === undefined) return
     if (this.#rowCount === undefined) throw new Error('internal error: the rows were not counted')
     checkExpectedCount({ expected: expectedCount, found: this.#rowCount })

@@ -64,7 +64,7 @@ export async function findCompletions(
     case 'sortField':
     case 'condition': {
       const candidates = await columnCandidates(kind, resolved, partial.slice(flagPrefix.length))
-      return { ...base, candidates, mayContinue: true }
+      return { ...base, candidates, mayContinue: kind !== 'sortField' }
     }
     case 'commandName':
       return {

@@ -1,7 +1,7 @@
 // This module declares --sort-by, --order and --limit. `output/plan.ts` reads their values.
-import type { SortDeclaration } from '../../output/plan.js'
+import { directions, type SortDeclaration } from '../../output/plan.js'
 import type { ArgsDeclaration } from '../arguments/declaration.js'
-import { parseWholeNumber, textOf, ValueError, withKind } from '../arguments/flag-values.js'
+import { parseChoice, parseWholeNumber, ValueError, withKind } from '../arguments/flag-values.js'
 
 /** Adds the three flags to a command, except those that it has declared itself. */
 export function declareSortFlags(
@@ -23,7 +23,7 @@ export const sortByFlag = (help: string) => ['--sort-by <field>', help, parseFie
 const orderFlag = [
   '--order <direction>',
   'sort order: ascend or descend',
-  textOf(['ascend', 'descend']),
+  withKind(directions, (text: string) => parseChoice(directions)(text.toLowerCase())),
 ] as const
 
 export function parseRowCount(text: string): number {

@@ -16,7 +16,6 @@ import { hexId } from '../../../protocol/etcd/ids.js'
 import { isOpenEnd } from '../../../protocol/etcd/key-order.js'
 import { alarmName, permissionName, rolePermissions } from '../formats/response-text.js'
 import type { EndpointHealth, ResultKind, ResultOf, ResultTable, RowResult } from '../result.js'
-import { findTitleProblem, splitTitle } from '../selection/column-titles.js'
 import { isSameName } from '../selection/select-rows.js'
 import { displayText } from '../text/display-text.js'
 import { zeroPaddedId } from '../text/numbers.js'
@@ -76,26 +75,16 @@ export function tableOf(result: RowResult, settings: KeyValueSettings): ResultTa
   return { columns: definition.columns(result, settings), rows: definition.rows(result) }
 }
 
-/**
- * If the result `printsAllColumns()`, --columns can only add to the default columns and title them.
- * Unknown names and invalid titles are then ignored, because the write has already happened.
- */
+/** If the result `printsAllColumns()`, --columns can only add to the default columns. */
 export function columnNamesFor(
   result: RowResult,
   offered: ResultTable,
   { columns }: { columns: readonly string[] },
 ): readonly string[] {
   if (!printsAllColumns(result)) return columns
-  const items = columns.map(splitTitle)
-  const printed = offered.columns.flatMap((column): Column<unknown>[] => {
-    const named = items.filter(({ field }) => isSameName(field, column.name))
-    if (named.length === 0) return column.isNamedOnly ? [] : [column]
-    return named.map(({ title }) => (title ? { ...column, customTitle: title } : column))
-  })
-  const hasValidTitles = findTitleProblem(printed) === undefined
-  return printed.map(({ name, customTitle }) =>
-    hasValidTitles && customTitle ? `${customTitle}:${name}` : name,
-  )
+  return offered.columns
+    .filter(({ name, isNamedOnly }) => !isNamedOnly || columns.some((it) => isSameName(it, name)))
+    .map(({ name }) => name)
 }
 
 export const isExpiredLease = (result: RowResult): boolean =>

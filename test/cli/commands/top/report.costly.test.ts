@@ -154,7 +154,7 @@ test.each([
   [['a', 'b'], 128, 'top takes one prefix'],
   [['--depth=0'], 128, '--depth must be at least 1'],
   [['--for=0'], 1, 'must be more than 0'],
-  [['--sort-by=keys'], 1, 'must be one of bytes, writes'],
+  [['--sort-by=size', '-w=table'], 4, '--sort-by also takes bytes, writes'],
   [['--for=1s', '--since=1h'], 128, '--for is for a running cluster'],
   [['--since=1h'], 128, 'specify one with --from'],
   [['-w', 'fields'], 4, 'fields not supported'],

@@ -58,7 +58,7 @@ test.each([
   ['get /s/ --prefix --sort-by size -w json', '4 | Error: --sort-by does not work with the format'],
   ['find /s --sort-by modRevision -w json', '4 | Error: --sort-by does not work with the format'],
   ['member list --order descend', '4 | Error: --order needs --sort-by FIELD'],
-  ['ls /s --order down', '4 | Error: --order is ascend or descend'],
+  ['ls /s --order down', '1 | Error: invalid argument "down" for "--order" flag'],
   [`${find} --columns N:value.n --sort-by N`, '4 | Error: unknown column "N"; that is a title'],
 ])('%s', async (line, expected) => {
   const summary = await tsctl(line)
@@ -112,6 +112,8 @@ test.each([
   ['find /s --limit 1 --expect-count 1', 128],
   ['find /s --where value.N=1 --expect-count 0', 4],
   ['get /s/ --prefix --where value.N=1 --expect-count 0', 4],
+  ['find /s --where version=1 --where version=2 --expect-count 0', 4],
+  ['status --where role!=boss --expect-count 1', 4],
   ['find /s --where value.color=red --expect-count 0', 0],
   ['status --wait 1m --expect-count 1', 0],
   ['status --wait 0s --expect-count 2', 7],

@@ -118,15 +118,12 @@ describe('commands read the field of a titled column', () => {
     expect(String((await runWith('get /s/web -w csv', { env })).stdout)).toBe('K,N\n"/s/web",3\n')
   })
 
-  test.each([
-    ['Seconds:ttl', 'id,Seconds'],
-    ['Seconds:ttl,K:key', 'id,Seconds'],
-    ['id:ttl', 'id,ttl'],
-    ['A:id,A:ttl', 'id,ttl'],
-    [':ttl,A:', 'id,ttl'],
-  ])('a write with --columns %s prints all columns, and never fails', async (columns, header) => {
-    expect(await tsctl('lease grant 1000 -w csv --columns', columns)).toMatch(`0 | ${header}\n`)
-  })
+  test.each(['Seconds:ttl', 'A:id,A:ttl', ':ttl,A:'])(
+    'a write with --columns %s prints all columns under their names, as it was released',
+    async (columns) => {
+      expect(await tsctl('lease grant 1000 -w csv --columns', columns)).toMatch('0 | id,ttl\n')
+    },
+  )
 })
 
 describe('rules', () => {
