@@ -111,6 +111,7 @@ export type GetFlags = FlagsOf<typeof declareArgs>
 interface GetOptions extends HintOptions, RowOptions {
   hasRowFlags: boolean // Whether --where or --columns is given.
   defaultValue: Buffer | undefined
+  expectedCount: number | undefined
 }
 
 export const getCommand = defineCommand({

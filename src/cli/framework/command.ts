@@ -227,15 +227,19 @@ export const expectCountFlag = [
   parseRowCount,
 ] as const
 
-function declareCountFlags(command: ArgsDeclaration, names: readonly CountFlag[]): void {
+function declareCountFlags(
+  command: ArgsDeclaration,
+  { names, hasLimit }: { names: readonly CountFlag[]; hasLimit: boolean },
+): void {
   if (names.includes('count-only')) {
     command.option('--count-only', 'print only the number of rows', false)
     command.conflicts('count-only', ['columns'])
   }
   if (names.includes('exit-code'))
     command.option('--exit-code', 'exit with code 7 if there is no row', false)
-  if (names.includes('expect-count'))
-    command.option(...expectCountFlag).conflicts('expect-count', ['limit', 'exit-code'])
+  if (!names.includes('expect-count')) return
+  command.option(...expectCountFlag)
+  command.conflicts('expect-count', hasLimit ? ['limit', 'exit-code'] : ['exit-code'])
 }
 
 /** A function may load the columns lazily, and returns undefined if these flags print no rows. */
@@ -305,7 +309,7 @@ export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>)
       spec.declareArgs?.(command)
       if (spec.rows !== undefined) command.option(...whereFlag)
       if (sorting !== undefined) declareSortFlags(command, sorting)
-      declareCountFlags(command, countFlags)
+      declareCountFlags(command, { names: countFlags, hasLimit: sorting !== undefined })
     }),
     // The casts are safe: the parser sets exactly the flags that `declareArgs()` declares, with
     // their declared types.

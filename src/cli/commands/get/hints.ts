@@ -11,7 +11,6 @@ export interface HintOptions extends ReadOptions {
   hasRevisionFilter: boolean
   decode: boolean
   exitCode: boolean
-  expectedCount: number | undefined
   raw: boolean
 }
 
@@ -36,9 +35,8 @@ export async function withHints(
     needsDecoding ||= values?.hasKubernetesValue(response) === true
   })
   if (needsDecoding) ctx.hint('add --decode to print Kubernetes objects in a readable form')
-  // With these flags, an empty result is expected.
-  const mayBeEmpty = options.exitCode || options.expectedCount === 0 || options.hasRevisionFilter
-  const isShown = isForPeople && !mayBeEmpty
+  // With --exit-code or a revision filter, an empty result is expected.
+  const isShown = isForPeople && !options.exitCode && !options.hasRevisionFilter
   if (isEmpty && count === 0 && (isShown || looksLikePrefix(options.keyArgs.key)))
     await explainEmptyResult(ctx, options, { isShown })
   return count

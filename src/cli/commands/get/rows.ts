@@ -85,7 +85,8 @@ export async function printKeyRows(
     const rows = ttls.select<KeyValueRow>(ctx, { selection, currentCluster }, batches)
     if (countOnly) return printCount(ctx, await countRows(rows))
     const retention = keyRetention({ withValues: !keys_only })
-    const list = { isFiltered: true, order, retention, limit: Number(request.limit) }
+    // As in etcd, a negative limit is none.
+    const list = { isFiltered: true, order, retention, limit: Math.max(0, Number(request.limit)) }
     return ctx.out.printRows(columns, rows, writeKey, list)
   })
 }

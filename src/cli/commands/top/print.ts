@@ -9,13 +9,7 @@
 import { formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
 import type { CommandContext } from '../../framework/command.js'
 import { requireFormat } from '../../framework/flags/supported-formats.js'
-import {
-  booleanKind,
-  bytesKind,
-  type Column,
-  columnOfPart,
-  toRowObject,
-} from '../../output/columns/column.js'
+import { booleanKind, bytesKind, type Column, toRowObject } from '../../output/columns/column.js'
 import { formatJson, type Value } from '../../output/columns/value.js'
 import { formatYaml } from '../../output/formats/yaml.js'
 import { loadSorting } from '../../output/stages.js'
@@ -41,14 +35,20 @@ export async function checkReportFormat(ctx: CommandContext): Promise<void> {
   await ctx.out.selectRows(flatColumns)
 }
 
-/** Returns how --sort-by FIELD or --order ranks the prefixes, before --limit applies to them. */
+/** Returns how --where, --sort-by and --order rank the prefixes, before --limit applies to them. */
 export async function loadPrefixOrder(
   ctx: CommandContext,
 ): Promise<Pick<Ranking, 'compare' | 'isAscending'>> {
-  const { order } = await ctx.out.selectRows(flatColumns)
-  if (order === undefined) return { isAscending: ctx.out.plan.direction === 'ascend' }
-  const column = columnOfPart(order.column, toFlatPrefixRow)
-  return { compare: (await loadSorting()).compareRows({ ...order, column }) }
+  const { order, hasConditions, matches } = await ctx.out.selectRows(flatColumns)
+  const isAscending = order === undefined && ctx.out.plan.direction === 'ascend'
+  if (order === undefined && !hasConditions) return { isAscending }
+  const compareFields = order && (await loadSorting()).compareRows(order)
+  // The other prefixes are only ranked last, so that `--where kind=others` keeps its sum.
+  function compare(first: PrefixRow, second: PrefixRow): number {
+    const [a, b] = [toFlatPrefixRow(first), toFlatPrefixRow(second)]
+    return Number(matches(b)) - Number(matches(a)) || (compareFields?.(a, b) ?? 0)
+  }
+  return { isAscending, compare }
 }
 
 /** `clusterName` is undefined for a report on a backup. The formats for programs omit it. */

@@ -125,8 +125,8 @@ async function columnCandidates(
   { node, remainingArgs, flags, declaredFlags }: ResolvedCommand,
   typed: string,
 ): Promise<readonly Candidate[]> {
-  // The empty argument is the value of the flag, if that is still pending.
-  const { values } = parseCommandLine([...remainingArgs, ''], flags)
+  // The last argument stands for the value of the flag, if that is still pending.
+  const { values } = parseCommandLine([...remainingArgs, 'key'], flags)
   const rows =
     node?.kind === 'command'
       ? await node.loadRows({ ...defaultFlagValues(declaredFlags), ...values })

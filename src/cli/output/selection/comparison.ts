@@ -62,6 +62,7 @@ function parseSeconds(text: string): number | undefined {
 
 function adviceForBound(text: string, unit: ColumnKind['unit']): string {
   if (text === '') return 'its right side is empty; is a shell variable unset?'
+  if (/^[<>]/.test(text)) return 'the operators are =, !=, <, <=, > and >='
   if (/.[<>=]/.test(text)) return 'repeat --where for several conditions'
   if (/^\s|\s$|["']/.test(text)) return 'write its right side without spaces or quotes'
   if (unit === 'bytes') return 'compare this field with a size, such as 500, 10k or 1Mi'

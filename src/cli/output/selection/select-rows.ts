@@ -63,6 +63,9 @@ function findOrder<Row>(
   { field, isDescending, words }: NonNullable<FormatSettings['sort']>,
   query: RowQuery | undefined,
 ): RowOrder<Row> {
+  // A name is compared without its hyphens, so this would silently sort in ascending order.
+  if (field.startsWith('-'))
+    throw new UnknownColumnError(field, 'remove the minus sign, and add --order descend')
   try {
     return { column: query?.findField(columns, field) ?? findColumn(columns, field), isDescending }
   } catch (error) {

@@ -311,9 +311,10 @@ test.each(lists.filter((line) => !line.startsWith('top')))(
   },
 )
 
-test('top ranks its prefixes by the field before the limit applies', async () => {
+test('top selects and sorts its prefixes before the limit applies', async () => {
   const line = 'top --from DIR/backup --limit 1 --depth 1 --where kind=prefix --columns prefix'
   expect(await outputOf(line)).toBe('/app/\n')
+  expect(await outputOf(line, '--where=deletions>0')).toBe('/gone\n')
   expect(await outputOf(line, '--order=ascend')).toBe('/gone\n')
   expect(await outputOf(line, '--sort-by=deletions', '--order=descend')).toBe('/gone\n')
 })

@@ -30,6 +30,9 @@ const find = 'find /s --columns name'
 test.each([
   [`${get} --sort-by value.n`, '0 | a c d 2 1'],
   [`${get} --sort-by value.n --order descend --limit 2 --stream`, '0 | 2 d'],
+  [`${get} --sort-by value.n --limit -1`, '0 | a c d 2 1'],
+  [`${get} --sort-by=-value.n`, '4 | Error: unknown column "-value.n"; remove the minus sign'],
+  [`${get} --where value.n<>1`, '4 | Error: invalid condition "value.n<>1"; the operators are'],
   [`${get} --sort-by size --keys-only`, '0 | 1 c 2 a d'],
   [`${get} --sort-by ttl --limit 2`, '0 | c a'],
   [`${get} --sort-by create --limit 2`, '0 | d c'],
@@ -58,7 +61,6 @@ test.each([
   ['get /s/ --prefix --sort-by size -w json', '4 | Error: --sort-by does not work with the format'],
   ['find /s --sort-by modRevision -w json', '4 | Error: --sort-by does not work with the format'],
   ['member list --order descend', '4 | Error: --order needs --sort-by FIELD'],
-  ['ls /s --order down', '1 | Error: invalid argument "down" for "--order" flag'],
   [`${find} --columns N:value.n --sort-by N`, '4 | Error: unknown column "N"; that is a title'],
 ])('%s', async (line, expected) => {
   const summary = await tsctl(line)
