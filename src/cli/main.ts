@@ -189,7 +189,8 @@ async function prepareStreams(
   // The exit code is then the result, which `| head` must not turn into 0.
   if (isGate(parsed) && !output.isPaged)
     output.writer = createOutputWriter(io.stdout, { outlastsReader: true })
-  if (endsWithReader) output.observeReader = () => io.onReaderGone?.(output.writer.markClosed)
+  if (endsWithReader)
+    output.observeReader = (listener) => io.onReaderGone?.(() => listener(output.writer.markClosed))
 }
 
 async function openCommandRun({ resolved, parsed, command, io, output }: Invocation) {

@@ -33,7 +33,7 @@ import {
 import { reportOutages } from '../framework/hints/waiting-notice.js'
 import { canceledError, followWithHints } from './watch/hints.js'
 import type { InteractiveOptions } from './watch/interactive.js'
-import { confirmsWatch, observeReader } from './watch/reader.js'
+import { ReaderCheck } from './watch/reader.js'
 import type { ResumableWatchOptions } from './watch/resumable.js'
 import {
   type FollowOptions,
@@ -123,14 +123,16 @@ async function watchPlain(ctx: CommandContext, options: FollowOptions): Promise<
   checkFormatSupportsTime(ctx, options)
   const connection = await ctx.connect()
   using _outages = reportOutages(ctx, connection)
-  const watchOptions = { signal: ctx.signal, decodesLate: true }
+  using reader = new ReaderCheck(ctx)
+  const watchOptions = { signal: ctx.signal, decodesLate: true, onInterrupt: reader.suspend }
   const responses = connection.watch(options.createRequest, watchOptions)
   const startRevision = BigInt(options.createRequest.start_revision ?? 0)
   const runWatch: RunWatch = async (print) => {
     for await (const response of responses) {
+      reader.suspend()
+      reader.recordEvents(response)
       await print(response, responses)
-      if (confirmsWatch(response, startRevision))
-        observeReader(ctx, { hasEvents: response.events.length > 0 })
+      reader.resume(response, startRevision)
     }
   }
   const { cancellation } = await followWithHints(ctx, runWatch, options)

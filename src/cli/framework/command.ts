@@ -182,7 +182,7 @@ export interface CommandSpec<Flags, Options> {
   readonly isLongRunning?: boolean | ((options: Options) => boolean)
   /** Whether it may call `startChild` although `endsWithChildCommand` is false. */
   readonly startsChildren?: boolean | ((options: Options) => boolean)
-  /** Whether `ctx.signal` is aborted, even without a write, once its pipe has no reader. */
+  /** Whether `ctx.out.observeReader()` reports that its pipe has no reader, without a write. */
   readonly endsWithReader?: boolean | ((options: Options) => boolean)
   /** Whether it takes more arguments than it declares, so that --strict must not count them. */
   readonly hasHiddenArgs?: boolean

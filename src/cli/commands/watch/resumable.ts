@@ -31,7 +31,7 @@ import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { timeoutError, type WatchLimits, type WatchProgress } from './limits.js'
-import { confirmsWatch, observeReader } from './reader.js'
+import { ReaderCheck } from './reader.js'
 import { selectEvents } from './selection.js'
 import type { PrintResponse } from './single-watch.js'
 import type { StateFile } from './state-file.js'
@@ -52,6 +52,7 @@ interface RunningWatch {
   readonly call: { readonly deadlineMs: number; readonly signal: AbortSignal }
   readonly state: StateFile | undefined
   readonly progress: WatchProgress
+  readonly reader: ReaderCheck
   /** It is undefined until a watch that starts now, or at --rev, has been created. */
   checkpoint: Checkpoint | undefined
   /** Unless the cluster has responded in this run, its address may be wrong. */
@@ -73,6 +74,7 @@ export async function runResumableWatch(
   const call = { deadlineMs: ctx.globals.commandTimeoutMs, signal }
   const progress: WatchProgress = { remainingCount, hasResponse: false, noLeaderError: undefined }
   try {
+    using reader = new ReaderCheck(ctx)
     await using state = await openState(ctx, options)
     const checkpoint = (await state?.load(ctx)) ?? (options.initial ? startOfListing() : undefined)
     await follow({
@@ -82,6 +84,7 @@ export async function runResumableWatch(
       call,
       state,
       progress,
+      reader,
       checkpoint,
       cluster: 'notReached',
     })
@@ -106,6 +109,7 @@ async function follow(watch: RunningWatch): Promise<void> {
       if (loss === undefined) return
       watch.checkpoint = await listAgain(watch, loss)
     } catch (error) {
+      watch.reader.suspend()
       await waitForCluster(watch, error)
     }
   }
@@ -113,13 +117,13 @@ async function follow(watch: RunningWatch): Promise<void> {
 
 /** Prints and saves each update. Returns the loss that has ended them, if it is one. */
 async function printUpdates(watch: RunningWatch): Promise<Loss | undefined> {
-  const { ctx, connection, print, options, state, progress } = watch
+  const { connection, print, options, state, progress, reader } = watch
   const startsNow = watch.checkpoint === undefined
-  const startRevision = watch.checkpoint
-    ? watch.checkpoint.revision + 1n
-    : BigInt(options.createRequest.start_revision ?? 0)
-  let hasEvents = false
   for await (const update of followRange(connection, await followParamsOf(watch))) {
+    reader.suspend()
+    const startRevision = watch.checkpoint
+      ? watch.checkpoint.revision + 1n
+      : BigInt(options.createRequest.start_revision ?? 0)
     progress.hasResponse = true
     if (update.kind === 'lost') {
       if (!startsNow || update.response === undefined) return update
@@ -134,12 +138,8 @@ async function printUpdates(watch: RunningWatch): Promise<Loss | undefined> {
     watch.checkpoint = checkpoint ?? watch.checkpoint
     if (checkpoint) await state?.save(checkpoint)
     if (checkpoint && isFirst) await state?.addCounters(watch, checkpoint)
-    hasEvents ||= Boolean(response?.events.length)
-    const isConfirmed =
-      update.kind === 'response'
-        ? confirmsWatch(update.response, startRevision)
-        : update.kind === 'listed'
-    if (isConfirmed) observeReader(ctx, { hasEvents })
+    if (response) reader.recordEvents(response)
+    if (update.kind === 'response') reader.resume(update.response, startRevision)
     // Only the next update shows whether these were the last keys, which the state file must say.
     if (progress.remainingCount <= 0 && !(state && mayEndListing)) break
   }
@@ -194,6 +194,7 @@ async function followParamsOf(watch: RunningWatch): Promise<FollowParams<KeyValu
       return evidence
     },
     onInterrupt(cause) {
+      watch.reader.suspend()
       if (classifyFailure(cause) === 'noLeader') progress.noLeaderError = cause
     },
     onResponse() {

@@ -82,7 +82,7 @@ export interface OutputState {
   writer: OutputWriter
   isPaged?: boolean
   /** Starts to detect a pipe without a reader. It is set if the command `endsWithReader`. */
-  observeReader?: () => void
+  observeReader?: (listener: (closeOutput: () => void) => void) => void
   /** Writes text to standard error, or holds it back while a pager is open. */
   writeStderr(text: string): void
   /** Writes text with styles to standard error. No paged command does that. */

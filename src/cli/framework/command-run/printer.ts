@@ -89,10 +89,12 @@ export class Printer extends PlannedOutput {
   readonly write = (data: string | Uint8Array): Promise<void> => this.deps.output.writer.write(data)
 
   /**
-   * If the command `endsWithReader`, then from now on `ctx.signal` is aborted once its pipe has no
-   * reader. Call it when the command has passed the checks that decide its exit code.
+   * If the command `endsWithReader`, calls `listener` once its pipe has no reader. `closeOutput`
+   * aborts `ctx.signal`, and makes the next write fail.
    */
-  readonly observeReader = once((): void => this.deps.output.observeReader?.())
+  observeReader(listener: (closeOutput: () => void) => void): void {
+    this.deps.output.observeReader?.(listener)
+  }
 
   /** Writes text with styles. On a terminal, the text is escaped. */
   async writeStyled(spans: StyledText): Promise<void> {

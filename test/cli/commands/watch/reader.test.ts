@@ -4,6 +4,9 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { ReaderCheck } from '../../../../src/cli/commands/watch/reader.js'
+import { WatchResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
+import { ManualClock } from '../../../protocol/grpc/manual-clock.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { type RunOptions, run } from '../../framework/run.js'
 
@@ -80,4 +83,33 @@ test.each(['', ' --initial'])('a first run with --state%s saves its file', async
 test('a watch that reaches no server still fails', async () => {
   const args = ['watch', 'k', '--timeout=100ms', `--endpoints=unix://${dir}/none`]
   expect((await run(args, { connection: 'real', ...withoutReader })).code).toBe(2)
+})
+
+test.each([
+  ['idle', 'event gone 50', true],
+  ['running a command', 'event busy gone 5000', false],
+  ['canceled while it ran a command', 'event busy gone 5000 event 1 canceled 5000', false],
+  ['interrupted', 'event busy gone event 1 busy 5000', false],
+  ['resumed after an interruption', 'event busy gone 5000 event 50', true],
+  ['receiving events that it does not print', 'event gone 30 event 30', true],
+  ['accepted at a revision that may be compacted', 'created gone 500 canceled 5000', false],
+  ['accepted at a past revision', 'created gone 1000', true],
+])('the reader leaves a watch that is %s', async (_state, steps, isClosed) => {
+  const clock = new ManualClock()
+  const seen = { isClosed: false, leave() {} }
+  const observeReader = (listener: (close: () => void) => void): void => {
+    seen.leave = () => listener(() => (seen.isClosed = true))
+  }
+  const out = { plan: { conditions: [], columns: [] }, observeReader }
+  using check = new ReaderCheck({ clock, out, wouldRefuse: () => false } as never)
+  for (const step of steps.split(' ')) {
+    if (step === 'gone') seen.leave()
+    else if (/^\d/.test(step)) await clock.advance(Number(step))
+    else {
+      check.suspend()
+      const response = WatchResponse.fromPartial({ header: { revision: '4' }, [step]: true })
+      if (step !== 'busy') check.resume(response, 2n)
+    }
+  }
+  expect(seen.isClosed).toBe(isClosed)
 })
