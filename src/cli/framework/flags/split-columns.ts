@@ -48,6 +48,6 @@ function findLeadingTitle(
 ): string | undefined {
   const [, title, rest] = /^, ?([^-/:,][^:,]*):(.*)$/s.exec(tail) ?? []
   if (title === undefined || findLeadingName(printable, `,${rest}`) === undefined) return undefined
-  // Keys such as `user:name` are common, so a title in lower case needs more evidence.
-  return hasTitles || !/^[a-z\d]/.test(title) ? title : undefined
+  // Keys such as `App:name` are common, so a title needs more evidence than a column's name.
+  return hasTitles || printable.some((it) => isPathOf(it, rest ?? '')) ? title : undefined
 }

@@ -8,12 +8,7 @@ import { UnsupportedFormatError } from '../result.js'
 import { displayText } from '../text/display-text.js'
 import { itemsOf, parseCondition } from './condition.js'
 import { fieldText } from './field-text.js'
-import {
-  matchesAsPattern,
-  otherReadings,
-  separatorRule,
-  splitAtSeparators,
-} from './foreign-syntax.js'
+import { findBrokenRule, matchesAsPattern, otherReadings, separatorRule } from './foreign-syntax.js'
 import { isMistyped, isSameWord } from './other-spelling.js'
 import { FieldReader } from './value-fields.js'
 
@@ -66,7 +61,8 @@ function createExclusion<Row extends KeyedRow>(
   const isWord = !/^(null|true|false)$/i.test(text) && JsonText.parse(text) === undefined
   let hasWarned = false
   const readings = otherReadings(`${argument}`, { column, columns }, undefined)
-  const parts = splitAtSeparators(text)
+  // Unlike `and`, `&&` before a condition is hardly text, even if that condition names no field.
+  const parts = text.split(/ ?&& ?(?=[\w.\\/-]+ ?(?:!?=|[<>]))/)
   // A space alone separates no items, because `not done` does not mean `done`.
   const items = parts
     .flatMap((it) => it.split(/[\n\t,;|()[\]{}"']/))
@@ -109,7 +105,7 @@ function createExclusion<Row extends KeyedRow>(
       const word = sameWord ?? (hasEqualRow ? undefined : similarWord)
       if (word === undefined) return undefined
       const advice =
-        parts.length > 1
+        findBrokenRule(text) === separatorRule
           ? separatorRule
           : 'add a != with that exact text to keep such keys, or delete them with ='
       return `${quoteGoString(argument)} also selects ${quoteGoString(word)}; ${advice}`

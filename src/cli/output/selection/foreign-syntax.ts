@@ -14,6 +14,8 @@ const quotedPattern = /^(?:"(.*)"|'(.*)'|[“„‘](.*)[”“’])$/s
 /** Matches a comma, `&&` or `and` that is followed by another condition. */
 const separatorPattern = /(?: ?(?:,|&&) ?| and )(?=[\w.\\/-]+ ?(?:!?=|[<>]))/i
 
+const equalitySeparatorPattern = /(?: ?(?:,|&&) ?| and )(?=[\w.\\/-]+ ?!?=)/i
+
 const quoteRule = '--where compares quotes too'
 export const separatorRule = 'repeat --where for several conditions'
 
@@ -28,7 +30,7 @@ export const findBrokenRule = (text: string): string | undefined =>
   rules.find(({ pattern }) => pattern.test(text))?.rule
 
 /** Splits a text that looks like several conditions. Any other text is the only part. */
-export const splitAtSeparators = (text: string): string[] => text.split(separatorPattern)
+const splitAtSeparators = (text: string): string[] => text.split(separatorPattern)
 
 /** Returns whether the field of an `=` or `!=` has swallowed a comparison, as in `n<3 && a=b`. */
 export function beginsWithComparison(argument: string): boolean {
@@ -67,12 +69,13 @@ export function otherReadings<Row>(
   decode: Decode | undefined,
 ): Reading<Row>[] {
   const { start, text } = splitCondition(argument)
+  const isNegated = start.includes('!')
   // The fields of a guess must cause no warnings.
   const fields = new FieldReader({ decode, onWarning: () => undefined })
   function read(parts: readonly string[], quantifier: 'every' | 'some') {
     if (parts[0] === argument) return undefined
     try {
-      const conditions = parts.map((part) => parseGuess(part, columns, fields))
+      const conditions = parts.map((part) => parseGuess(part, { columns, fields, isNegated }))
       return (row: Row): boolean => {
         fields.startRow()
         return conditions[quantifier]((holds) => holds(row))
@@ -84,10 +87,8 @@ export function otherReadings<Row>(
     }
   }
   const conditions = read(splitAtSeparators(argument).map(trimComparison).map(unquote), 'every')
-  // Commas are the own spelling of a list. In `a,b<3`, they may separate alternatives unless `b`
-  // is a field.
-  const hasConditions = separatorPattern.test(text) && (conditions || /[^<>]=/.test(text))
-  const isList = column.kind?.isList || hasConditions
+  // Commas are the own spelling of a list. In `a,b,n<3`, they may also separate alternatives.
+  const isList = column.kind?.isList || equalitySeparatorPattern.test(text)
   const texts = text.split(isList ? '|' : /[,|]/).filter((it) => it.trim() !== '')
   const alternatives = texts.map((it) => unquote(start + it.trim()))
   const readings = [
@@ -96,23 +97,30 @@ export function otherReadings<Row>(
     {
       rule: /[,|]/.test(text) ? '--where has no alternatives' : '--where compares white space too',
       isCommonText: true,
-      holds: texts.length > 0 && read(alternatives, start.includes('!') ? 'every' : 'some'),
+      holds: texts.length > 0 && read(alternatives, isNegated ? 'every' : 'some'),
     },
   ]
   return readings.flatMap(({ holds, ...reading }) => (holds ? { ...reading, holds } : []))
 }
 
+interface GuessOptions<Row> {
+  readonly columns: readonly Column<Row>[]
+  readonly fields: FieldReader
+  /** Whether the literal condition has `!=`, and so holds for every row. */
+  readonly isNegated: boolean
+}
+
 function parseGuess<Row>(
   part: string,
-  columns: readonly Column<Row>[],
-  fields: FieldReader,
+  { columns, fields, isNegated }: GuessOptions<Row>,
 ): (row: Row) => boolean {
   try {
     const condition = parseCondition(Buffer.from(part), columns, fields)
     return (row) => isMet(condition, condition.column.value(row))
   } catch (error) {
-    // `value.n<$max` is meant as a condition even if its variable is unset.
-    if (error instanceof InvalidBoundError) return () => false
+    // `value.n<$max` is meant as a condition even if its variable is unset. Its result is unknown,
+    // so it gets the one that shows the mistake.
+    if (error instanceof InvalidBoundError) return () => !isNegated
     throw error
   }
 }

@@ -26,6 +26,9 @@ interface Correction {
 /** The items of a list are usually alike, so a search of the first ones is enough. */
 const searchedChildrenMax = 100
 
+/** A search of nested lists is slow, so it ends after this many values that lack the path. */
+const partialFindsMax = 10
+
 const indexRule = 'a list needs an index'
 const spellingRule = `names must match exactly, and ${dotRule}`
 
@@ -38,6 +41,7 @@ export class MissingField {
   readonly #foreignPath: ForeignPath
   #spelling: string | undefined
   #found: Correction | undefined
+  #partialFindCount = 0
   /** The largest numbers of names of `path` that have led to an object, and to a list. */
   #objectDepth = -1
   #listDepth = -1
@@ -83,10 +87,11 @@ export class MissingField {
   search(document: Value): void {
     this.#spelling ??= findOtherSpelling(document, this.path)
     this.#recordDepths(document)
-    if (this.#found?.isPartial === false) return
+    if (this.#found?.isPartial === false || this.#partialFindCount >= partialFindsMax) return
     const { steps, brokenRule } = this.#foreignPath
     const found = findPath(document, steps)
     if (found === undefined) return
+    if (found.isPartial) this.#partialFindCount++
     const hasEscapeProblem = found.names.some((name) => /[.\\]/.test(name))
     const isOnlyMisspelled = !found.lacksIndex && brokenRule === undefined && !hasEscapeProblem
     if (!isOnlyMisspelled) this.#found = found

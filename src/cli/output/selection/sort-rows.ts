@@ -10,11 +10,13 @@ import { compareOrdered, type OrderedValue, toOrderedValue } from './ordered-val
 import type { RowOrder } from './select-rows.js'
 
 /** A string has one character for each byte. A missing or null field has no key. */
-type SortKey = OrderedValue | string | undefined
+type SortKey = OrderedValue | number | string | undefined
 
 function toSortKey<Row>(row: Row, column: Column<Row>): SortKey {
   const value = column.value(row)
   if (value === undefined || value === null) return undefined
+  // This saves an object for each size, count and revision.
+  if (typeof value === 'number' && Number.isFinite(value)) return value
   const ordered = toOrderedValue(value, column)
   if (ordered !== undefined) return ordered
   const text = fieldText(value)
@@ -29,11 +31,14 @@ function compareKeys(a: SortKey, b: SortKey, isDescending: boolean): number {
   return isDescending ? compareAscending(b, a) : compareAscending(a, b)
 }
 
-function compareAscending(a: OrderedValue | string, b: OrderedValue | string): number {
-  if (typeof a !== 'string') return typeof b === 'string' ? -1 : compareOrdered(a, b)
-  if (typeof b !== 'string') return 1
-  return a < b ? -1 : Number(a > b)
+function compareAscending(a: NonNullable<SortKey>, b: NonNullable<SortKey>): number {
+  if (typeof a === 'number' && typeof b === 'number') return a - b
+  if (typeof a === 'string') return typeof b !== 'string' || a > b ? 1 : -Number(a < b)
+  return typeof b === 'string' ? -1 : compareOrdered(asOrdered(a), asOrdered(b))
 }
+
+const asOrdered = (key: OrderedValue | number): OrderedValue =>
+  typeof key === 'number' ? { kind: 'number', rounded: key, exactText: undefined } : key
 
 /** Returns the comparison of two rows, for a command that ranks rows while it computes them. */
 export const compareRows =

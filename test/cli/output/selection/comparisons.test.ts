@@ -164,6 +164,14 @@ test('del refuses a second condition whose field is unknown', async () => {
   expect(await tsctl('del /j/ --prefix', 'value.state!=done && n<3')).toMatch(/^4 .*repeat --where/)
 })
 
+test('del takes `and` before a word that is no field for text', async () => {
+  expect(await tsctl('del /j/ --prefix --dry-run', 'value.state!=done and X <x@y>')).toMatch(/^0 /)
+})
+
+test('alternatives before a comparison do not decide an exit code', async () => {
+  expect(await tsctl('find /j --exit-code', 'value.state=done,failed,size>2')).toMatch(/^4 /)
+})
+
 test('a comma before a comparison of an unknown field does not decide an exit code', async () => {
   expect(await tsctl(`${getJobs} --exit-code`, 'value.state!=done,n<3')).toMatch(/^4 /)
 })
@@ -171,6 +179,8 @@ test('a comma before a comparison of an unknown field does not decide an exit co
 test.each([
   'value.state=done && value.n<3',
   'value.n<3 && value.state=done',
+  'value.state=done,value.n<',
+  'value.state=done && value.n>1k',
   'value.n>3,value.state!=done',
 ])('%s does not decide an exit code', async (condition) => {
   for (const line of [`${getJobs} --exit-code`, 'wait /j/ --prefix --deleted'])

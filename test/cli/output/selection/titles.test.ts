@@ -163,7 +163,7 @@ describe('rules', () => {
   test.each([
     ['K:key, N:value.n', 'N'],
     ['key , N:value.n', 'N'],
-    ['key ,副本:version', '副本'],
+    ['K:key ,副本:version', '副本'],
     ['k:key, n:value.n', 'n'],
     ['K:key, version', 'version'],
   ])('a space in --columns %s is refused', async (columns, name) => {
@@ -172,10 +172,14 @@ describe('rules', () => {
     )
   })
 
-  test.each(['key, user:name', 'key, /s:key', 'key, A:b', 'K:key A:key', 'key, A B:key'])(
-    'the arguments after --columns %s are keys',
-    async (rest) => {
-      expect(await tsctl(`get --columns ${rest}`)).toBe('0')
-    },
-  )
+  test.each([
+    'key, user:name',
+    'key, App:name',
+    'key, /s:key',
+    'key, A:b',
+    'K:key A:key',
+    'key, A B:key',
+  ])('the arguments after --columns %s are keys', async (rest) => {
+    expect(await tsctl(`get --columns ${rest}`)).toBe('0')
+  })
 })
