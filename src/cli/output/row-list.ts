@@ -74,10 +74,7 @@ async function sortMatches<Row>(
 ): Promise<readonly Row[]> {
   const { RowSorter } = await loadSorting()
   const sorter = new RowSorter(order, { limit, retention })
-  const addBatch = (batch: Iterable<Row>): void => {
-    for (const row of batch) if (matches(row)) sorter.add(row)
-  }
-  for await (const batch of batches) addBatch(batch)
+  for await (const batch of batches) sorter.addBatch(batch, matches)
   return sorter.finish()
 }
 

@@ -38,11 +38,10 @@ export type PickRows = <Row>(rows: readonly Row[], selection: RowSelection<Row>)
 export async function loadPickRows({ sortField, limit }: OutputPlan): Promise<PickRows> {
   const sorting = sortField === undefined ? undefined : await loadSorting()
   return (rows, { matches, order }) => {
-    const matching = rows.filter(matches)
     if (sorting === undefined || order === undefined)
-      return limit > 0 ? matching.slice(0, limit) : matching
+      return rows.filter(matches).slice(0, limit > 0 ? limit : undefined)
     const sorter = new sorting.RowSorter(order, { limit })
-    for (const row of matching) sorter.add(row)
+    sorter.addBatch(rows, matches)
     return sorter.finish()
   }
 }

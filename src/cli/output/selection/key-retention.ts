@@ -1,5 +1,6 @@
 // This module says how a sort holds keys and their changes. Each is copied, because a source reuses
 // its buffers, and because a key that is read in place keeps its whole page in memory.
+import { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import type { ValueChange } from '../changes/value-change.js'
 import {
   createRevisionOf,
@@ -17,6 +18,10 @@ export const keyRetention = ({
 }: {
   withValues: boolean
 }): RowRetention<KeyValueRow> => ({
+  detach: (row) =>
+    row instanceof KeyValueView
+      ? new KeyValueView(row.bytes, row.from, row.to, row.valueSize)
+      : row,
   copy: (row) => ({
     key: Buffer.from(row.key),
     value: withValues ? Buffer.from(row.value) : noBytes,

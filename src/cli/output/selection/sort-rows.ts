@@ -48,6 +48,8 @@ export const compareRows =
 
 /** Says how a row is held until all rows have arrived. */
 export interface RowRetention<Row> {
+  /** Returns a row that stays valid until the end of its batch, if the source reuses the object. */
+  detach?(row: Row): Row
   /** Returns a row that shares no memory with its source. */
   copy(row: Row): Row
   /** Returns the number of bytes in the keys and values of a held row. */
@@ -66,15 +68,22 @@ const rowOverheadBytes = 200
 
 interface HeldRow<Row> {
   readonly key: SortKey
-  readonly row: Row
+  row: Row
+  /** It is 0 until the row has been copied. */
+  sizeBytes: number
 }
 
-/** Collects rows. With a limit, it holds at most twice as many, and then discards the last half. */
+/**
+ * Collects rows. With a limit, it holds at most twice as many, and then discards the last half. A
+ * row is copied only at the end of its batch, by when a later row may have displaced it.
+ */
 export class RowSorter<Row> {
   readonly #order: RowOrder<Row>
   readonly #options: SortOptions<Row>
   readonly #held: HeldRow<Row>[] = []
   #heldBytes = 0
+  /** The held rows before this index have been copied. */
+  #copiedCount = 0
   /** The last row within the limit. A later row is needed only if it precedes this one. */
   #lastKept: HeldRow<Row> | undefined
 
@@ -83,20 +92,18 @@ export class RowSorter<Row> {
     this.#options = options
   }
 
-  /** Throws if the rows that must be held exceed the memory limit. */
-  add(row: Row): void {
+  /** Adds the rows that `matches` accepts. Throws if the held rows exceed the memory limit. */
+  addBatch(batch: Iterable<Row>, matches: (row: Row) => boolean): void {
     const { column, isDescending } = this.#order
     const { limit, retention } = this.#options
-    const key = toSortKey(row, column)
-    if (this.#lastKept && compareKeys(key, this.#lastKept.key, isDescending) >= 0) return
-    const held = { key, row: retention ? retention.copy(row) : row }
-    this.#held.push(held)
-    this.#heldBytes += this.#sizeOf(held)
-    const isFull = this.#heldBytes > heldBytesMax
-    if (limit > 0 && (isFull || this.#held.length >= 2 * limit)) this.#sort()
-    if (this.#heldBytes <= heldBytesMax) return
-    const problem = `cannot sort more than ${this.#held.length} rows`
-    throw new GeneralError(`${problem}; add a small --limit, or select fewer rows`)
+    for (const row of batch) {
+      if (!matches(row)) continue
+      const key = toSortKey(row, column)
+      if (this.#lastKept && compareKeys(key, this.#lastKept.key, isDescending) >= 0) continue
+      this.#held.push({ key, row: retention?.detach ? retention.detach(row) : row, sizeBytes: 0 })
+      if (limit > 0 && this.#held.length >= 2 * limit) this.#sort()
+    }
+    this.#copyRows()
   }
 
   /** Returns the first rows of all that were added. */
@@ -105,17 +112,31 @@ export class RowSorter<Row> {
     return this.#held.map(({ row }) => row)
   }
 
+  #copyRows(): void {
+    const { limit, retention } = this.#options
+    for (let held = this.#held[this.#copiedCount]; held; held = this.#held[this.#copiedCount]) {
+      this.#copiedCount++
+      if (held.sizeBytes > 0) continue
+      if (retention) held.row = retention.copy(held.row)
+      const keyBytes = typeof held.key === 'string' ? held.key.length : 0
+      held.sizeBytes = rowOverheadBytes + keyBytes + (retention?.sizeOf(held.row) ?? 0)
+      this.#heldBytes += held.sizeBytes
+      if (this.#heldBytes > heldBytesMax && limit > 0) this.#sort()
+      if (this.#heldBytes <= heldBytesMax) continue
+      const count = this.#held.filter(({ sizeBytes }) => sizeBytes > 0).length
+      throw new GeneralError(
+        `cannot sort more than ${count} rows; add a small --limit, or select fewer rows`,
+      )
+    }
+  }
+
   #sort(): void {
     const { isDescending } = this.#order
     const { limit } = this.#options
     this.#held.sort((a, b) => compareKeys(a.key, b.key, isDescending))
+    this.#copiedCount = 0
     if (limit === 0) return
-    for (const discarded of this.#held.splice(limit)) this.#heldBytes -= this.#sizeOf(discarded)
+    for (const { sizeBytes } of this.#held.splice(limit)) this.#heldBytes -= sizeBytes
     this.#lastKept = this.#held[limit - 1]
-  }
-
-  #sizeOf({ key, row }: HeldRow<Row>): number {
-    const keyBytes = typeof key === 'string' ? key.length : 0
-    return rowOverheadBytes + keyBytes + (this.#options.retention?.sizeOf(row) ?? 0)
   }
 }

@@ -128,7 +128,7 @@ test('a sort holds only the rows of its limit, and refuses more than its memory'
   const retention = { copy: (n: number) => n, sizeOf: () => 2 ** 20 }
   function sort(limit: number): number[] {
     const sorter = new RowSorter(order, { limit, retention })
-    for (let n = 0; n < 1000; n++) sorter.add(n)
+    for (let n = 0; n < 1000; n += 2) sorter.addBatch([n, n + 1], () => true)
     return sorter.finish()
   }
   expect(sort(2)).toEqual([999, 998])
