@@ -1,13 +1,13 @@
-// Tests that the reference has the same exit codes and variables as the help topics.
+// Tests that the reference has the same exit codes, variables and formats as the help topics.
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { generatedParts, startMarker, topicPages, withTopicTables } from './topic-tables.js'
 
 const pages = topicPages.map((page) => readFileSync(page, 'utf8'))
 
-test('the tables of exit codes and variables are up to date (npm run manual)', () => {
+test('the tables of the help topics are up to date (npm run manual)', () => {
   const remedy =
-    'edit exit-codes.ts or environment.ts in src/cli/framework/manual/ instead of the page, ' +
+    'edit the topic in src/cli/framework/manual/ instead of the page, ' +
     'and run `npm run manual -- help`'
   for (const page of pages) expect(page, remedy).toBe(withTopicTables(page))
 })
@@ -16,6 +16,6 @@ test('every generated part has its place on a page', () => {
   const markers = [...generatedParts.keys()].map(startMarker)
   expect(
     markers.filter((marker) => !pages.some((page) => page.includes(marker))),
-    'add each comment and an <!-- end --> to exit-codes.md or contexts.md in docs/reference/',
+    'add each comment and an <!-- end --> to one of the `topicPages`',
   ).toEqual([])
 })

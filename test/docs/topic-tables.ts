@@ -1,9 +1,10 @@
-// Generates the parts of the reference that `tsctl help exit-codes` and `tsctl help environment`
-// print too. A page marks each part with a pair of comments, which name it.
+// Generates the parts of the reference that the topics of `tsctl help` print too. A page marks each
+// part with a pair of comments, which name it.
 import { type VariableGroup, variableGroups } from '../../src/cli/framework/manual/environment.js'
 import { exitCodeDescriptions } from '../../src/cli/framework/manual/exit-codes.js'
+import { formatDescriptions } from '../../src/cli/framework/manual/formatting.js'
 
-export const topicPages: readonly URL[] = ['exit-codes.md', 'contexts.md'].map(
+export const topicPages: readonly URL[] = ['exit-codes.md', 'contexts.md', 'output-formats.md'].map(
   (name) => new URL(`../../docs/reference/${name}`, import.meta.url),
 )
 
@@ -34,6 +35,13 @@ export const generatedParts: ReadonlyMap<string, string> = new Map([
     cases === undefined ? [] : [[`code ${code}`, cases.map((text) => `- ${text}\n`).join('')]],
   ),
   ['variables', variableGroups.map(formatGroup).join('\n')],
+  [
+    'formats',
+    formatTable(
+      ['format', 'output'],
+      Object.entries(formatDescriptions).map(([name, text]) => [`\`${name}\``, text]),
+    ),
+  ],
 ])
 
 export const startMarker = (name: string): string => `<!-- ${name}: made by \`npm run manual\` -->`

@@ -84,8 +84,8 @@ async function formatFields(resolved: ResolvedCommand): Promise<string> {
   return section(`--columns${legend}`, lines) + section('--where', comparedLines)
 }
 
-const formatExample = ({ title, commands }: Example): string =>
-  `  # ${title}\n${commands.map((line) => `  ${line}\n`).join('')}`
+const formatExample = ({ title, commands, outputLines }: Example): string =>
+  [`# ${title}`, ...commands, ...outputLines].map((line) => `  ${line}\n`).join('')
 
 /** What help adds to the usage. */
 interface UsageOptions {

@@ -1,7 +1,7 @@
 // This module holds the manual pages of the commands that read, write and watch keys, and of the
 // lease commands. `parsePages` reads this text. Its line markers are `#` command, `-` example
-// title, `<` hidden setup, `$` example command, `!` reason why the example is not run for the docs,
-// `*` note for scripts, and `+` special case, which only the reference prints.
+// title, `<` hidden setup, `$` example command, `>` its output, `!` reason why the example is not
+// run for the docs, `*` note for scripts, and `+` special case, which only the reference prints.
 export const keyPages = `# get
 Prints keys and their values: a single key, the range from KEY up to but not including RANGE_END,
 or, with --prefix, all keys that begin with KEY.
@@ -19,13 +19,22 @@ $ tsctl get /app/ --prefix --keys-only
 $ tsctl get "" --prefix --keys-only
 - count keys
 $ tsctl get /app/ --prefix --count-only
+- print a sorted table
+$ tsctl get /app/ --prefix -w table --columns key,value,size --sort-by size
+> +-----------+-------+------+
+> |    KEY    | VALUE | SIZE |
+> +-----------+-------+------+
+> | /app/port | 80    |  2 B |
+> | /app/name | shop  |  4 B |
+> +-----------+-------+------+
 - pretty-print a JSON value
 < tsctl put /limits '{"cpu":2,"zones":["a","b"]}'
 $ tsctl get --decode /limits
 - print fields of the JSON values that meet a condition
 $ tsctl get /limits --columns key,value.zones.0 --where value.cpu=2
 - list the two keys with the largest values
-$ tsctl get / --prefix --sort-by size --order descend --limit 2 --columns key,size
+$ tsctl get / --prefix --sort-by size --order descend --limit 2 \\
+$   --columns key,size
 - print a table with your own column titles
 $ tsctl get /limits --columns NAME:key,CPUS:value.cpu -w table
 - compare a number, a size or a time; the shell needs the quotes

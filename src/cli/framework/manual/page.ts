@@ -7,6 +7,7 @@
 //     - list all keys   the title of an example
 //     < tsctl put a 1   a setup command, which is run for the docs but never shown
 //     $ tsctl get a     a shell command line, as typed
+//     > a               a line of the example's output that help shows; a test compares it
 //     ! runs forever    the reason why the example is not run for the docs
 //     * A sentence.     a note for scripts: exit codes, and what is printed where
 //     + A sentence.     a special case, which only the reference prints; help points to it
@@ -26,6 +27,7 @@ export interface Example {
   readonly title: string
   readonly setupCommands: string[]
   readonly commands: string[]
+  readonly outputLines: string[]
   skipReason?: string
 }
 
@@ -43,15 +45,17 @@ function parsePage(text: string): ManualPage {
   const examples: Example[] = []
   const scriptNotes: string[] = []
   const specialCases: string[] = []
-  for (const line of text.replace(/(?<=.)\n(?=.)(?![-<$!*+]( |$))/gm, ' ').split('\n')) {
-    const [, marker, rest = ''] = /^([-<$!*+])(?: (.*))?$/.exec(line) ?? []
+  for (const line of text.replace(/(?<=.)\n(?=.)(?![-<$>!*+]( |$))/gm, ' ').split('\n')) {
+    const [, marker, rest = ''] = /^([-<$>!*+])(?: (.*))?$/.exec(line) ?? []
     const example = examples.at(-1)
     if (marker === undefined) description.push(line)
     else if (marker === '*') scriptNotes.push(rest)
     else if (marker === '+') specialCases.push(rest)
-    else if (marker === '-') examples.push({ title: rest, setupCommands: [], commands: [] })
+    else if (marker === '-')
+      examples.push({ title: rest, setupCommands: [], commands: [], outputLines: [] })
     else if (marker === '<') example?.setupCommands.push(rest)
     else if (marker === '$') example?.commands.push(rest)
+    else if (marker === '>') example?.outputLines.push(rest)
     else if (example !== undefined) example.skipReason = rest
   }
   return {

@@ -130,7 +130,7 @@ Lists the global flags, which every command accepts. The help of a command does 
 
 # help
 Prints the description, flags and examples of a command. It also has the topics \`environment\`,
-\`exit-codes\` and \`sources\`.
+\`exit-codes\`, \`formatting\` and \`sources\`.
 - show help for a subcommand
 $ tsctl help lease grant
 - list the environment variables

@@ -20,6 +20,11 @@ export const helpTopics: readonly HelpTopic[] = [
     load: async () => (await import('./exit-codes.js')).formatExitCodesHelp(),
   },
   {
+    name: 'formatting',
+    summary: 'How to print tables, choose columns, and select and sort rows',
+    load: async () => (await import('./formatting.js')).formattingHelp,
+  },
+  {
     name: 'sources',
     summary: 'The revisions, backups and clusters that --from can read',
     load: async () => (await import('./sources.js')).sourcesHelp,

@@ -75,3 +75,7 @@ test('the help of every group has examples of its subcommands', async () => {
     expect(await helpOf(name)).toMatch(new RegExp(`Examples:(\\s+# .+\\s+tsctl ${name} .+){2}`))
   }
 })
+
+test('the help of get shows the table that an example prints', async () => {
+  expect(await helpOf('get')).toMatch(/^ {2}tsctl get .*-w table.*\n {2}\+-+\+.*\n {2}\| +KEY /m)
+})

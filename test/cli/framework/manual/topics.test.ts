@@ -8,7 +8,7 @@ import { envVariableName, globalFlags } from '../../../../src/cli/framework/flag
 import { ExitCode } from '../../../../src/platform/process/exit-codes.js'
 import { run } from '../run.js'
 
-const topics = ['environment', 'exit-codes', 'sources']
+const topics = ['environment', 'exit-codes', 'formatting', 'sources']
 
 const outputOf = async (...args: string[]): Promise<string> => `${(await run(args)).stdout}`
 

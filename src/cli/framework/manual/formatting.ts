@@ -1,0 +1,110 @@
+// This module holds the text of `tsctl help formatting`. A test runs each line that begins with `$`
+// and compares the output. `npm run manual` copies `formatDescriptions` into the reference.
+import type { FormatName } from '../../output/format-traits.js'
+import { formatDefinitions, lineColumnsMax, withoutLinks } from './layout.js'
+
+/** The output of each format, in Markdown. The links are relative to output-formats.md. */
+export const formatDescriptions: Readonly<Record<FormatName, string>> = {
+  simple: 'plain text, which is the default',
+  table: 'a table with borders',
+  markdown: 'the same table in [Markdown](#markdown)',
+  csv: '[comma-separated values](#csv), for a spreadsheet',
+  jsonl: 'one JSON object per line',
+  yaml: 'the same objects as one YAML list',
+  json: "JSON; in etcdctl's commands, etcd's response with bytes in base64",
+  fields: "etcd's response, with one field per line",
+  protobuf: "etcd's response in its binary encoding",
+}
+
+const formatList = formatDefinitions(
+  Object.entries(formatDescriptions).map(([name, text]) => ({
+    term: `  ${name}`,
+    description: withoutLinks(text),
+  })),
+  lineColumnsMax,
+)
+
+export const formattingHelp = `\
+Commands such as get, find, status and member list print rows of fields.
+"tsctl COMMAND --help" lists the report flags and the fields of a command.
+
+The examples on this page read three keys:
+
+  $ tsctl put /demo/cart '{"replicas": 3, "owner": "ann"}'
+  OK
+  $ tsctl put /demo/mail '{"replicas": 1, "owner": "bob"}'
+  OK
+  $ tsctl put /demo/web '{"replicas": 12, "owner": "ann"}'
+  OK
+
+This report is a table of two columns, sorted by a field of the values:
+
+  $ tsctl get /demo/ --prefix -w table --columns key,value.replicas \\
+      --sort-by value.replicas
+  +------------+----------------+
+  |    KEY     | value.replicas |
+  +------------+----------------+
+  | /demo/mail | 1              |
+  | /demo/cart | 3              |
+  | /demo/web  | 12             |
+  +------------+----------------+
+
+Formats
+
+-w FORMAT, or --write-out FORMAT, selects one of these formats:
+
+${formatList}
+The last three do not work with --columns, --where or sorting by a field.
+
+Columns
+
+--columns selects the fields to print, and their order. value.PATH is a field
+inside a JSON value, such as value.owner, value.db.host or value.ports.0. The
+simple format separates the fields with tabs, and prints no header.
+
+  $ tsctl get /demo/web --columns key,version,value.owner -w jsonl
+  {"key":"/demo/web","version":1,"value.owner":"ann"}
+
+Titles
+
+TITLE:FIELD gives a column a title. Other flags still take the field.
+
+  $ tsctl get /demo/web --columns 'Service:name,Run by:value.owner' -w table
+  +---------+--------+
+  | Service | Run by |
+  +---------+--------+
+  | web     | ann    |
+  +---------+--------+
+
+Conditions
+
+--where FIELD=TEXT keeps the rows whose field equals the text, and != keeps the
+others. <, <=, > and >= compare numbers, sizes such as 10k, durations such as
+90s, and times such as 2026-01-31. Quote these four, because a shell takes them
+for redirections. If you repeat --where, a row must meet every condition.
+
+  $ tsctl get /demo/ --prefix --columns key \\
+      --where value.owner=ann --where 'value.replicas<10'
+  /demo/cart
+
+Sorting
+
+--sort-by FIELD orders the rows by any field, whether it is printed or not.
+--order descend puts the largest first, and --limit N keeps the first N rows.
+
+  $ tsctl get /demo/ --prefix -w csv --columns name,value.replicas \\
+      --sort-by value.replicas --order descend --limit 2
+  name,value.replicas
+  "web",12
+  "cart",3
+
+Counts
+
+--count-only prints the number of rows. For scripts, --exit-code gives exit code
+7 if there is no row, and --expect-count N does so unless there are exactly N.
+
+  $ tsctl get /demo/ --prefix --where value.owner=ann --count-only
+  2
+
+docs/reference/output-formats.md has the details.
+`
