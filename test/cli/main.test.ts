@@ -151,7 +151,7 @@ describe('help', () => {
     expect(text).toMatch(
       /\n {6}--consistency string +read consistency: l \(linearizable\) or s \(serializable\) \(default "l"\)\n/,
     )
-    expect(text).not.toContain('--endpoints')
+    expect(text).not.toContain('--keepalive-time')
     expect(text).toMatch(/\nUse "tsctl options" for a list of global command-line options/)
   })
 

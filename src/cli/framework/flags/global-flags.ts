@@ -349,12 +349,7 @@ export const globalFlags: readonly GlobalFlag[] = [
     enumKind(['ascii', 'unicode']),
     'table border style: ascii, unicode',
   ),
-  valueFlag(
-    'columns',
-    'columns',
-    columnsKind,
-    'columns to print, in order (e.g. key,HOST:value.host)',
-  ),
+  valueFlag('columns', 'columns', columnsKind, 'fields to print, in order: FIELD,TITLE:FIELD,...'),
   valueFlag(
     'width',
     'width',

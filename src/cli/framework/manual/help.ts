@@ -1,8 +1,8 @@
 // This module formats help and usage in the layout of etcdctl 3.7, from the same declarations that
 // the parser uses. Usage is the short form that follows an error. Help adds the command's manual
 // page (a description, examples and notes for scripts) and its fields. Only the first paragraph of
-// the description precedes the examples, so that they start on the first screen. The flags that all
-// commands share are not listed; the last line refers to `tsctl options` for them.
+// the description precedes the examples, so that they start on the first screen. Help lists only
+// the global flags that `flag-sections.ts` selects, and refers to `tsctl options` for the others.
 import { Command, type Option } from 'commander'
 import { Secret } from '../../../platform/secret.js'
 import { validNames } from '../../output/selection/select-rows.js'
@@ -15,10 +15,11 @@ import {
   UnknownCommandError,
 } from '../arguments/resolve-command.js'
 import { defineCommand, goQuote } from '../command.js'
-import { globalFlags } from '../flags/global-flags.js'
+import { type GlobalFlag, globalFlags } from '../flags/global-flags.js'
 import { declareProgramFlags } from '../flags/program-flags.js'
 import type { ProgramName } from '../process/program.js'
-import { formatDefinitions, formatLines } from './layout.js'
+import type { FlagSection } from './flag-sections.js'
+import { formatDefinitions, formatLines, lineColumnsMax } from './layout.js'
 import type { Example } from './page.js'
 import { type HelpTopic, helpTopics } from './topics.js'
 
@@ -36,6 +37,7 @@ export async function formatHelp(
 ): Promise<string> {
   // The manual is loaded lazily because the usage text after an error does not need it.
   const { pages } = await import('./pages.js')
+  const { findConnectionSection, findReportSection } = await import('./flag-sections.js')
   const name = resolved.path.join(' ')
   const page = pages[name]
   const description =
@@ -43,26 +45,39 @@ export async function formatHelp(
   const [introduction = '', ...paragraphs] = description.split('\n\n')
   const details = paragraphs.map((paragraph) => formatLines(paragraph, '  ')).join('\n')
   const notes = (page?.scriptNotes ?? []).map((note) => formatLines(note, '  ')).join('')
+  const { program } = resolved
+  // The topics describe the client, which etcdutl is not.
+  const hasTopics = program !== 'etcdutl'
+  const report = await findReportSection(resolved)
+  const flagSections = [findConnectionSection(resolved), report].filter((it) => it !== undefined)
+  const isReport = report !== undefined && resolved.node !== undefined
   const sections = [
     await formatFields(resolved),
+    isReport && hasTopics ? `\n${pointerToFormatting(program)}` : '',
     details === '' ? '' : `\nDetails:\n${details}`,
     notes === '' ? '' : `\nFor scripts:\n${notes}`,
     page?.specialCases === undefined ? '' : `\n${formatLines(pointerToReference(name))}`,
   ].join('')
   const hasOptionsCommand = registry.some((entry) => entry.name === 'options')
-  const { program } = resolved
   const list = `a list of global command-line options (applies to all commands)`
   const etcdctlHint = `Use "${program} options" for ${list}.`
   const hint = program === 'tsctl' ? formatLines(etcdctlHint) : `${etcdctlHint}\n`
-  // The topics describe the client, which etcdutl is not.
-  const topics = resolved.node === undefined && program !== 'etcdutl' ? helpTopics : []
+  const topics = resolved.node === undefined && hasTopics ? helpTopics : []
   return [
     `${formatLines(introduction)}\n`,
-    formatUsage(resolved, registry, { examples: page?.examples, topics, terminalWidth }),
+    formatUsage(resolved, registry, {
+      examples: page?.examples,
+      topics,
+      flagSections,
+      terminalWidth,
+    }),
     sections === '' ? '' : `${sections}\n`,
     hasOptionsCommand ? hint : '',
   ].join('')
 }
+
+const pointerToFormatting = (program: ProgramName): string =>
+  `Use "${program} help formatting" for examples of the report flags.\n`
 
 const pointerToReference = (name: string): string =>
   `Special cases are in docs/reference/commands.md, in the section "${name}".`
@@ -91,6 +106,7 @@ const formatExample = ({ title, commands, outputLines }: Example): string =>
 interface UsageOptions {
   readonly examples?: readonly Example[] | undefined
   readonly topics?: readonly HelpTopic[]
+  readonly flagSections?: readonly FlagSection[]
   readonly terminalWidth?: number | undefined
 }
 
@@ -98,7 +114,7 @@ interface UsageOptions {
 export function formatUsage(
   resolved: ResolvedCommand,
   registry: readonly CommandEntry[],
-  { examples = [], topics = [], terminalWidth }: UsageOptions = {},
+  { examples = [], topics = [], flagSections = [], terminalWidth }: UsageOptions = {},
 ): string {
   const { program, path, node, group } = resolved
   const name = [program, ...path].join(' ')
@@ -121,17 +137,26 @@ export function formatUsage(
   }
   if (topics.length > 0)
     sections.push(`Help topics (${name} help TOPIC)\n${formatCommandRows(topics)}`)
-  const visibleOptions = declaration.options.filter(({ hidden }) => !hidden)
+  const movedFlags = flagSections.flatMap(({ options }) => options.map(({ long }) => long))
+  const localOptions = declaration.options.filter(
+    (it) => !it.hidden && !movedFlags.includes(it.long),
+  )
   const isPaged = node?.kind === 'command' && node.isPaged && program === 'tsctl'
   const localRows = [
-    ...visibleOptions.map(toFlagRow),
+    ...localOptions.map(toFlagRow),
     helpRow(path.at(-1) ?? program),
     ...(isPaged ? [noPagerRow] : []),
   ]
-  sections.push(`Flags:\n${formatFlagRows(localRows, terminalWidth)}`)
+  sections.push(`Flags:\n${formatFlagRows(sortByName(localRows), terminalWidth)}`)
   if (parentDeclaration !== undefined && parentDeclaration.options.length > 0) {
-    const inheritedRows = parentDeclaration.options.map(toFlagRow)
+    const inheritedRows = sortByName(parentDeclaration.options.map(toFlagRow))
     sections.push(`Global Flags:\n${formatFlagRows(inheritedRows, terminalWidth)}`)
+  }
+  // The overview fits in 80 columns in a pipe too. `tsctl options` has each flag on one line.
+  const width = terminalWidth ?? (node === undefined ? lineColumnsMax : undefined)
+  for (const { title, globals, options } of flagSections) {
+    const rows = [...globals.map(toGlobalFlagRow), ...options.map(toFlagRow)]
+    sections.push(`${title}:\n${formatFlagRows(rows, width)}`)
   }
   if (isGroup) {
     sections.push(`Use "${name} [command] --help" for more information about a command.\n`)
@@ -157,10 +182,12 @@ function formatRootCommands(registry: readonly CommandEntry[]): string[] {
   return sections
 }
 
+const sortByName = <T extends { readonly name: string }>(rows: readonly T[]): T[] =>
+  rows.toSorted((a, b) => (a.name < b.name ? -1 : 1))
+
 function formatCommandRows(entries: readonly { name: string; summary: string }[]): string {
   const width = Math.max(11, ...entries.map(({ name }) => name.length))
-  return [...entries]
-    .sort((a, b) => (a.name < b.name ? -1 : 1))
+  return sortByName(entries)
     .map(({ name, summary }) => `  ${name.padEnd(width)} ${summary}\n`)
     .join('')
 }
@@ -183,6 +210,12 @@ function toFlagRow(option: Option): FlagRow {
     description: describeOption(option),
     defaultText: option.defaultValueDescription ?? formatDefault(option.defaultValue),
   }
+}
+
+function toGlobalFlagRow(flag: GlobalFlag): FlagRow {
+  // Show a duration as it is typed (`5s`), not in milliseconds as it is stored.
+  const isDuration = flag.placeholder === 'duration'
+  return { ...flag, defaultText: isDuration ? flag.defaultText : formatDefault(flag.default) }
 }
 
 /** Adds the choices of a flag to its description, unless that already names all of them. */
@@ -217,28 +250,22 @@ function formatDefault(value: unknown): string | undefined {
   return isZeroValue ? undefined : String(value)
 }
 
-/** Formats flags sorted by name, with their descriptions aligned and wrapped at `width`. */
+/** Formats flags with their descriptions aligned and wrapped at `width`. */
 function formatFlagRows(rows: readonly FlagRow[], width: number | undefined): string {
-  const definitions = rows
-    .toSorted((a, b) => (a.name < b.name ? -1 : 1))
-    .map(({ short, name, placeholder, description, defaultText }) => {
-      const shorthand = short === undefined ? '    ' : `-${short}, `
-      const defaultSuffix = defaultText === undefined ? '' : ` (default ${defaultText})`
-      return {
-        term: `  ${shorthand}--${name}${placeholder === undefined ? '' : ` ${placeholder}`}`,
-        description: description + defaultSuffix,
-      }
-    })
+  const definitions = rows.map(({ short, name, placeholder, description, defaultText }) => {
+    const shorthand = short === undefined ? '    ' : `-${short}, `
+    const defaultSuffix = defaultText === undefined ? '' : ` (default ${defaultText})`
+    return {
+      term: `  ${shorthand}--${name}${placeholder === undefined ? '' : ` ${placeholder}`}`,
+      description: description + defaultSuffix,
+    }
+  })
   return formatDefinitions(definitions, width)
 }
 
 /** Returns the text of `tsctl options`. Without a `terminalWidth`, each flag takes one line. */
 export function formatGlobalFlags(terminalWidth: number | undefined): string {
-  const rows = globalFlags.map((flag) => {
-    // Show a duration as it is typed (`5s`), not in milliseconds as it is stored.
-    const isDuration = flag.placeholder === 'duration'
-    return { ...flag, defaultText: isDuration ? flag.defaultText : formatDefault(flag.default) }
-  })
+  const rows = sortByName(globalFlags.map(toGlobalFlagRow))
   const title = 'The following options can be passed to any command:'
   return `${formatLines(title, '', terminalWidth)}\n${formatFlagRows(rows, terminalWidth)}`
 }

@@ -126,7 +126,7 @@ $ tsctl completion powershell | Out-String | Invoke-Expression
 ! only PowerShell has these commands
 
 # options
-Lists the global flags, which every command accepts. The help of a command does not repeat them.
+Lists the global flags, which every command accepts. The help of a command lists only a few.
 
 # help
 Prints the description, flags and examples of a command. It also has the topics \`environment\`,
