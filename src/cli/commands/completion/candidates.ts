@@ -44,12 +44,15 @@ async function formatForScript(
   const line = ctx.env.COMP_LINE ?? ''
   const { args, isRedirected } = splitTypedLine(line, shell, ctx.env)
   if (isRedirected) return ['files']
-  const { matches, allowsFiles, mayContinue } = await findMatches(ctx, registry, args.slice(1))
-  const replace = createReplacer(shell, { line, replacedText })
   // A line cannot hold a control character or invalid UTF-8.
-  const printable = matches.filter(({ value }) => !/[\p{Cc}\p{Cs}]/u.test(value))
+  const canOffer = (value: string): boolean => !/[\p{Cc}\p{Cs}]/u.test(value)
+  const { matches, allowsFiles, mayContinue } = await findMatches(ctx, registry, {
+    args: args.slice(1),
+    canOffer,
+  })
+  const replace = createReplacer(shell, { line, replacedText })
   const options = [allowsFiles && 'files', mayContinue && 'nospace'].filter(Boolean)
-  return [options.join(' '), ...printable.map((it) => formatCandidate(it, replace))]
+  return [options.join(' '), ...matches.map((it) => formatCandidate(it, replace))]
 }
 
 /**
@@ -65,12 +68,13 @@ async function formatForOldScript(
   const joined = rejoinArgs(typed)
   const args = joined.map((arg) => arg.replace(/['"]/g, ''))
   const last = (args.pop() ?? '').replace(/\*$/, '')
-  const { matches, allowsFiles, candidates } = await findMatches(ctx, registry, [...args, last])
+  const { matches, allowsFiles, candidates } = await findMatches(ctx, registry, {
+    args: [...args, last],
+    canOffer: (value) => /^(--[\w-]+=)?[\p{L}\p{M}\p{N}_./:@%+,-]+$/u.test(value),
+  })
   // If bash has split the argument at a colon, it replaces only the part after that.
   const keptLength = joined.at(-1) === typed.at(-1) ? 0 : last.lastIndexOf(':') + 1
-  const lines = matches
-    .filter(({ value }) => /^(--[\w-]+=)?[\p{L}\p{M}\p{N}_./:@%+,-]+$/u.test(value))
-    .map((it) => formatCandidate(it, (value) => value.slice(keptLength)))
+  const lines = matches.map((it) => formatCandidate(it, (value) => value.slice(keptLength)))
   return allowsFiles && candidates === 'contexts' ? [...lines, '*'] : lines
 }
 
@@ -88,19 +92,20 @@ function rejoinArgs(args: readonly string[]): string[] {
 async function findMatches(
   ctx: CommandContext,
   registry: Registry,
-  args: readonly string[],
+  { args, canOffer }: { args: readonly string[]; canOffer(value: string): boolean },
 ): Promise<Completions & { matches: readonly Candidate[] }> {
   const completions = await findCompletions(args, registry, ctx.program)
   const { flagPrefix, candidates, resolved } = completions
   const partial = (args.at(-1) ?? '').slice(flagPrefix.length)
+  const request = { partial, resolved, canOffer: (value: string) => canOffer(flagPrefix + value) }
   const all =
     typeof candidates === 'string'
       ? await import('./lookup.js')
-          .then(({ lookUpCandidates }) => lookUpCandidates(ctx, candidates, { partial, resolved }))
+          .then(({ lookUpCandidates }) => lookUpCandidates(ctx, candidates, request))
           .catch(() => [])
       : candidates
   const matches = all
-    .filter(({ value }) => value.startsWith(partial))
+    .filter(({ value }) => value.startsWith(partial) && request.canOffer(value))
     .map((candidate) => ({ ...candidate, value: flagPrefix + candidate.value }))
   return { ...completions, matches }
 }

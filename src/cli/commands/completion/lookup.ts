@@ -10,6 +10,7 @@ import {
 import type { FirstKeys } from '../../../data/keyspace/sources/source.js'
 import type { RangeResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
+import { prefixEnd } from '../../../protocol/etcd/key-order.js'
 import { type KeyRange, prefixRange } from '../../../protocol/etcd/key-range.js'
 import { parseGoDurationMs } from '../../framework/arguments/flag-values.js'
 import { parseCommandLine } from '../../framework/arguments/parse.js'
@@ -46,10 +47,18 @@ function lookupTimeoutMs({ TSCTL_COMPLETION: setting }: Environment): number {
   return setting ? parseGoDurationMs(setting) : timeoutMsDefault
 }
 
+interface LookupRequest {
+  /** The text that has been typed of the value. */
+  readonly partial: string
+  readonly resolved: ResolvedCommand
+  /** Returns whether the script of the shell can receive a candidate. */
+  canOffer(value: string): boolean
+}
+
 export async function lookUpCandidates(
   ctx: CommandContext,
   kind: CandidateLookup,
-  { partial, resolved }: { partial: string; resolved: ResolvedCommand },
+  request: LookupRequest,
 ): Promise<readonly Candidate[]> {
   if (kind === 'contexts') {
     const { names } = await readContexts(locateContextsFile(ctx.env))
@@ -58,7 +67,7 @@ export async function lookUpCandidates(
   const timeoutMs = lookupTimeoutMs(ctx.env)
   if (timeoutMs === 0) return []
   const { clock, random, env, lookup } = ctx
-  const options = await resolveWithoutPrompt(ctx, resolved)
+  const options = await resolveWithoutPrompt(ctx, request.resolved)
   const refusal = new AbortController()
   const deps = { clock, random, env, lookup, signal: refusal.signal, logsInLazily: true }
   const connection = await connect(options, deps)
@@ -71,7 +80,7 @@ export async function lookUpCandidates(
   try {
     const call = { deadlineMs: timeoutMs }
     await connection.login(call)
-    if (kind === 'keys') return await lookUpKeys(connection, partial, call)
+    if (kind === 'keys') return await lookUpKeys(connection, request, call)
     const { members } = await connection.cluster.memberList({ linearizable: false }, call)
     return members.map(({ name, ID }) => ({ value: name || hexId(ID) }))
   } finally {
@@ -80,15 +89,17 @@ export async function lookUpCandidates(
   }
 }
 
-async function lookUpKeys({ kv }: Connection, partial: string, call: CallOptions) {
-  const names = await completeKey(argToBytes(partial), async (ranges, max) => {
+async function lookUpKeys({ kv }: Connection, request: LookupRequest, call: CallOptions) {
+  const fetchFirstKeys: FetchFirstKeys = async (ranges, max) => {
     const limits = { keys_only: true, limit: String(max), serializable: true }
     const [first = {}, ...others] = ranges.map((range) => ({ ...range, ...limits }))
     if (others.length === 0) return [toFirstKeys(await kv.range(first, call))]
     const success = [first, ...others].map((range) => ({ request_range: range }))
     const { responses } = await kv.txn({ success }, call)
     return responses.map(({ response_range: range }) => toFirstKeys(range))
-  })
+  }
+  const canOffer = (name: Buffer): boolean => request.canOffer(bytesToArg(name))
+  const names = await completeKey(argToBytes(request.partial), fetchFirstKeys, canOffer)
   return names.map((name) => ({ value: bytesToArg(name) }))
 }
 
@@ -134,16 +145,21 @@ const separator = '/'.charCodeAt(0)
  *
  * `ListingPlanner` skips over prefixes with many keys and probes several ranges at once, so a
  * completion takes only a few small requests to one member, however many keys there are.
+ *
+ * A shell inserts the common prefix of its candidates. A list that is cut at `candidatesMax`
+ * therefore also gets a later name, so that it shares no more than all keys do.
  */
 export async function completeKey(
   partial: Buffer,
   fetchFirstKeys: FetchFirstKeys,
+  canOffer: (name: Buffer) => boolean = () => true,
 ): Promise<Buffer[]> {
   const names: Buffer[] = []
   const findSubdirectory: FindSubdirectory = (key) => {
     const nameTo = key.indexOf(separator, partial.length)
     return nameTo < 0 ? undefined : { path: key.subarray(0, nameTo + 1), nameEnd: nameTo }
   }
+  const nameOf = (key: Buffer): Buffer => findSubdirectory(key)?.path ?? key
   const planner = new ListingPlanner(prefixRange(partial), {
     findSubdirectory,
     canSplit: true,
@@ -156,11 +172,55 @@ export async function completeKey(
       ? fetchFirstKeys([query.read], readKeysMax)
       : fetchFirstKeys(query.ranges, query.keysMax))
     for (const key of planner.addResults(results)) {
-      const name = findSubdirectory(key)?.path ?? key
+      const name = nameOf(key)
       if (names.at(-1)?.equals(name) !== true) names.push(name)
     }
   }
-  return names.slice(0, candidatesMax)
+  if (names.length < candidatesMax) return names.filter(canOffer)
+  const listed = names.slice(0, candidatesMax)
+  const key = await findDivergingKey(
+    { partial, listedPrefix: commonPrefix(listed) },
+    fetchFirstKeys,
+  )
+  const all = key === undefined ? listed : [...listed, nameOf(key)]
+  const offered = all.filter(canOffer)
+  // If only a name that cannot be offered ends the common prefix, the shell would insert too much.
+  return commonPrefix(offered).equals(commonPrefix(all)) ? offered : []
+}
+
+/**
+ * Returns the key under `partial` that shares the least with `listedPrefix`, which the first keys
+ * have, or undefined if all keys have that prefix. This is a binary search on the shared length,
+ * because etcd would load and sort all keys of the range to return the last one.
+ */
+async function findDivergingKey(
+  { partial, listedPrefix }: { partial: Buffer; listedPrefix: Buffer },
+  fetchFirstKeys: FetchFirstKeys,
+): Promise<Buffer | undefined> {
+  const { range_end: end } = prefixRange(partial)
+  let divergingKey: Buffer | undefined
+  let sharedMin = partial.length
+  let sharedMax = listedPrefix.length
+  while (sharedMin < sharedMax) {
+    const length = Math.ceil((sharedMin + sharedMax) / 2)
+    const from = prefixEnd(listedPrefix.subarray(0, length))
+    // Nothing follows a prefix that has only 0xff bytes after `partial`.
+    const [result] = from.equals(end)
+      ? []
+      : await fetchFirstKeys([{ key: from, range_end: end }], 1)
+    const key = result?.keys[0]
+    if (key === undefined) sharedMin = length
+    else {
+      divergingKey = key
+      sharedMax = commonPrefix([listedPrefix, key]).length
+    }
+  }
+  return divergingKey
+}
+
+function commonPrefix([first = Buffer.alloc(0), ...others]: readonly Buffer[]): Buffer {
+  const length = first.findIndex((byte, at) => others.some((other) => other[at] !== byte))
+  return length < 0 ? first : first.subarray(0, length)
 }
 
 /** The key limit when reading a range that may be small enough to fetch whole. */

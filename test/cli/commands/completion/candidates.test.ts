@@ -5,6 +5,7 @@ import net from 'node:net'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { completeKey } from '../../../../src/cli/commands/completion/lookup.js'
 import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
+import { isOpenEnd } from '../../../../src/protocol/etcd/key-order.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { withContexts } from '../../framework/contexts/with-contexts.js'
 import { run } from '../../framework/run.js'
@@ -109,6 +110,44 @@ test('lists many large directories with few requests', async () => {
   expect(requestCount).toBeLessThan(10)
 })
 
+const numbered = (prefix: string, from: number, count: number): string[] =>
+  Array.from({ length: count }, (_, index) => `${prefix}${from + index}`)
+
+const toKeys = (keys: readonly string[]): Buffer[] =>
+  keys.map((key) => Buffer.from(key, 'latin1')).sort(Buffer.compare)
+
+const orders = numbered('/o/', 10_000, 600)
+const long = `/o/${'x'.repeat(1000)}`
+
+test.each([
+  ['numbers', '/o/', orders, '/o/10'],
+  ['a last key that differs at once', '/o/', [...orders, '/o/z', '/p'], '/o/'],
+  ['directories', '/o/', orders.map((key) => `${key}/a`), '/o/10'],
+  ['exactly the limit', '/o/', orders.slice(0, 100), '/o/100'],
+  ['one more than the limit', '/o/', orders.slice(0, 101), '/o/10'],
+  ['the whole keyspace', '', [...numbered('a', 1000, 300), 'b'], ''],
+  ['a long prefix', '/o/', numbered(long, 1000, 5000), long],
+  ['0xff bytes', '/o/', numbered('/o/\xff\xff', 100, 300), '/o/\xff\xff'],
+])('a truncated list shares what all keys share: %s', async (_name, partial, keys, shared) => {
+  const names = await completeKey(Buffer.from(partial), fakeRangeReader(toKeys(keys)))
+  const texts = names.map((name) => name.toString('latin1'))
+  expect(texts.filter((text) => !text.startsWith(shared))).toEqual([])
+  expect(new Set(texts.map((text) => text[shared.length])).size).toBeGreaterThan(1)
+  expect(texts.filter((text) => !keys.some((key) => key.startsWith(text)))).toEqual([])
+  expect(texts.length).toBeLessThanOrEqual(101)
+  expect(requestCount).toBeLessThan(15)
+})
+
+test.each([
+  ['/o/\n', 0],
+  ['/o/z\n', 0],
+  ['/o/10000\n', 100],
+])('a truncated list shares no more if %j cannot be offered', async (key, count) => {
+  const reader = fakeRangeReader(toKeys([...orders, key]))
+  const names = await completeKey(Buffer.from('/o/'), reader, (name) => !name.includes('\n'))
+  expect(names).toHaveLength(count)
+})
+
 let requestCount = 0
 
 /** Returns a fake range reader over these keys, and resets the request count. */
@@ -117,7 +156,8 @@ function fakeRangeReader(all: readonly Buffer[]): Parameters<typeof completeKey>
   return async (ranges, max) => {
     requestCount++
     return ranges.map(({ key, range_end: end }) => {
-      const matches = all.filter((one) => one.compare(key) >= 0 && one.compare(end) < 0)
+      const isBeforeEnd = (one: Buffer): boolean => isOpenEnd(end) || one.compare(end) < 0
+      const matches = all.filter((one) => one.compare(key) >= 0 && isBeforeEnd(one))
       return { keys: matches.slice(0, max), hasMore: matches.length > max }
     })
   }

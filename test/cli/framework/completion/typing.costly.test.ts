@@ -28,6 +28,7 @@ const commonCases = [
   ['get /x/\t', hostile],
   ['get "/x/\t', hostile],
   ["get '/x/\t", hostile],
+  ['get /orders/\t', '/orders/10'],
   ['get loc\t', 'loc'],
   ['put k loc\t', 'loc'],
   ['import loc\t', 'local file.json'],
@@ -55,6 +56,9 @@ beforeAll(async () => {
   proxy = await startDelayingProxy(Number(server.endpoint.replace(/.*:/, '')), 100)
   const env = { ETCDCTL_ENDPOINTS: server.endpoint, ETCDCTL_USER: 'root:pw' }
   for (const key of keys) await run(['put', key, '1'], { env, connection: 'real' })
+  // These are more keys than completion lists.
+  const puts = Array.from({ length: 120 }, (_, index) => `put /orders/${10_000 + index} 1\n`)
+  await run(['txn'], { env, connection: 'real', stdin: `\n${puts.join('')}\n\n` })
 })
 afterAll(async () => {
   proxy[Symbol.dispose]()
