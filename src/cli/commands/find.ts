@@ -7,7 +7,7 @@ import {
   type Search,
 } from '../../data/keyspace/search/search-filter.js'
 import { formatCount } from '../../platform/plural.js'
-import { anyText, parseWholeNumber } from '../framework/arguments/flag-values.js'
+import { anyText, parseWholeNumber, textOf } from '../framework/arguments/flag-values.js'
 import { argToBytes, defineCommand, parseLeaseId, UsageError } from '../framework/command.js'
 import {
   encryptionConfigFlag,
@@ -47,7 +47,11 @@ export const findCommand = defineCommand({
         'match values larger than this (e.g. 500, 10k, 1M)',
         parseSizeBytes,
       )
-      .option('--lease <id>', 'match keys with this lease (hexadecimal; 0 means none)')
+      .option(
+        '--lease <id>',
+        'match keys with this lease (hexadecimal; 0 means none)',
+        textOf('lease'),
+      )
       .option('--deleted', 'search the keys that no longer exist, with their last values', false)
       .option(...sinceFlag)
       .option('--include-leased', 'with --deleted: also list keys that had a lease', false)

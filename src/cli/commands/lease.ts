@@ -53,7 +53,9 @@ export const leaseCommand = defineGroup({
   }),
   'keep-alive': subcommand('Keeps a lease alive by renewing it', {
     declareArgs: (command) =>
-      command.argument('<leaseID>').option('--once', 'renew the lease once and exit', false),
+      command
+        .argument('<leaseID>', 'lease')
+        .option('--once', 'renew the lease once and exit', false),
     options: ({ once }: { once: boolean }, args): KeepAliveOptions => ({
       ...parseLeaseOptions(args, 'lease keep-alive command needs lease ID as argument'),
       once,
@@ -72,7 +74,7 @@ export const leaseCommand = defineGroup({
     },
   }),
   revoke: subcommand('Revokes a lease and deletes its keys', {
-    declareArgs: (command) => command.argument('<leaseID>'),
+    declareArgs: (command) => command.argument('<leaseID>', 'lease'),
     options: (_flags, args) => parseLeaseOptions(args, 'lease revoke command needs 1 argument'),
     outcome: { kind: 'leaseRevoke' },
     async run(ctx, { leaseId }) {
@@ -87,7 +89,9 @@ export const leaseCommand = defineGroup({
   }),
   timetolive: subcommand('Prints the remaining time to live of a lease', {
     declareArgs: (command) =>
-      command.argument('<leaseID>').option('--keys', 'print the keys attached to the lease', false),
+      command
+        .argument('<leaseID>', 'lease')
+        .option('--keys', 'print the keys attached to the lease', false),
     options: ({ keys }: { keys: boolean }, args) => ({
       ...parseLeaseOptions(args, 'lease timetolive command needs lease ID as argument'),
       keys,

@@ -10,6 +10,7 @@ import {
   parseBool,
   parseInt64,
   parseShortDurationMs,
+  textOf,
   ValueError,
   withKind,
 } from '../framework/arguments/flag-values.js'
@@ -30,7 +31,12 @@ const declareFlags = (command: ArgsDeclaration) =>
   command
     .argument('<key>', 'key')
     .argument('[value]', anyText)
-    .option('--lease <string>', 'lease ID in hexadecimal to attach to the key', '0')
+    .option(
+      '--lease <string>',
+      'lease ID in hexadecimal to attach to the key',
+      textOf('lease'),
+      '0',
+    )
     .option('--prev-kv', 'print the previous key and value', false)
     .option('--ignore-value', 'keep the current value', false)
     .option('--ignore-lease', 'keep the current lease', false)

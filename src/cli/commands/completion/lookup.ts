@@ -1,5 +1,5 @@
-// This module looks up contexts, keys and members for shell completion. It uses the cluster that
-// the flags typed so far select, and never prompts for a password or runs a password command.
+// This module looks up contexts, keys, leases and members for shell completion. It uses the cluster
+// that the flags typed so far select, and never prompts for a password or runs a password command.
 
 import { type Connection, type ConnectOptions, connect } from '../../../connection/connect.js'
 import type { CallOptions } from '../../../connection/contracts/calls.js'
@@ -31,6 +31,7 @@ import { loadCurrentContext } from '../../framework/contexts/current.js'
 import { readContexts } from '../../framework/contexts/file.js'
 import { locateContextsFile } from '../../framework/contexts/location.js'
 import { resolveSettings } from '../../framework/flags/settings.js'
+import { zeroPaddedId } from '../../output/text/numbers.js'
 
 /** The default timeout of the login and of each request. A distant cluster needs most of it. */
 const timeoutMsDefault = 1000
@@ -81,6 +82,11 @@ export async function lookUpCandidates(
     const call = { deadlineMs: timeoutMs }
     await connection.login(call)
     if (kind === 'keys') return await lookUpKeys(connection, request, call)
+    if (kind === 'leases') {
+      const { leases } = await connection.lease.leaseLeases(call)
+      const ids = leases.map(({ ID }) => ID)
+      return completeLeaseId(request.partial, ids).map((value) => ({ value }))
+    }
     const { members } = await connection.cluster.memberList({ linearizable: false }, call)
     return members.map(({ name, ID }) => ({ value: name || hexId(ID) }))
   } finally {
@@ -133,6 +139,15 @@ type FetchFirstKeys = (ranges: readonly KeyRange[], max: number) => Promise<read
 
 /** More candidates than this are not useful in a shell. */
 const candidatesMax = 100
+
+/** Returns the matching IDs as `lease list` prints them, or else without their leading zeros. */
+export function completeLeaseId(partial: string, ids: readonly string[]): string[] {
+  const matches = ids
+    .flatMap((id) => [zeroPaddedId(id), hexId(id)].find((it) => it.startsWith(partial)) ?? [])
+    .sort()
+  // The last match keeps the common prefix of a truncated list as short as that of all matches.
+  return matches.filter((_, index) => index < candidatesMax || index === matches.length - 1)
+}
 
 const separator = '/'.charCodeAt(0)
 

@@ -29,7 +29,7 @@ export class ValueError extends OperatingError {
  */
 export type ValueKind =
   | ('key' | 'path' | 'source' | 'context' | 'member' | 'columns' | 'condition' | 'sortField')
-  | ('urls' | 'name' | 'childCommand' | 'commandName')
+  | ('lease' | 'urls' | 'name' | 'childCommand' | 'commandName')
   | readonly string[]
 
 /** Returns a copy of `parse` that declares the kind of its value. */

@@ -22,7 +22,7 @@ export interface Candidate {
 }
 
 /** A kind of candidate that must be looked up at run time. */
-export type CandidateLookup = 'contexts' | 'keys' | 'members'
+export type CandidateLookup = 'contexts' | 'keys' | 'leases' | 'members'
 
 export interface Completions {
   /**
@@ -36,7 +36,7 @@ export interface Completions {
   readonly allowsFiles: boolean
   /** Whether the argument may continue after a candidate, as a list of columns does. */
   readonly mayContinue?: boolean
-  /** The command that the preceding arguments resolve to. */
+  /** The command that the preceding arguments resolve to, without a flag that lacks its value. */
   readonly resolved: ResolvedCommand
 }
 
@@ -56,7 +56,8 @@ export async function findCompletions(
   const isFlag = partial.startsWith('-') && !isAfterSeparator && pendingFlag === undefined
   const flagPrefix = isFlag ? (/^-[^=]+=/.exec(partial)?.[0] ?? '') : ''
   const flag = pendingFlag ?? findFlag(flagPrefix.slice(0, -1), resolved)
-  const base = { resolved, flagPrefix, allowsFiles: false }
+  const remainingArgs = resolved.remainingArgs.slice(0, pendingFlag ? -1 : undefined)
+  const base = { resolved: { ...resolved, remainingArgs }, flagPrefix, allowsFiles: false }
   if (isFlag && flag === undefined) return { ...base, candidates: flagCandidates(resolved) }
   const kind = flag === undefined ? positionalKind(resolved, scanned) : flag.parse.kind
   switch (kind) {

@@ -109,7 +109,7 @@ line, whichever is longest. --timeout sets a fixed limit instead.
 * A login may take up to 15 seconds, and is a failure if it exceeds --dial-timeout.
 
 # completion
-Prints a shell script that completes commands, flags, flag values and keys.
+Prints a shell script that completes commands, flags, flag values, keys and lease IDs.
 - enable completion in bash, now and for new shells
 $ eval "$(tsctl completion bash)"
 $ echo 'eval "$(tsctl completion bash)"' >> ~/.bashrc

@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import net from 'node:net'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { completeKey } from '../../../../src/cli/commands/completion/lookup.js'
+import { completeKey, completeLeaseId } from '../../../../src/cli/commands/completion/lookup.js'
 import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
 import { isOpenEnd } from '../../../../src/protocol/etcd/key-order.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
@@ -38,6 +38,27 @@ test.each([
 ])('completes the columns of `%s`', async (line, expected) => {
   const { stdout, dialled } = await run(['completion', 'offers', '--', ...line.split(' ')])
   expect([`${stdout}`.trim().replaceAll('\n', ' '), dialled]).toEqual([expected, []])
+})
+
+test('completes lease IDs in arguments and flags', async () => {
+  const options = { env: env(), connection: 'real' } as const
+  const { stdout: id } = await run(['lease', 'grant', '600', '--columns', 'id'], options)
+  const complete = async (line: string) =>
+    `${(await run(['completion', 'offers', '--', ...line.split(' ')], options)).stdout}`
+  const commands = ['lease revoke', 'lease timetolive --keys', 'lease keep-alive --once']
+  for (const line of [...commands, 'put k v --lease', 'find --lease'])
+    expect(await complete(`${line} `), line).toBe(`${id}`)
+  expect(await complete('put k v --lease=')).toBe(`--lease=${id}`)
+})
+
+test('completes a lease ID with or without its leading zeros', () => {
+  expect(completeLeaseId('', ['31'])).toEqual(['000000000000001f'])
+  expect(completeLeaseId('1', ['31', '47'])).toEqual(['1f'])
+})
+
+test('a truncated list of lease IDs ends with the last match', () => {
+  const ids = completeLeaseId('1', numbered('', 0x1000, 0x300).reverse())
+  expect([ids.length, ids[0], ids.at(-1)]).toEqual([101, '1000', '12ff'])
 })
 
 test('offers nothing if disabled, for an invalid line, or without a cluster', async () => {
