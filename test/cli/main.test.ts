@@ -125,7 +125,7 @@ describe('command lookup', () => {
     const { code, stdout, stderr } = await run(['member', 'foo'], { program: 'etcdctl' })
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' })
     expect(`${stdout}`).toContain('Usage:\n  etcdctl member [command]\n')
-    expect((await run(['member', 'foo', '--nope'])).stderr).toMatch(/^Error: unknown flag: --nope/)
+    expect((await run(['member', 'foo', '--nope'])).stderr).toMatch(/^Error: unknown flag: --nope/m)
   })
 
   test('treats the argument after an unknown flag as its value', async () => {

@@ -155,7 +155,10 @@ function resolveSubcommand(resolvedGroup: ResolvedCommand, node: DefinedGroup): 
  * take a value, so, as in etcdctl, the argument after it is skipped. Returns undefined if no
  * positional argument remains.
  */
-function findCommandIndex(args: readonly string[], flags: readonly Flag[]): number | undefined {
+export function findCommandIndex(
+  args: readonly string[],
+  flags: readonly Flag[],
+): number | undefined {
   for (let index = 0; index < args.length; index++) {
     const arg = args[index] ?? ''
     if (arg === '--') return undefined

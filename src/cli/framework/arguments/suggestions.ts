@@ -14,6 +14,7 @@ import type { ParseError, UnknownFlag } from './parse.js'
 import { adviseOnRecursiveFlag } from './recursive-flag.js'
 import {
   collectFlags,
+  findCommandIndex,
   type Program,
   type ResolvedCommand,
   resolveCommand,
@@ -140,11 +141,22 @@ export async function formatCommandLineError(
 ): Promise<string> {
   const { registry, name } = program
   const isTsctl = name === 'tsctl'
-  if (error instanceof UnknownCommandError) return formatUnknownCommand(error, argv, program)
+  if (error instanceof UnknownCommandError) {
+    const { cause, message, hint } = describeUnknownCommand(error, argv, program)
+    const command = [name, ...(error.group?.path ?? [])].join(' ')
+    return `${cause}Error: ${message}\n${hint}Run '${command} --help' for usage.\n`
+  }
   const resolved = await resolveCommand(argv, registry, name)
   const errorLine = error.message === '' ? '' : `Error: ${error.message}\n`
   if (!isTsctl) return `${errorLine}${formatUsage(resolved, registry)}\n`
   const { unknownFlag } = error
+  const command = [name, ...resolved.path].join(' ')
+  const helpHint = `Run '${command} --help' for its flags.\n`
+  const unknownSubcommand = unknownFlag && findUnknownSubcommand(unknownFlag, resolved)
+  if (unknownSubcommand !== undefined) {
+    const { cause, message, hint } = describeUnknownCommand(unknownSubcommand, argv, program)
+    return `${cause}${message}\n${hint}${errorLine}${helpHint}`
+  }
   const isBackupGroup = resolved.path.join() === 'backup'
   const advice = unknownFlag && adviseOnRecursiveFlag(unknownFlag, resolved)
   const forFlag =
@@ -153,8 +165,6 @@ export async function formatCommandLineError(
   const suggestions = isBackupGroup ? backupSuggestions('') : explanation ? [] : (forFlag ?? [])
   const usage =
     suggestions.length > 0 ? '' : `${formatUsage(resolved, registry).split('\n\n')[0]}\n\n`
-  const command = [name, ...resolved.path].join(' ')
-  const helpHint = `Run '${command} --help' for its flags.\n`
   const reason = unknownFlag?.name === 'where' ? `${whereRefusal}\n` : ''
   const hint =
     explanation ?? advice?.explanation ?? explainDash(error, resolved, suggestions.length > 0)
@@ -163,29 +173,40 @@ export async function formatCommandLineError(
 
 const whereRefusal = '--where only selects rows to print, or the keys that `del` deletes.'
 
-function formatUnknownCommand(
+/** A group does not know the flags of the subcommand that was meant, so parsing fails on those. */
+function findUnknownSubcommand(
+  { positionalsBefore }: UnknownFlag,
+  resolved: ResolvedCommand,
+): UnknownCommandError | undefined {
+  const { node, remainingArgs, flags } = resolved
+  if (node?.kind !== 'group' || positionalsBefore === 0) return undefined
+  const name = remainingArgs[findCommandIndex(remainingArgs, flags) ?? -1]
+  return name === undefined ? undefined : new UnknownCommandError(name, resolved)
+}
+
+/** Returns the message, with the lines that precede it (`cause`) and that follow it (`hint`). */
+function describeUnknownCommand(
   { commandName: input, group }: UnknownCommandError,
   argv: readonly string[],
   { name, registry }: Program,
-): string {
+): { cause: string; message: string; hint: string } {
   const names =
     group?.node?.kind === 'group'
       ? Object.keys(group.node.commands)
       : registry.map((entry) => entry.name).filter((it) => it !== 'help')
   const command = [name, ...(group?.path ?? [])].join(' ')
-  const errorLine = `Error: unknown command ${goQuote(input)} for "${command}"\n`
-  const helpHint = `Run '${command} --help' for usage.\n`
+  const message = `unknown command ${goQuote(input)} for "${command}"`
   // A flag's value was taken for the command if the real command follows it.
   const detached = findDetachedValues(argv).find(
     ({ index }) => argv[index] === input && argv.slice(index).some((arg) => names.includes(arg)),
   )
   if (name === 'tsctl' && detached !== undefined)
-    return `${describeDetachedValue(detached)}\n${errorLine}${helpHint}`
+    return { cause: `${describeDetachedValue(detached)}\n`, message, hint: '' }
   const hint =
     group === undefined
       ? suggestCommands(input, names, name)
       : suggestSubcommands(input, names, group.path)
-  return `${errorLine}${hint}${helpHint}`
+  return { cause: '', message, hint }
 }
 
 function suggestCommands(

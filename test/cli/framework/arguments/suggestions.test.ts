@@ -70,3 +70,31 @@ test.each([
   expect(stderr.includes('put `--` before that command')).toBe(isNamed)
   expect(stderr).toMatch(/--help' for its flags\.\n$/)
 })
+
+test('an unknown subcommand is named before a flag of the intended one', async () => {
+  const { code, stderr } = await run(['lease', 'keepalive', '1f', '--once'])
+  expect(code).toBe(1)
+  expect(stderr).toBe(
+    'unknown command "keepalive" for "tsctl lease"\n\nDid you mean this?\n\tkeep-alive\n\n' +
+      "Error: unknown flag: --once\nRun 'tsctl lease --help' for its flags.\n",
+  )
+})
+
+test.each([
+  ['member new m --peer-urls=http://m:2380', 'new', '\tadd'],
+  ['--user root lease -w json ttl --keys 1f', 'ttl', 'timetolive'],
+  ['backup folow dir --keep 1d', 'folow', '\tfollow'],
+  ['user rm ann -x', 'rm', '\tdelete'],
+])('%s names the subcommand %s first', async (line, name, suggestion) => {
+  expect(await stderrOf(line)).toMatch(
+    new RegExp(`^unknown command "${name}" .*${suggestion}.*\nError: unknown `, 's'),
+  )
+})
+
+test.each([
+  ['lease --once keep-alive 1f', 'tsctl'],
+  ['lease keep-alive 1f --onc', 'tsctl'],
+  ['lease keepalive 1f --once', 'etcdctl'],
+] as const)('%s blames only the flag under the name %s', async (line, program) => {
+  expect((await run(line.split(' '), { program })).stderr).toMatch(/^Error: unknown flag: /)
+})
