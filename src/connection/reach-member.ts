@@ -119,6 +119,18 @@ export const withoutScheme = (endpoint: string): string => endpoint.replace(/^ht
 export const isSameAddress = (a: string, b: string): boolean =>
   withoutScheme(a) === withoutScheme(b)
 
+/**
+ * Returns the client URLs that a remedy may name as endpoints. A member can advertise a peer URL to
+ * clients by mistake, and that port serves none.
+ */
+export function withoutPeerUrls(
+  clientUrls: readonly string[],
+  peerUrls: readonly string[],
+): readonly string[] {
+  const normalize = (url: string): string => withoutScheme(url).replace(/^localhost:/, '127.0.0.1:')
+  return clientUrls.filter((url) => !peerUrls.some((peer) => normalize(peer) === normalize(url)))
+}
+
 /** The result of one connection. It is still open only if it leads to the member. */
 interface Attempt {
   readonly endpoint: string

@@ -19,7 +19,9 @@ const connection = {
   silent: 'The endpoint accepts connections, but never responds.',
   hungUp: 'The endpoint closes the connection without a response.',
   otherService: 'The endpoint speaks another protocol, so it is not etcd.',
-  peerPort: "The endpoint is etcd's peer port instead of its client port.",
+  peerPort:
+    "The endpoint is etcd's peer port instead of its client port. If a member advertises that " +
+    "port to clients, correct the member's `--advertise-client-urls`.",
   httpProxy: 'A proxy in front of etcd does not forward HTTP/2.',
   badGateway: 'A proxy in front of etcd cannot reach etcd.',
   gatewayBadRequest: 'A proxy or web server rejected the request as invalid (HTTP status 400).',

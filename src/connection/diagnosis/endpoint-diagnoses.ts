@@ -232,6 +232,14 @@ export const endpointDiagnoses = {
       "{where} is etcd's peer port",
       'use the client port: {endpointsFlag}{client}',
     ),
+    peerPortAdvertised: variant(
+      'peerPort',
+      permanent(
+        "{where} is etcd's peer port, and member {advertiser} advertises a peer URL to clients",
+        'restart {advertiser} with --advertise-client-urls set to a URL of its client port, ' +
+          'which is in its --listen-client-urls',
+      ),
+    ),
     httpProxy: permanent(
       '{where} is a proxy in front of etcd that does not forward HTTP/2',
       "make it forward HTTP/2 (nginx: listen with http2, and grpc_pass), or use etcd's own " +

@@ -5,10 +5,12 @@ import type { X509Certificate } from 'node:crypto'
 import type { ClientRequest } from 'node:http'
 import { isIP } from 'node:net'
 import { TLSSocket } from 'node:tls'
-import type { Address } from '../../protocol/grpc/client/channel.js'
+import type { Member } from '../../protocol/etcd/gen/rpc.js'
+import { type Address, formatAddress } from '../../protocol/grpc/address.js'
 import { sentChain } from '../../protocol/grpc/tls/certificate-chain.js'
 import type { TlsSettings } from '../connection.js'
 import { parseEndpoints } from '../endpoints.js'
+import { isSameAddress, withoutPeerUrls } from '../reach-member.js'
 import type { Observation } from './diagnosis.js'
 import type { DiagnoseDeps } from './probe.js'
 
@@ -144,20 +146,51 @@ export async function diagnoseOverHttp(
   // Only the peer port serves /members.
   const members = await fetchPath(address, '/members', deps)
   if (members?.status !== 200) return { symptom: 'httpProxy', facts }
-  const client = findClientUrl(members.body, address)
-  return { symptom: 'peerPort', facts: { ...facts, ...(client && { client }) } }
+  return diagnosePeerPort(parseMembers(members.body), address, facts)
 }
 
-/** Returns a client URL of the member with this peer port, or else of the first member. */
-function findClientUrl(body: string, address: Address): string | undefined {
+type ListedMember = Pick<Member, 'name' | 'peerURLs' | 'clientURLs'>
+
+/** Parses the response to /members. A malformed response lists no members. */
+function parseMembers(body: string): readonly ListedMember[] {
+  const toUrls = (urls: unknown): string[] => (Array.isArray(urls) ? urls.map(String) : [])
   try {
-    const members: readonly { peerURLs?: string[]; clientURLs?: string[] }[] = JSON.parse(body)
-    const port = 'port' in address ? `:${address.port}` : ''
-    const match = members.find(({ peerURLs }) => peerURLs?.some((url) => url.endsWith(port)))
-    return (match ?? members[0])?.clientURLs?.[0]
+    const members: readonly Partial<ListedMember>[] = JSON.parse(body)
+    return members.map(({ name = '', peerURLs, clientURLs }) => ({
+      name,
+      peerURLs: toUrls(peerURLs),
+      clientURLs: toUrls(clientURLs),
+    }))
   } catch {
-    return undefined
+    return []
   }
+}
+
+/**
+ * Blames the member that advertises this port to clients. Otherwise the endpoint is wrong, and the
+ * remedy names a client URL, preferably one of a member with this peer port.
+ */
+export function diagnosePeerPort(
+  members: readonly ListedMember[],
+  address: Address,
+  facts: Observation['facts'],
+): Observation {
+  const blame = ({ name }: ListedMember): Observation => ({
+    symptom: 'peerPortAdvertised',
+    facts: { ...facts, advertiser: name },
+  })
+  const isProbed = (url: string): boolean => isSameAddress(url, formatAddress(address))
+  const advertiser = members.find(({ clientURLs }) => clientURLs.some(isProbed))
+  if (advertiser !== undefined) return blame(advertiser)
+  const port = 'port' in address ? `:${address.port}` : ''
+  const owners = members.filter(({ peerURLs }) => peerURLs.some((url) => url.endsWith(port)))
+  const started = [...owners, ...members].filter(({ clientURLs }) => clientURLs.length > 0)
+  const [client] = withoutPeerUrls(
+    started.flatMap(({ clientURLs }) => clientURLs),
+    members.flatMap(({ peerURLs }) => peerURLs),
+  )
+  if (client === undefined && started[0] !== undefined) return blame(started[0])
+  return { symptom: 'peerPort', facts: { ...facts, ...(client && { client }) } }
 }
 
 interface ProbeResponse {

@@ -5,7 +5,12 @@
 import type { Environment, ForwardProxy, TlsSettings } from '../../connection/connection.js'
 import { hasNoId } from '../../connection/diagnosis/endpoint-query.js'
 import { parseEndpoints } from '../../connection/endpoints.js'
-import { isSameAddress, ownUrlsOf, withoutScheme } from '../../connection/reach-member.js'
+import {
+  isSameAddress,
+  ownUrlsOf,
+  withoutPeerUrls,
+  withoutScheme,
+} from '../../connection/reach-member.js'
 import { errorMessage } from '../../platform/error-message.js'
 import { GeneralError } from '../../platform/operating-error.js'
 import type { Clock } from '../../platform/time/clock.js'
@@ -100,10 +105,11 @@ export class MetricsReader {
     return readings.sort((a, b) => (a.name < b.name ? -1 : 1))
   }
 
-  #withRole(reading: MemberReading, { clientURLs, isLearner }: Member): MemberReading {
+  #withRole(reading: MemberReading, member: Member): MemberReading {
+    const clientURLs = withoutPeerUrls(member.clientURLs, member.peerURLs)
     const urls = [...this.#options.endpoints, ...clientURLs]
     const clientUrl = urls.find((url) => url === reading.sample?.endpoint) ?? clientURLs[0]
-    return { ...reading, clientUrl, isLearner }
+    return { ...reading, clientUrl, isLearner: member.isLearner }
   }
 
   async #readMember(

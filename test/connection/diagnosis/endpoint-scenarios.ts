@@ -313,6 +313,23 @@ export const endpointScenarios: readonly Scenario[] = [
     },
   },
   {
+    name: 'a peer port that its member advertises to clients',
+    get: 'peerPortAdvertised',
+    doctor: 'peerPort',
+    async setUp(resources) {
+      const route = (url: string): [number, string] => {
+        const urls = [`http://${endpoint}`]
+        const member = { name: 'c', peerURLs: urls, clientURLs: urls }
+        return [200, url === '/members' ? JSON.stringify([member]) : version]
+      }
+      const endpoint = await startHttpServer(resources, route)
+      const fixManually = async () => ({
+        flags: endpointFlags(await resources.startHealthyServer()),
+      })
+      return { flags: endpointFlags(endpoint), fixManually }
+    },
+  },
+  {
     name: 'a proxy that speaks HTTP/1.1 to clients',
     get: 'httpProxy',
     doctor: 'httpProxy',

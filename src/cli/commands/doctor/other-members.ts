@@ -1,10 +1,12 @@
 // This module formats commands for the other members of a stopped member's cluster.
+import { withoutPeerUrls } from '../../../connection/reach-member.js'
 import { findCluster, type MemberCluster } from '../../../data/salvage/log/cluster.js'
 import { surveyLog } from '../../../data/salvage/log/survey.js'
 import type { DatabaseInfo } from '../../../data/snapshot/checks/examine.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import type { MemberRecord } from '../../../storage/schema.js'
 import type { CommandContext } from '../../framework/command.js'
+import type { ClusterSettings } from '../../framework/hints/cluster-args.js'
 import {
   formatSuggestedCommand,
   type SuggestedArg,
@@ -39,9 +41,17 @@ export function formatCommandOfOthers(
   ctx: CommandContext,
 ): string {
   if (ctx.settings.context !== undefined) return formatSuggestedCommand(args, ctx)
-  const endpoints = members
-    .filter(({ id, isLearner }) => id !== local?.id && !isLearner)
-    .flatMap(({ clientUrls }) => clientUrls)
+  const voters = members.filter(({ id, isLearner }) => id !== local?.id && !isLearner)
+  return formatCommandAtMembers(args, voters, ctx)
+}
+
+/** Formats a command for the client URLs of `members`, or with a placeholder if they have none. */
+export function formatCommandAtMembers(
+  args: readonly SuggestedArg[],
+  members: readonly MemberRecord[],
+  ctx: ClusterSettings,
+): string {
+  const endpoints = members.flatMap((it) => withoutPeerUrls(it.clientUrls, it.peerUrls))
   return endpoints.length > 0
     ? formatSuggestedCommand(args, ctx, { endpoints })
     : formatSuggestedCommand(['--endpoints', { variable: 'ENDPOINTS' }, ...args])

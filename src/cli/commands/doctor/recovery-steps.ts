@@ -27,6 +27,7 @@ import { displayText } from '../../output/text/display-text.js'
 import { dirArgs, formatRestores, hasSeparateWal } from '../snapshot/restore-steps.js'
 import { formatRanges } from '../snapshot/revision-ranges.js'
 import type { CheckedPaths } from './checked-paths.js'
+import { formatCommandAtMembers } from './other-members.js'
 
 interface PlanFacts extends Pick<QueriedCluster, 'hasGivenEndpoint' | 'hasLiveEndpoint'> {
   readonly ctx: ClusterSettings
@@ -284,8 +285,9 @@ function formatAt(
   args: readonly SuggestedArg[],
   { ctx, hasGivenEndpoint }: PlanFacts,
 ): string {
-  const endpoints = members.flatMap(({ clientUrls }) => clientUrls)
-  return formatSuggestedCommand(args, ctx, hasGivenEndpoint ? undefined : { endpoints })
+  return hasGivenEndpoint
+    ? formatSuggestedCommand(args, ctx)
+    : formatCommandAtMembers(args, members, ctx)
 }
 
 /** The operator's endpoints may name only the member that has failed. */

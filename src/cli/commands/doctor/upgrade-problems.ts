@@ -3,7 +3,9 @@
 // on an affected directory.
 //
 // The member still starts on its own version, so what v2 clients have left is only a warning.
+
 import { formatCommandLines } from '../../../connection/diagnosis/diagnosis-entry.js'
+import { withoutPeerUrls } from '../../../connection/reach-member.js'
 import type { MemberExamination } from '../../../data/examination/examine-member.js'
 import type { MembershipFacts } from '../../../data/examination/membership.js'
 import type { DatabaseInfo, WalInfo } from '../../../data/snapshot/checks/examine.js'
@@ -139,8 +141,8 @@ const snapshotRemedy = 'start it once without --enable-v2 and with --snapshot-co
 function* checkV2Clients(log: WalInfo, { members }: DatabaseInfo): Iterable<FileFinding> {
   const v2Data = log.snapFile?.tree.v2Data
   if (v2Data !== undefined) {
-    const [clientUrl = 'CLIENT-URL'] =
-      members.find(({ id }) => id === log.memberId)?.clientUrls ?? []
+    const { clientUrls = [], peerUrls = [] } = members.find(({ id }) => id === log.memberId) ?? {}
+    const [clientUrl = 'CLIENT-URL'] = withoutPeerUrls(clientUrls, peerUrls)
     yield describeV2Data(v2Data, clientUrl)
   }
   const requests = log.v2Requests.filter((request) => !isMemberRequest(request))

@@ -4,6 +4,7 @@
 // operator to start the member and run a normal `user passwd` against it, which updates all
 // members.
 
+import { withoutPeerUrls } from '../../../connection/reach-member.js'
 import { setPassword } from '../../../data/snapshot/member/set-password.js'
 import type { Secret } from '../../../platform/secret.js'
 import { type CommandContext, UsageError } from '../../framework/command.js'
@@ -34,7 +35,9 @@ export async function changePasswordOffline(
   )
   await ctx.out.write('Password updated\n')
   if (memberCount < 2) return ctx.out.write(`Start the member; ${user} can then log in.\n`)
-  const [endpoint] = localMember?.clientUrls ?? []
+  const [endpoint] = localMember
+    ? withoutPeerUrls(localMember.clientUrls, localMember.peerUrls)
+    : []
   const target = endpoint === undefined ? undefined : { endpoints: [endpoint] }
   const asUser = settingsAsUser(user, ctx, { hasNewPassword: true })
   const command = formatSuggestedCommand(['user', 'passwd', user], asUser, target)

@@ -8,6 +8,7 @@ import { formatExplanation, type Observation } from '../../../connection/diagnos
 import { type EndpointView, isLoginTimeout } from '../../../connection/diagnosis/endpoint-query.js'
 import { failedCallOf, isOutcomeUnknown } from '../../../connection/errors.js'
 import { routeThrough } from '../../../connection/proxy/tunnel.js'
+import { withoutPeerUrls } from '../../../connection/reach-member.js'
 import {
   assessCluster,
   type ClusterHealth,
@@ -224,7 +225,9 @@ function withLearnerAndVoter(
     .filter(({ member }) => member.isLearner)
     .flatMap(({ member, result }) => result?.endpoint ?? member.clientURLs)
   const where = learners.find((it) => endpoints.includes(it)) ?? learners[0]
-  const voter = views.find(isVoter)?.member.clientURLs[0]
+  const [voter] = views
+    .filter(isVoter)
+    .flatMap(({ member }) => withoutPeerUrls(member.clientURLs, member.peerURLs))
   return {
     ...symptom,
     facts: { ...symptom.facts, ...(where && { where }), ...(voter && { voter }) },
