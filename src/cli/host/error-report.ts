@@ -11,6 +11,7 @@ import { colorizeError, isTsctl } from '../framework/command-run/appearance.js'
 import type { Io, OutputState } from '../framework/command-run/io.js'
 import { explainEmptyFlag } from '../framework/hints/empty-flag.js'
 import { noticeLabels, wrapLine } from '../output/notice.js'
+import { NoRowsError, UnknownColumnError } from '../output/result.js'
 import { escapeForTerminal } from '../output/text/display-text.js'
 import { writeRawStderr } from './output.js'
 
@@ -46,7 +47,7 @@ async function formatError(
     const text = hideSecretArguments(await formatCommandLineError(error, argv, program), argv)
     return shortenArguments(text, argv)
   }
-  const message = formatFileError(error) ?? errorMessage(error)
+  const message = await describeError(error, argv, program)
   const line = message === '' ? '' : `Error: ${message}\n`
   // Scripts expect etcdctl's error message on the last line. On a terminal, the message of Go's
   // client would only distract from the explanation. That of the server is what people look up.
@@ -55,6 +56,13 @@ async function formatError(
     return `Error: ${explanation}`
   const preamble = isDebug ? formatCauseChain(error) : formatHint(error, { isInteractive })
   return `${preamble}${explanation}${line}`
+}
+
+async function describeError(error: unknown, argv: readonly string[], program: Program) {
+  if (!(error instanceof UnknownColumnError || error instanceof NoRowsError))
+    return formatFileError(error) ?? errorMessage(error)
+  const { describeColumnError } = await import('../framework/hints/column-flags.js')
+  return describeColumnError(error, argv, program)
 }
 
 /** Matches RPC and connection errors in the wording of the etcd server or Go's client. */

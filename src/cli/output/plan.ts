@@ -2,7 +2,7 @@
 // prints its rows. It does no I/O. The rows then pass through `stages.ts`.
 import { type Column, defaultColumns } from './columns/column.js'
 import { findFormat, formatsWith, type OutputFormat, scriptFormat } from './format-traits.js'
-import { UnsupportedFormatError } from './result.js'
+import { NoRowsError, UnsupportedFormatError } from './result.js'
 
 export type CountFlag = 'count-only' | 'exit-code' | 'expect-count'
 
@@ -213,8 +213,7 @@ const refusalRules: readonly RefusalRule[] = [
     moment: 'beforeConnecting',
     applies: ({ hasRows, format, columns }) =>
       !hasRows && format.replacesText && columns.length > 0,
-    error: () =>
-      new UnsupportedFormatError('--columns does not work here, because no rows are printed'),
+    error: () => new NoRowsError(),
   },
   {
     moment: 'beforeConnecting',

@@ -328,10 +328,19 @@ export class UnsupportedFormatError extends OperatingError {
 export class UnknownColumnError extends UnsupportedFormatError {
   readonly typedName: string
   readonly advice: string
+  /** The columns that lack the name: those of --columns, or those of --where and --sort-by. */
+  readonly use: 'printable' | 'comparable'
 
-  constructor(typedName: string, advice: string) {
+  constructor(typedName: string, advice: string, use: UnknownColumnError['use'] = 'printable') {
     super(`unknown column ${quoteGoString(typedName)}; ${advice}`)
     this.typedName = typedName
     this.advice = advice
+    this.use = use
+  }
+}
+
+export class NoRowsError extends UnsupportedFormatError {
+  constructor() {
+    super('--columns does not work here, because no rows are printed')
   }
 }

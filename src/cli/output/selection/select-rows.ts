@@ -118,9 +118,9 @@ export function explainingTitles<T>(printed: readonly Column<never>[], resolve: 
     const titled = printed.find(
       ({ customTitle }) => customTitle && isSameName(customTitle, typedName),
     )
-    if (titled === undefined) throw error
+    if (titled === undefined) throw new UnknownColumnError(typedName, error.advice, 'comparable')
     const advice = `that is a title, and other flags take the field, which is ${titled.name}`
-    throw new UnknownColumnError(typedName, advice)
+    throw new UnknownColumnError(typedName, advice, 'comparable')
   }
 }
 

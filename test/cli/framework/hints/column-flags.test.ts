@@ -1,0 +1,32 @@
+// Tests that the error for an unknown column names the flag with which that column exists.
+import { expect, test } from 'vitest'
+import { run } from '../run.js'
+
+test.each([
+  ['watch k --columns time', '--time'],
+  ['watch k --columns key,WHEN:time', '--time'],
+  ['watch k --columns previous', '--interactive or --prev-kv or --diff'],
+  ['ls --sort-by keys', '--long'],
+  ['history k --where who=ann', '--who'],
+  ['find --columns delete-revision', '--deleted'],
+  ['user get ann --columns permission', '--detail'],
+  ['copy a b --dry-run --columns before', '--dry-run --diff'],
+  ['watch k --columns nope', undefined],
+  // --where cannot compare the time even with --time.
+  ['watch k --where time=1', undefined],
+  ['watch k --time --columns time --where time=1', undefined],
+  ['get k --count-only --columns key', undefined],
+])('`%s` names %s', async (line, flags) => {
+  const { code, stderr, dialled } = await run(line.split(' '))
+  expect([code, dialled]).toEqual([4, []])
+  expect(stderr).toMatch(/^Error: unknown column .* use one of: /)
+  expect(/it exists only with (.*?);/.exec(stderr)?.[1]).toBe(flags)
+})
+
+test.each([
+  ['copy a b --columns change', 'no rows are printed without --dry-run\n'],
+  ['compaction 5 --columns key', 'no rows are printed\n'],
+  ['ls --sort-by=-keys', '"-keys"; remove the minus sign'],
+])('`%s` reports %j', async (line, text) => {
+  expect((await run(line.split(' '))).stderr).toContain(text)
+})
