@@ -21,7 +21,7 @@ import { argToBytes } from '../arguments/argument.js'
 import type { DecodeFlags } from '../flags/decode-flags.js'
 import type { GlobalOptions } from '../flags/global-flags.js'
 import type { DeclaredRows } from '../flags/row-flags.js'
-import { isTsctl, shouldUseColor, tableWidth, terminalWidth } from './appearance.js'
+import { allowsGuidance, isTsctl, shouldUseColor, tableWidth, terminalWidth } from './appearance.js'
 import type { Io, OutputState } from './io.js'
 import { once } from './once.js'
 
@@ -86,6 +86,12 @@ export class PlannedOutput {
   /** The width that a table must fit: that of --width, or else `terminalWidth`. */
   get tableWidth(): number | undefined {
     return tableWidth(this.deps.globals(), this.io)
+  }
+
+  /** Returns whether a hint or a progress line may be added: see `allowsGuidance()`. */
+  allowsGuidance({ isAlsoForPipes = false } = {}): boolean {
+    const { values } = this.deps.flags
+    return allowsGuidance(this.io, { values, format: this.format, isAlsoForPipes })
   }
 
   /**
