@@ -14,7 +14,7 @@ import type {
   WatchResponse,
 } from '../protocol/etcd/gen/rpc.js'
 import type { Change } from '../protocol/etcd/key-value-view.js'
-import type { Channel } from '../protocol/grpc/client/channel.js'
+import type { Channel, DialingChannel } from '../protocol/grpc/client/channel.js'
 import type {
   AuthClient,
   ClusterClient,
@@ -126,7 +126,7 @@ export interface ConnectDeps {
   /** @internal Receives each error of a call or stream, before its caller does. */
   onError?: ((error: unknown) => void) | undefined
   /** Wraps the channel, for example to observe the calls. */
-  wrapChannel?: ((channel: Channel) => Channel) | undefined
+  wrapChannel?: ((channel: DialingChannel) => Channel) | undefined
   /** Cancels every call and stream of the connection when aborted. */
   signal?: AbortSignal | undefined
 }

@@ -17,6 +17,7 @@ import { timeLeftMs } from './fast-path-result.js'
 import type { GlobalOptions } from './flags/global-flags.js'
 import { formatDebugSettings, resolveSettings } from './flags/settings.js'
 import { createMistakeHandler, type StrictMode } from './mistakes/strict-mode.js'
+import type { ConnectProgress } from './terminal/connect-progress.js'
 
 /** The context of one command run, with the steps that end the run. */
 export interface CommandRun {
@@ -78,12 +79,19 @@ export function createCommandRun(
     warning,
     ...createMistakeHandler(io, { ...mistakeDeps, notify: ({ text }) => warning(text) }),
   })
+  let connectProgress: ConnectProgress | undefined
   const { closeAll, ...connections } = createRunConnections(io, {
     signal,
     async resolveOptions(cluster) {
       await printer.prepare()
       return resolve(cluster)
     },
+    loadProgress: once(async () => {
+      if (!printer.allowsGuidance()) return undefined
+      const { ConnectProgress } = await import('./terminal/connect-progress.js')
+      connectProgress = new ConnectProgress(io, output)
+      return connectProgress
+    }),
   })
 
   const context: CommandContext = {
@@ -135,6 +143,7 @@ export function createCommandRun(
   }
 
   async function close({ hasFailed }: { hasFailed: boolean }): Promise<void> {
+    connectProgress?.close()
     try {
       printer.reportOnRows(hasFailed ? context.warning : mistake)
     } finally {

@@ -24,20 +24,26 @@ export function writeRawStderr({ stderr }: Io, text: string): void {
 }
 
 export function createOutput(io: Io): OutputState {
+  const write = (text: string): void => {
+    output.beforeWrite?.('stderr')
+    writeRawStderr(io, text)
+  }
   // Messages repeat keys, names and servers' errors, which must not control the terminal.
   const writeStyledStderr = (spans: StyledText, paint: Paint): void =>
-    writeRawStderr(io, renderSpans(spans, paint, io.stderr.isTTY ? escapeForTerminal : undefined))
+    write(renderSpans(spans, paint, io.stderr.isTTY ? escapeForTerminal : undefined))
   const writeStderr = (text: string): void => writeStyledStderr([text], noPaint)
   const notify = (notice: Notice): void => {
     const isLabeled = io.stderr.isTTY === true && isTsctl(io)
-    if (isLabeled) writeRawStderr(io, formatTerminalNotice(notice, terminalColumns(io.stderr)))
+    if (isLabeled) write(formatTerminalNotice(notice, terminalColumns(io.stderr)))
     else writeStderr(formatPlainNotice(notice))
   }
   let writer: OutputWriter | undefined
-  return {
+  const output: OutputState = {
     // Standard output is opened lazily, because the kind of stream depends on the command.
     get writer() {
-      writer ??= createOutputWriter(io.stdout)
+      writer ??= createOutputWriter(io.stdout, {
+        beforeWrite: () => output.beforeWrite?.('stdout'),
+      })
       return writer
     },
     set writer(replacement) {
@@ -48,6 +54,7 @@ export function createOutput(io: Io): OutputState {
     notify,
     isDebug: false,
   }
+  return output
 }
 
 /** Sends the output through a pager, if it goes to a terminal. */

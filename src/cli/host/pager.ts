@@ -68,7 +68,7 @@ function redirectToPager(command: string, io: Io, output: OutputState): void {
     pipe.destroy(Object.assign(new Error('the pager has exited'), { code: 'EPIPE' }))
   }
 
-  const writer = createOutputWriter(pipe)
+  const writer = createOutputWriter(pipe, { beforeWrite: () => output.beforeWrite?.('stdout') })
   const pagedWriter: OutputWriter = {
     ...writer,
     async flush() {

@@ -10,6 +10,7 @@ import { OperatingError } from '../../../platform/operating-error.js'
 import type { CommandContext, ConnectOverrides, SecondCluster } from '../command.js'
 import { CommandError } from '../errors.js'
 import { withFastPathResult } from '../fast-path-result.js'
+import type { ConnectProgress } from '../terminal/connect-progress.js'
 import type { ClusterOptions } from './cluster-options.js'
 import type { Io } from './io.js'
 import { onceForEach } from './once.js'
@@ -18,6 +19,8 @@ import { RoundTrips } from './round-trips.js'
 interface RunConnectionsDeps {
   readonly signal: AbortSignal
   readonly resolveOptions: ClusterOptions['resolve']
+  /** Returns undefined if the run shows no progress line for a connection that fails. */
+  loadProgress(): Promise<ConnectProgress | undefined>
 }
 
 interface RunConnections extends Pick<CommandContext, 'connect' | 'connectTo' | 'roundTripMs'> {
@@ -26,7 +29,7 @@ interface RunConnections extends Pick<CommandContext, 'connect' | 'connectTo' | 
 
 export function createRunConnections(
   io: Io,
-  { signal, resolveOptions }: RunConnectionsDeps,
+  { signal, resolveOptions, loadProgress }: RunConnectionsDeps,
 ): RunConnections {
   const { env, clock, random, lookup } = io
   const openConnections = new Set<Promise<Connection>>()
@@ -46,6 +49,8 @@ export function createRunConnections(
     const result = fastPathResult
     fastPathResult = undefined
     const dial = io.connect ?? (await import('../../../connection/connect.js')).connect
+    // After the fast path has received the response, the connection serves only lookups for hints.
+    const progress = result && 'response' in result ? undefined : await loadProgress()
     const onError = (error: unknown): void => {
       if (cluster !== undefined && error instanceof OperatingError) error.cluster = cluster
     }
@@ -57,7 +62,8 @@ export function createRunConnections(
       env,
       lookup,
       wrapChannel(channel) {
-        const checked = check?.wrap(channel) ?? channel
+        const observed = progress?.observe(channel) ?? channel
+        const checked = check?.wrap(observed) ?? observed
         return result ? withFastPathResult(checked, result) : checked
       },
       // Do not share the token with another user or cluster.

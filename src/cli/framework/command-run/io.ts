@@ -81,6 +81,10 @@ export interface OutputState {
   /** Writes to standard output or to the pager. */
   writer: OutputWriter
   isPaged?: boolean
+  /** A hook that runs before each write, so that a progress line can be removed first. */
+  beforeWrite?: (stream: 'stdout' | 'stderr') => void
+  /** Whether the command draws a full screen, on which no progress line may appear. */
+  hasFullScreen?: boolean
   /** Starts to detect a pipe without a reader. It is set if the command `endsWithReader`. */
   observeReader?: (listener: (closeOutput: () => void) => void) => void
   /** Writes text to standard error, or holds it back while a pager is open. */

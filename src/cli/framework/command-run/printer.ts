@@ -96,6 +96,12 @@ export class Printer extends PlannedOutput {
     this.deps.output.observeReader?.(listener)
   }
 
+  /** Call it before drawing a full screen. It ends the progress lines of connections for good. */
+  reserveScreen(): void {
+    this.deps.output.hasFullScreen = true
+    this.deps.output.beforeWrite?.('stdout')
+  }
+
   /** Writes text with styles. On a terminal, the text is escaped. */
   async writeStyled(spans: StyledText): Promise<void> {
     const escapeText = this.isTerminal ? escapeForTerminal : undefined

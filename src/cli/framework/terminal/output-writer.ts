@@ -48,10 +48,15 @@ export interface OutputWriter {
   markClosed(): void
 }
 
-/** With `outlastsReader`, a closed pipe only discards the output, and the command continues. */
+interface OutputWriterOptions {
+  /** Whether a closed pipe only discards the output, so that the command continues. */
+  readonly outlastsReader?: boolean
+  readonly beforeWrite?: () => void
+}
+
 export function createOutputWriter(
   stream: OutputStream,
-  { outlastsReader = false } = {},
+  { outlastsReader = false, beforeWrite }: OutputWriterOptions = {},
 ): OutputWriter {
   const closed = new AbortController()
   let failure: NodeJS.ErrnoException | undefined
@@ -79,6 +84,7 @@ export function createOutputWriter(
    * false if the stream's buffer is full.
    */
   function startWrite(data: string | Uint8Array, done?: () => void): boolean {
+    beforeWrite?.()
     pendingWrites++
     return stream.write(typeof data === 'string' ? argToBytes(data) : data, (error) => {
       failure ??= error ?? undefined

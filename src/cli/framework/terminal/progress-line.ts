@@ -75,6 +75,9 @@ class FrameBuffer {
   }
 }
 
+/** The running lines of each terminal. They share one row, so only the newest is drawn. */
+const spinnersByStream = new WeakMap<object, Set<object>>()
+
 /**
  * Shows a spinner with the current result of `text` until `stop()` is called. Writes nothing if
  * standard error is not a terminal. `text` receives the number of columns that it may fill.
@@ -95,12 +98,15 @@ export async function startProgressLine(deps: ProgressDeps, text: (columns: numb
     discardStdin: false,
     hideCursor: false,
   })
+  const spinners = spinnersByStream.get(stderr) ?? new Set()
+  spinnersByStream.set(stderr, spinners.add(spinner))
   let isFrameWritten = true
   let isShown = false
   const showAtMs = clock.now() + showDelayMs
   const draw = (): void => {
     const columns = terminalColumns(stderr) ?? 0
     if (!isFrameWritten || columns < columnsMin || clock.now() < showAtMs) return
+    if ([...spinners].at(-1) !== spinner) return
     isFrameWritten = false
     isShown = true
     spinner.text = text(columns - spinnerColumns).replace(/\p{C}/gu, '?')
@@ -113,6 +119,7 @@ export async function startProgressLine(deps: ProgressDeps, text: (columns: numb
   return {
     stop() {
       frameTimer.cancel()
+      spinners.delete(spinner)
       spinner.stop()
       if (isShown) stderr.write(buffer.flush())
     },

@@ -31,7 +31,10 @@ export async function screenDeps(ctx: CommandContext): Promise<ScreenDeps> {
     signal,
     paint: await ctx.out.loadPaint(),
     keyboard: stdin,
-    write: (text) => stderr.write(text),
+    write(text) {
+      ctx.out.reserveScreen()
+      stderr.write(text)
+    },
     size: () => screenSize(stderr),
     onResize(callback) {
       stderr.on('resize', callback)
