@@ -93,11 +93,12 @@ export const waitCommand = defineCommand({
     } as const
     let isDone = false
     const isSilent = (): boolean => !isDone && progress.hasResponse && !tally.hadKeys
-    await using _hint = scheduleNoKeysHint(ctx, hintOptions, isSilent)
+    await using hint = scheduleNoKeysHint(ctx, hintOptions, isSilent)
     try {
       const waitMs = timeoutMs > 0 ? timeoutMs : Number.POSITIVE_INFINITY
       await waitForLogin(connection, { waitMs, dialTimeoutMs: ctx.globals.dialTimeoutMs })
-      if (await waitForGoal(connection, options, { tally, signal, progress, ctx })) {
+      const state = { tally, signal, progress, ctx, onWaiting: hint.checkDirectoryNow }
+      if (await waitForGoal(connection, options, state)) {
         isDone = true
         if (tally.hadKeys) return
         // With --deleted, a mistaken key succeeds at once, so a script gets the hint too.
@@ -138,13 +139,15 @@ interface WaitState {
   readonly tally: KeyTally
   readonly signal: AbortSignal
   readonly progress: { hasResponse: boolean; isTimedOut: boolean }
+  /** Is called when the keys have been read and do not meet the goal. */
+  onWaiting(): void
 }
 
 /** Returns true once the goal is reached, or false if the wait timed out or was aborted. */
 async function waitForGoal(
   connection: Connection,
   goal: WaitGoal,
-  { ctx, tally, signal, progress }: WaitState,
+  { ctx, tally, signal, progress, onWaiting }: WaitState,
 ): Promise<boolean> {
   function isDone(): boolean {
     const isFinal = isReached(goal, tally)
@@ -169,6 +172,7 @@ async function waitForGoal(
         tally.reset(listed)
         if (isDone()) return true
         if (progress.isTimedOut) return false
+        onWaiting()
       } else if (applyResponse(tally, update.response, isDone)) return true
     }
   }

@@ -23,6 +23,8 @@ export interface LiveRun {
   readonly code: Promise<number>
   stdout(): string
   stderr(): string
+  /** Returns standard output and standard error, interleaved in the order of writing. */
+  shown(): string
 }
 
 interface LiveRunOptions {
@@ -32,6 +34,8 @@ interface LiveRunOptions {
   readonly hasScreen?: boolean
   /** Makes standard input a terminal. */
   readonly hasKeyboard?: boolean
+  /** The width of the terminals. The default is 80. */
+  readonly columns?: number
   readonly clock?: Clock
   readonly connect?: Io['connect']
 }
@@ -40,9 +44,17 @@ interface LiveRunOptions {
 export function liveRun(
   argv: readonly string[],
   env: Record<string, string> = {},
-  { isTerminal, hasScreen, hasKeyboard, clock = systemClock, connect }: LiveRunOptions = {},
+  {
+    isTerminal,
+    hasScreen,
+    hasKeyboard,
+    columns = 80,
+    clock = systemClock,
+    connect,
+  }: LiveRunOptions = {},
 ): LiveRun {
   const output = { stdout: '', stderr: '' }
+  const chunks: Buffer[] = []
   const waiters = new Set<() => void>()
   const stdin = Object.assign(new PassThrough(), hasKeyboard && { isTTY: true })
   const signalListeners = new Set<(signal: NodeJS.Signals) => void>()
@@ -50,14 +62,15 @@ export function liveRun(
     new Writable({
       write(chunk: Buffer, _encoding, done) {
         output[name] += chunk.toString('latin1')
+        chunks.push(Buffer.from(chunk))
         for (const wake of waiters) wake()
         done()
       },
     })
   const code = main(argv, {
     stdin,
-    stdout: hasScreen ? asTerminal(sink('stdout')) : sink('stdout'),
-    stderr: isTerminal ? asTerminal(sink('stderr')) : sink('stderr'),
+    stdout: hasScreen ? asTerminal(sink('stdout'), columns) : sink('stdout'),
+    stderr: isTerminal ? asTerminal(sink('stderr'), columns) : sink('stderr'),
     env: { ...longTimeoutEnv, ...env },
     clock,
     random: systemRandom,
@@ -94,6 +107,7 @@ export function liveRun(
     code,
     stdout: () => output.stdout,
     stderr: () => output.stderr,
+    shown: () => Buffer.concat(chunks).toString(),
   }
 }
 
@@ -101,8 +115,8 @@ export function liveRun(
  * Adds the TTY members that a spinner needs. Cursor movements do nothing, so tests can read
  * everything that was written.
  */
-function asTerminal(stream: Writable): Writable & { isTTY: boolean } {
+function asTerminal(stream: Writable, columns: number): Writable & { isTTY: boolean } {
   const noop = (): boolean => true
   const moves = { cursorTo: noop, moveCursor: noop, clearLine: noop }
-  return Object.assign(stream, { isTTY: true, columns: 80, ...moves })
+  return Object.assign(stream, { isTTY: true, columns, ...moves })
 }

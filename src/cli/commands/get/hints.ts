@@ -55,7 +55,13 @@ async function explainEmptyResult(
     snapshot === undefined
       ? (from ?? (moment && { kind: 'cluster', ...moment }))
       : { kind: 'path', path: snapshot, ...moment }
-  const lookup = { from: source, isUnchecked: hasRevisionFilter }
+  async function explainOtherwise(): Promise<void> {
+    if (!isShown || !ctx.out.allowsGuidance()) return
+    const { explainMissingKey } = await import('./missing-key.js')
+    const revision = snapshot === undefined ? moment?.revision : undefined
+    await explainMissingKey(ctx, { keyArgs, request, from: source, revision })
+  }
+  const lookup = { from: source, isUnchecked: hasRevisionFilter, explainOtherwise }
   await explainNoKeys(ctx, { ...keyArgs, ...lookup, command: 'get', level, isShown })
 }
 

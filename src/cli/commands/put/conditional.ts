@@ -5,6 +5,7 @@ import { revokeLease } from '../../../connection/concurrency/session.js'
 import { putConditions } from '../../../protocol/etcd/comparisons.js'
 import type { DeepPartial, PutRequest, PutResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { argToBytes, type CommandContext, CommandError, goQuote } from '../../framework/command.js'
+import { describeValue } from '../wait/goal.js'
 
 /** The conditions that the key must meet for the put to take effect. */
 interface PutCondition {
@@ -54,10 +55,25 @@ export async function putConditionally(
   if (first?.response_put) return print({ ...first.response_put, header: response.header })
   if (leaseId !== undefined) await revokeLease({ lease }, leaseId, budget())
   const [currentKv] = first?.response_range?.kvs ?? []
+  if (currentKv !== undefined) hintAtNewline(ctx, condition, currentKv.value)
   const state =
     currentKv === undefined ? 'does not exist' : describeMismatch(condition, currentKv.mod_revision)
   throw new CommandError(`nothing written: ${goQuote(key)} ${state}`, { code: 'conditionNotMet' })
 }
+
+/** Names a final newline, which `echo` adds and `$(...)` removes, if only that differs. */
+function hintAtNewline(ctx: CommandContext, { value }: PutCondition, stored: Buffer): void {
+  if (value === undefined || !ctx.out.allowsGuidance({ isAlsoForPipes: true })) return
+  const expected = argToBytes(value)
+  if (stored.equals(expected) || withoutNewlines(stored) !== withoutNewlines(expected)) return
+  const [longer, shorter] =
+    stored.length > expected.length ? ['it', '--if-value'] : ['--if-value', 'the value']
+  const difference = `${longer} ends with a newline that ${shorter} lacks`
+  ctx.hint(`the key has ${describeValue(stored)}; ${difference}`)
+}
+
+const withoutNewlines = (value: Buffer): string =>
+  value.toString('latin1', 0, value.findLastIndex((byte) => byte !== 0x0a && byte !== 0x0d) + 1)
 
 /** Says which condition an existing key does not meet. */
 function describeMismatch({ isAbsent, revision }: PutCondition, modRevision: string): string {

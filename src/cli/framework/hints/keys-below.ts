@@ -13,12 +13,22 @@ export async function describeKeysBelow(
   source: Pick<Source, 'countKeys'>,
   directory: KeyDirectory,
 ): Promise<string | undefined> {
-  const prefix = childPrefix(directory)
-  const [count = 0] = await source.countKeys([prefixRange(prefix)]).catch((error) => {
+  const count = await countKeysBelow(source, directory)
+  return count ? formatKeysBelow(count, directory) : undefined
+}
+
+/** Returns undefined if the server refuses to count the keys. */
+export async function countKeysBelow(
+  source: Pick<Source, 'countKeys'>,
+  directory: KeyDirectory,
+): Promise<number | undefined> {
+  const [count] = await source.countKeys([prefixRange(childPrefix(directory))]).catch((error) => {
     // The user may be allowed to read only the key itself.
     if (error instanceof EtcdError) return []
     throw error
   })
-  if (count === 0) return undefined
-  return `${formatCount(count, 'key is', 'keys are')} below ${displayText(prefix)}`
+  return count
 }
+
+export const formatKeysBelow = (count: number, directory: KeyDirectory): string =>
+  `${formatCount(count, 'key is', 'keys are')} below ${displayText(childPrefix(directory))}`

@@ -4,12 +4,13 @@
 import { childPrefix } from '../../../data/keyspace/key-directory.js'
 import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { prefixRange } from '../../../protocol/etcd/key-range.js'
+import { displayText } from '../../output/text/display-text.js'
 import { argToBytes, bytesToArg, type CommandContext, type MistakeOptions } from '../command.js'
 import type { KeyArgs } from '../flags/range-flags.js'
 import { describeEmptyRange, isReversedRange, looksLikePrefix } from '../mistakes/line-checks.js'
 import { withSource } from '../sources/sources.js'
 import { commandArgs } from './command-args.js'
-import { describeKeysBelow } from './keys-below.js'
+import { countKeysBelow, formatKeysBelow } from './keys-below.js'
 import { showsHints } from './shows-hints.js'
 import { formatSuggestedCommand } from './suggested-command.js'
 
@@ -23,6 +24,10 @@ export interface NoKeysOptions extends KeyArgs, Pick<MistakeOptions, 'level'> {
   readonly hasKeyPattern?: boolean
   /** Whether to print a hint that --strict does not refuse. By default, only people get one. */
   readonly isShown?: boolean
+  /** Whether to suggest --prefix even if no key is below the key yet. It is never a mistake. */
+  readonly expectsKeysBelow?: boolean
+  /** Looks for another cause, if the argument is neither a prefix with keys nor a pattern. */
+  readonly explainOtherwise?: (() => Promise<void>) | undefined
 }
 
 const separator = Buffer.from('/')
@@ -45,7 +50,7 @@ export async function explainNoKeys(ctx: CommandContext, options: NoKeysOptions)
   const report = (text: string, command?: string) =>
     isMistake ? ctx.mistake(text, { kind: 'hint', command, level }) : ctx.hint(text, command)
   const hasWildcard = wildcardPattern.test(key)
-  if (hasRangeFlag && !hasWildcard) return
+  if (hasRangeFlag && !hasWildcard) return options.explainOtherwise?.()
   const exists = isUnchecked && (await mayExist(ctx, options))
   if (exists && (hasWildcard || !options.hasKeyPattern)) return
   if (hasWildcard) return report(...suggestFind(ctx, options))
@@ -55,16 +60,20 @@ export async function explainNoKeys(ctx: CommandContext, options: NoKeysOptions)
 
 async function suggestPrefix(
   ctx: CommandContext,
-  { command, key, from }: NoKeysOptions,
+  { command, key, from, expectsKeysBelow, explainOtherwise }: NoKeysOptions,
   finding: string,
   report: CommandContext['hint'],
 ): Promise<void> {
   const directory = { prefix: argToBytes(key), separator }
-  const keysBelow = await withSource(ctx, from, (it) => describeKeysBelow(it, directory)).catch(
+  const count = await withSource(ctx, from, (it) => countKeysBelow(it, directory)).catch(
     () => undefined,
   )
-  if (keysBelow === undefined) return
-  const problem = `${finding}, but ${keysBelow}`
+  if (count === 0 && expectsKeysBelow) {
+    const advice = `add --prefix to include the keys below ${displayText(directory.prefix)}`
+    return ctx.hint(`${finding}; ${advice}`)
+  }
+  if (!count) return explainOtherwise?.()
+  const problem = `${finding}, but ${formatKeysBelow(count, directory)}`
   // The prefix ends with the separator, because `del /dir --prefix` would also delete /dir2.
   const prefix = bytesToArg(childPrefix(directory))
   if (command === 'del') {

@@ -26,6 +26,14 @@ export function scheduleWaitingNotice(
 /** A command that has seen its key or has ended by this time makes no request for a hint. */
 const silenceMs = 1000
 
+interface NoKeysHint extends AsyncDisposable {
+  /**
+   * Skips the delay for a key that looks like a directory. Under --strict the delay stays, because
+   * an earlier check would refuse a command that sees its key in the meantime.
+   */
+  checkDirectoryNow(): void
+}
+
 /**
  * Calls `explainNoKeys` if the command `isSilent` after a while. Disposing cancels that, but
  * --strict then checks at once, so that the exit code does not depend on the command's timeout.
@@ -34,19 +42,25 @@ export function scheduleNoKeysHint(
   ctx: CommandContext,
   options: NoKeysOptions,
   isSilent: () => boolean,
-): AsyncDisposable {
+): NoKeysHint {
+  const { key, end, hasRangeFlag } = options
+  const expectsKeysBelow =
+    key.endsWith('/') && end === undefined && !hasRangeFlag && ctx.out.allowsGuidance()
   let explanation: Promise<void> | undefined
   function explain(): Promise<void> | undefined {
     if (!isSilent() || !looksForMistakes(ctx) || ctx.signal.aborted) return explanation
     // Under --strict, a mistake ends the command through `ctx.signal`.
     explanation ??= import('./no-keys.js')
-      .then(({ explainNoKeys }) => explainNoKeys(ctx, options))
+      .then(({ explainNoKeys }) => explainNoKeys(ctx, { ...options, expectsKeysBelow }))
       .catch(() => undefined)
     return explanation
   }
   const mayExplain = ctx.out.isTerminal || ctx.wouldRefuse()
   const timer = mayExplain ? ctx.clock.after(silenceMs, () => void explain()) : undefined
   return {
+    checkDirectoryNow() {
+      if (expectsKeysBelow && !ctx.wouldRefuse()) void explain()
+    },
     async [Symbol.asyncDispose]() {
       timer?.cancel()
       if (ctx.wouldRefuse()) await explain()
