@@ -89,7 +89,7 @@ export async function bundleCli({ input, plugins = [], define = {}, output }) {
     // Without this, a chunk that imports gen/rpc.ts would load the codecs of every service.
     treeshake: { moduleSideEffects: [{ test: /[\\/]etcd[\\/]gen[\\/]/, sideEffects: false }] },
     preserveEntrySignatures: 'allow-extension',
-    plugins: [...plugins, lazyBuiltins, withoutUnusedModules, asciiWidth, embeddedPage],
+    plugins: [...plugins, lazyBuiltins, withoutUnusedModules, asciiWidth, lazyWidth, embeddedPage],
     onLog(level, log, report) {
       report(level === 'warn' ? 'error' : level, log)
     },
@@ -175,6 +175,18 @@ const asciiWidth = replacedImport({
   importer: /cli-table3.src.utils\.js$/,
   source: `module.exports = (text) =>
     /^[ -~]*$/.test(text) ? text.length : require(${JSON.stringify(tableStringWidth)})(text)`,
+})
+
+/**
+ * Tables are drawn synchronously, so they cannot import string-width when they meet the first text
+ * that is not ASCII. `require()` makes the bundler defer the evaluation of the library instead.
+ */
+const lazyWidth = replacedImport({
+  name: 'lazy-width',
+  filter: /^string-width$/,
+  importer: /text-measure\.ts$/,
+  source: `export default (text) =>
+    require(${JSON.stringify(resolveFrom(import.meta.url, 'string-width'))}).default(text)`,
 })
 
 const binaryEncoding = 'node_modules/@bufbuild/protobuf/dist/esm/wire/binary-encoding.js'

@@ -100,6 +100,19 @@ test.each([
   expectFastStart(chunks, { forbidden, bytesMax: loadedBytesMax.fullCli })
 })
 
+test.each([
+  ['k', false],
+  ['ที่นี่', true],
+])('a table with the key %s evaluates string-width: %s', async (key, isEvaluated) => {
+  // The library creates a segmenter when it is evaluated.
+  const spy = `data:text/javascript,Intl.Segmenter = class extends Intl.Segmenter {
+    constructor() { super(); console.error('segmenter') } }`
+  const args = ['get', key, '-w', 'table', `--endpoints=${server.endpoint}`, '--command-timeout=1m']
+  await recordChunks(script, ['put', key, 'v'], server)
+  const { stderr } = await promisify(execFile)(process.execPath, ['--import', spy, script, ...args])
+  expect(stderr.includes('segmenter')).toBe(isEvaluated)
+})
+
 test('the fast path does not load the full CLI, and uses the caches', async () => {
   const chunks = await recordChunks(script, ['get', 'k', `--endpoints=${server.endpoint}`])
   // On a busy machine, the fast path may time out and load the full CLI afterwards.

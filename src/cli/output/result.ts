@@ -247,8 +247,8 @@ export interface FormatSettings {
   sort?: { field: string; isDescending: boolean; words: readonly string[] } | undefined
   /** It is set if there is a --where, or if another flag may name a field of a value. */
   query?: RowQuery | undefined
-  /** Whether the table format rejects the outcome of a write, as that of etcdctl does. */
-  rejectsWrites?: boolean
+  /** Whether the program was invoked as etcdctl or etcdutl, whose tables must stay the same. */
+  imitatesEtcdctl?: boolean
   /** For --decode: converts a stored value to a structured one. */
   decode?: Decode
   /** For --decode in the simple format: renders a stored value as text. */

@@ -1,5 +1,5 @@
-// This module loads the text measurement functions lazily, so that output to a pipe does not pay
-// for loading them.
+// This module loads the functions that fit text to a width lazily, so that output to a pipe does
+// not pay for loading them.
 import type * as layout from './terminal-layout.js'
 
 /** The width of a terminal in columns, and the functions that fit text to it. */

@@ -169,7 +169,7 @@ export class PlannedOutput {
       paint: await this.loadPaint(),
       isTerminal: this.isTerminal,
       width: this.tableWidth,
-      rejectsWrites: !isTsctl(this.io),
+      imitatesEtcdctl: !isTsctl(this.io),
       columns,
       sort:
         field === undefined ? undefined : { field, isDescending: direction === 'descend', words },

@@ -1,5 +1,5 @@
 // This module implements the table format. It is loaded lazily. It loads the chalk library only if
-// color is enabled, and the string-width library only if the output goes to a terminal.
+// color is enabled, and the code that fits tables only if they have a width to fit.
 //
 // A table can be drawn only when its widest cells are known, so all rows are buffered until the
 // end. An extremely long cell is truncated, because it would make every row equally wide.
@@ -22,6 +22,7 @@ import {
 import {
   drawRecords,
   drawTable,
+  libraryWidth,
   spaceInBox,
   type TableAppearance,
   toTableText,
@@ -30,6 +31,7 @@ import { createStreamingTable, type StreamingTable } from '../tables/streaming-t
 import { ColumnCells, createTableCellRenderer } from '../tables/table-cells.js'
 import { loadTerminal, type Terminal } from '../terminal.js'
 import { loadPaint } from '../text/colors.js'
+import { textWidth } from '../text/text-measure.js'
 import { formatUserDetail, progressLine } from './response-text.js'
 
 /** What decides how a table looks. `terminal` is set if the table must fit a width. */
@@ -52,7 +54,7 @@ export async function createTableFormat(settings: FormatSettings): Promise<Resul
   const isSelection = Boolean(settings.columns?.length || settings.query?.hasConditions)
 
   function draw(result: RowResult, table: ResultTable): Iterable<string> {
-    if (settings.rejectsWrites && isSingleRowKind(result.kind))
+    if (settings.imitatesEtcdctl && isSingleRowKind(result.kind))
       throw UnsupportedFormatError.unsupportedResult('table')
     // A watch may deliver many responses without events, and an empty table for each would be
     // noise.
@@ -160,12 +162,17 @@ function drawColumns(
   columns: readonly TextColumn[],
   { appearance, terminal, settings }: Drawing,
 ): Iterable<string> {
-  if (terminal === undefined) return drawTable(toTableText(columns), appearance)
+  if (terminal === undefined) {
+    // etcdctl's versions measure marks and emoji differently from each other, so no measure matches
+    // them all. Under its name, scripts keep the bytes that they have always got.
+    const widthOf = settings.imitatesEtcdctl ? libraryWidth : textWidth
+    return drawTable(toTableText(columns), appearance, widthOf)
+  }
   const isSelection = Boolean(settings.columns?.length)
   const fitted = terminal.fitTable(columns, { ...spaceInBox(terminal.width), isSelection })
   if (fitted === undefined) return drawRecords(columns, appearance, terminal)
   const flags = isSelection ? ['-w yaml'] : ['--columns', '-w yaml']
   const notice = terminal.describeOmissions(fitted.omissions, flags)
   if (notice !== undefined) settings.onNotice?.(notice)
-  return drawTable(toTableText(fitted.columns), appearance, terminal.textWidth)
+  return drawTable(toTableText(fitted.columns), appearance)
 }

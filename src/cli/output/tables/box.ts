@@ -13,6 +13,7 @@ import type { TextColumn } from '../columns/column.js'
 import type { TableStyle } from '../result.js'
 import type { Terminal } from '../terminal.js'
 import { noPaint, type Paint, renderSpans, type TextStyle } from '../text/colors.js'
+import { isAscii, textWidth } from '../text/text-measure.js'
 
 type Row = readonly string[]
 
@@ -75,21 +76,20 @@ const borderChars = {
 }
 
 /**
- * Draws a table whose rows are all known, in chunks. `widthOf` measures a line as the terminal
- * does. cli-table3 is not used if it measures differently, as it does for newer emoji.
+ * Draws a table whose rows are all known, in chunks. cli-table3 is not used if it measures a line
+ * differently from `widthOf`, as it does for most combining marks and newer emoji.
  */
 export function drawTable(
   table: TableText,
   appearance: TableAppearance,
-  widthOf = libraryWidth,
+  widthOf = textWidth,
 ): Iterable<string> {
   const { rows, titles } = table
   // cli-table3 cannot draw a table without columns.
   const isSmall = rows.length <= maxLibraryRows && titles.length > 0
   const suitsLibrary = (cell: string): boolean =>
     cell.length <= maxLibraryCellLength &&
-    (widthOf === libraryWidth ||
-      cell.split('\n').every((line) => widthOf(line) === libraryWidth(line)))
+    cell.split('\n').every((line) => widthOf(line) === libraryWidth(line))
   return isSmall && [titles, ...rows].flat().every(suitsLibrary)
     ? [drawWithLibrary(table, appearance)]
     : drawStreaming(table, appearance, widthOf)
@@ -148,7 +148,7 @@ function libraryChars(tableStyle: TableStyle): Record<CliTable3.CharName, string
 export function* drawStreaming(
   { titles, defaultTitles = titles, rows, isLeftAligned }: TableText,
   appearance: TableAppearance,
-  widthOf = libraryWidth,
+  widthOf = textWidth,
 ): Generator<string> {
   // Measuring reads every character, so each cell is measured only once.
   const cellWidths = new Uint32Array(rows.length * titles.length)
@@ -181,13 +181,8 @@ function measureCell(cell: string, widthOf: Layout['widthOf']): number {
   return cell.split('\n').reduce((width, line) => Math.max(width, widthOf(line)), 0)
 }
 
-/** Returns the width of a line in terminal columns, as cli-table3 measures it. */
-function libraryWidth(line: string): number {
-  if (/^[\x20-\x7e]*$/.test(line)) return line.length
-  // cli-table3 has its own version of the string-width library, and `drawStreaming` must compute
-  // the same widths as `drawWithLibrary`.
-  return strlen(line)
-}
+/** Returns the width of a line as cli-table3 measures it, with an old version of string-width. */
+export const libraryWidth = (line: string): number => (isAscii(line) ? line.length : strlen(line))
 
 interface Layout extends Pick<TableText, 'titles' | 'defaultTitles' | 'isLeftAligned'> {
   /** The width of each column. No line of a cell may be wider. */

@@ -6,7 +6,7 @@
 //     the other rows. If later rows are unknown, any part may matter, so the key is wrapped.
 //  3. Other columns are dropped from the right, except those that are required.
 //
-// Commands load it lazily through `loadTerminal()`, because measuring text is slow to load.
+// Commands load it lazily through `loadTerminal()`.
 import { graphemes, textWidth, wrapText } from '../text/text-width.js'
 
 /** What a column needs. All widths are in terminal columns. */

@@ -1,16 +1,7 @@
-// This module measures, wraps and truncates text by the number of terminal columns that it
-// occupies.
-//
-// string-width takes tens of milliseconds to load. Commands therefore import this module lazily,
-// and only when they fit their output to a terminal.
-import stringWidth from 'string-width'
+// This module wraps and truncates text by the number of terminal columns that it occupies.
+import { isAscii, segment, textWidth } from './text-measure.js'
 
-const isAscii = (text: string): boolean => /^[\x20-\x7e]*$/.test(text)
-
-/** Returns the number of terminal columns that the text occupies. */
-export const textWidth = (text: string): number => (isAscii(text) ? text.length : stringWidth(text))
-
-const segmenter = new Intl.Segmenter()
+export { textWidth }
 
 /**
  * The segmenter takes time quadratic in the length of its input, so text is segmented in chunks of
@@ -23,7 +14,7 @@ export function* graphemes(text: string): Generator<string> {
   if (isAscii(text)) return yield* text
   for (let start = 0; start < text.length; ) {
     const chunk = text.slice(start, start + chunkLength)
-    const clusters = Array.from(segmenter.segment(chunk), ({ segment }) => segment)
+    const clusters = Array.from(segment(chunk), (cluster) => cluster.segment)
     // The end of a chunk may split a surrogate pair, and with it the cluster before that pair. The
     // last two clusters are therefore left for the next chunk.
     if (start + chunkLength < text.length && clusters.length > 2) clusters.length -= 2
@@ -36,11 +27,8 @@ export function* graphemes(text: string): Generator<string> {
 
 function* wrappedLines(text: string, maxWidth: number): Generator<string> {
   let [line, width] = ['', 0]
-  // string-width takes microseconds for each call, and a long text repeats its characters.
-  const widths = new Map<string, number>()
   for (const grapheme of graphemes(text)) {
-    const graphemeWidth = widths.get(grapheme) ?? textWidth(grapheme)
-    widths.set(grapheme, graphemeWidth)
+    const graphemeWidth = textWidth(grapheme)
     if (width + graphemeWidth > maxWidth && line !== '') {
       yield line
       line = ''

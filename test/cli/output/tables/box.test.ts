@@ -4,7 +4,12 @@ import CliTable3 from 'cli-table3'
 import fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
 import { OutputBuffer } from '../../../../src/cli/output/output-buffer.js'
-import { drawStreaming, drawTable, drawWithLibrary } from '../../../../src/cli/output/tables/box.js'
+import {
+  drawStreaming,
+  drawTable,
+  drawWithLibrary,
+  libraryWidth,
+} from '../../../../src/cli/output/tables/box.js'
 import { loadPaint, noPaint } from '../../../../src/cli/output/text/colors.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 
@@ -29,7 +34,7 @@ test.each([
   async (tableStyle, isColored) => {
     const look = { tableStyle, paint: await loadPaint(isColored) }
     const property = fc.property(box, (one) => {
-      expect([...drawStreaming(one, look)].join('')).toBe(drawWithLibrary(one, look))
+      expect([...drawStreaming(one, look, libraryWidth)].join('')).toBe(drawWithLibrary(one, look))
     })
     const empty = { titles, rows: [], isLeftAligned: [true, false, false] }
     fc.assert(property, { examples: [[empty]], numRuns: repetitions({ always: 20, all: 100 }) })

@@ -1,0 +1,81 @@
+// This module measures text by the number of terminal columns that it occupies.
+//
+// string-width decides every width, but takes microseconds for each grapheme cluster, and a large
+// table has millions. Text repeats its clusters, so it is divided into runs of whole clusters, and
+// each distinct run is measured once.
+//
+// string-width and the segmenter take tens of milliseconds to start, which ASCII text must not
+// cost. The bundle therefore evaluates the library at its first call; see `cli-bundle.mjs`.
+import stringWidth from 'string-width'
+
+export const isAscii = (text: string): boolean => /^[\x20-\x7e]*$/.test(text)
+
+let segmenter: Intl.Segmenter | undefined
+
+export function segment(text: string): Intl.Segments {
+  segmenter ??= new Intl.Segmenter()
+  return segmenter.segment(text)
+}
+
+/** A character and those after it that may belong to its cluster. */
+interface Run {
+  readonly text: string
+  readonly width: number
+  /** Whether it begins a new cluster after any run that `isClosed`, as a letter does. */
+  readonly startsCluster: boolean
+  /** It is false if a letter or an emoji may continue it, as after a virama or a joiner. */
+  readonly isClosed: boolean
+}
+
+/** This holds the characters and syllables of several languages, in a few megabytes. */
+const maxRunCount = 50_000
+
+/** A run is measured again for each of its characters, so a long one would take quadratic time. */
+const maxRunLength = 32
+
+/** The runs by their text, and those of one character by its code point, which is faster. */
+const runs = new Map<string | number, Run>()
+
+/** One of each kind of character that continues only certain clusters. */
+const continuations = ['क', '😀', '가']
+
+const areSeparate = (first: string, second: string): boolean =>
+  segment(first + second).containing(first.length)?.index === first.length
+
+function runOf(key: string | number): Run {
+  const known = runs.get(key)
+  if (known !== undefined) return known
+  const text = typeof key === 'number' ? String.fromCodePoint(key) : key
+  const run = {
+    text,
+    width: stringWidth(text),
+    // A mark continues any cluster, and half a flag or a Hangul jamo continues one of its own kind.
+    startsCluster: areSeparate(text, text),
+    isClosed: continuations.every((next) => areSeparate(text, next)),
+  }
+  if (runs.size >= maxRunCount) runs.clear()
+  runs.set(key, run)
+  return run
+}
+
+const escapeCodes = [0x1b, 0x9b]
+
+/** Returns the number of terminal columns that the text occupies. */
+export function textWidth(text: string): number {
+  if (isAscii(text)) return text.length
+  let width = 0
+  let run: Run | undefined
+  for (let index = 0; index < text.length; ) {
+    const codePoint = text.codePointAt(index) ?? 0
+    // An escape sequence has no width, although it consists of letters and digits.
+    if (escapeCodes.includes(codePoint)) return stringWidth(text)
+    const next = runOf(codePoint)
+    index += next.text.length
+    if (run === undefined || (run.isClosed && next.startsCluster)) {
+      width += run?.width ?? 0
+      run = next
+    } else if (run.text.length < maxRunLength) run = runOf(run.text + next.text)
+    else return stringWidth(text)
+  }
+  return width + (run?.width ?? 0)
+}
