@@ -172,7 +172,8 @@ const clearScreen = '\x1b[H\x1b[2J'
 async function printStatus(ctx: CommandContext, health: ClusterHealth): Promise<number> {
   const rows = await ctx.out.filterRows(statusColumns, buildStatusRows(health))
   if (ctx.out.format.isText) {
-    const { text, notice } = formatStatusTable(rows, await loadTerminal(ctx.out.tableWidth))
+    const terminal = await loadTerminal(ctx.out.tableWidth, ctx.out)
+    const { text, notice } = formatStatusTable(rows, terminal)
     await ctx.out.writeStyled(text)
     if (notice !== undefined) ctx.hint(notice.text)
   } else await ctx.out.printRows(statusColumns, [rows], undefined, { isFiltered: true })

@@ -263,6 +263,8 @@ export interface FormatSettings {
    * any width.
    */
   width?: number | undefined
+  /** See `Terminal.isOnScreen`. */
+  isOnScreen?: boolean
   /** Colors the simple format. If it is absent, there is no color. */
   paint?: Paint
   /** Receives the hint about what a table does not show. The caller prints it after the table. */

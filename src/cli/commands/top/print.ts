@@ -102,7 +102,8 @@ async function printTable<Row>(
     const options = { width: ctx.out.tableWidth, hex: ctx.globals.hex }
     const { lines, omissions } = layOutTable(columns, rows, options)
     await ctx.out.write(`${lines.join('\n')}\n`)
-    const notice = (await loadTerminal(options.width))?.describeOmissions(omissions, ['-w yaml'])
+    const terminal = await loadTerminal(options.width, ctx.out)
+    const notice = terminal?.describeOmissions(omissions, terminal)
     if (notice !== undefined) ctx.hint(notice.text)
   } else await ctx.out.printRows(columns, [rows])
   await ctx.out.write('\n')

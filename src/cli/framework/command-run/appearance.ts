@@ -18,6 +18,11 @@ export function terminalWidth(io: Io): number | undefined {
   return terminalColumns(io.stdout) ?? terminalColumns(io.stderr)
 }
 
+/** Returns whether tsctl writes both standard output and standard error to a sized terminal. */
+export const isOnScreen = (io: Io): boolean =>
+  isTsctl(io) &&
+  [io.stdout, io.stderr].every((it) => it.isTTY === true && terminalColumns(it) !== undefined)
+
 /** Returns the width that a table must fit, or undefined if it may have any width. */
 export const tableWidth = ({ width }: GlobalOptions, io: Io): number | undefined =>
   width || terminalWidth(io)

@@ -21,7 +21,14 @@ import { argToBytes } from '../arguments/argument.js'
 import type { DecodeFlags } from '../flags/decode-flags.js'
 import type { GlobalOptions } from '../flags/global-flags.js'
 import type { DeclaredRows } from '../flags/row-flags.js'
-import { allowsGuidance, isTsctl, shouldUseColor, tableWidth, terminalWidth } from './appearance.js'
+import {
+  allowsGuidance,
+  isOnScreen,
+  isTsctl,
+  shouldUseColor,
+  tableWidth,
+  terminalWidth,
+} from './appearance.js'
 import type { Io, OutputState } from './io.js'
 import { once } from './once.js'
 
@@ -81,6 +88,11 @@ export class PlannedOutput {
   /** It is undefined without a terminal, or if the output must match etcdctl's at any width. */
   get terminalWidth(): number | undefined {
     return terminalWidth(this.io)
+  }
+
+  /** See `Terminal.isOnScreen`. */
+  get isOnScreen(): boolean {
+    return isOnScreen(this.io)
   }
 
   /** The width that a table must fit: that of --width, or else `terminalWidth`. */
@@ -169,6 +181,7 @@ export class PlannedOutput {
       paint: await this.loadPaint(),
       isTerminal: this.isTerminal,
       width: this.tableWidth,
+      isOnScreen: this.isOnScreen,
       imitatesEtcdctl: !isTsctl(this.io),
       columns,
       sort:

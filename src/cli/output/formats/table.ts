@@ -43,7 +43,7 @@ interface Drawing {
 
 const loadDrawing = async (settings: FormatSettings): Promise<Drawing> => ({
   appearance: { tableStyle: settings.tableStyle, paint: await loadPaint(settings.color) },
-  terminal: await loadTerminal(settings.width),
+  terminal: await loadTerminal(settings.width, settings),
   settings,
 })
 
@@ -169,10 +169,11 @@ function drawColumns(
     return drawTable(toTableText(columns), appearance, widthOf)
   }
   const isSelection = Boolean(settings.columns?.length)
+  const { isOnScreen } = terminal
   const fitted = terminal.fitTable(columns, { ...spaceInBox(terminal.width), isSelection })
   if (fitted === undefined) return drawRecords(columns, appearance, terminal)
-  const flags = isSelection ? ['-w yaml'] : ['--columns', '-w yaml']
-  const notice = terminal.describeOmissions(fitted.omissions, flags)
+  const advice = { isOnScreen, suggestsColumns: !isSelection }
+  const notice = terminal.describeOmissions(fitted.omissions, advice)
   if (notice !== undefined) settings.onNotice?.(notice)
   return drawTable(toTableText(fitted.columns), appearance)
 }

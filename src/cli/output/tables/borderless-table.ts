@@ -65,6 +65,6 @@ export function formatBorderlessTable(
       ),
       ...rows,
     ],
-    notice: fitted && terminal?.describeOmissions(fitted.omissions, ['-w yaml']),
+    notice: fitted && terminal?.describeOmissions(fitted.omissions, terminal),
   }
 }

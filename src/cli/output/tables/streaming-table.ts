@@ -85,7 +85,10 @@ function createBoxRowDrawer(
     appearance,
   )
   const report = (found: Partial<Omissions>): void => {
-    const notice = terminal.describeOmissions(found, ['-w jsonl'])
+    const notice = terminal.describeOmissions(found, {
+      isOnScreen: terminal.isOnScreen,
+      format: 'jsonl',
+    })
     if (notice !== undefined) onNotice?.(notice)
   }
   const shortenedTitles = new Set<string>()

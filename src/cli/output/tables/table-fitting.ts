@@ -169,14 +169,27 @@ export const wrapComparedCell = (cell: string, width: number): string =>
     })
     .join('\n')
 
+interface HintOptions {
+  /** See `Terminal.isOnScreen`. */
+  readonly isOnScreen: boolean
+  /** The format that prints everything. */
+  readonly format?: 'yaml' | 'jsonl'
+  readonly suggestsColumns?: boolean
+}
+
 /**
- * Returns the hint that names what a table does not show, or undefined if it shows everything.
- * `flags` are those that print it.
+ * Returns the hint about what a table does not show, or undefined if there is nothing to say. A
+ * screen gets one short line, because nearly every table needs it at 80 columns.
  */
 export function describeOmissions(
   { unused = [], hidden = [], shortened = [] }: Partial<Omissions>,
-  flags: readonly string[],
+  { isOnScreen, format = 'yaml', suggestsColumns = false }: HintOptions,
 ): Notice | undefined {
+  const flag = `\`-w ${format}\``
+  if (isOnScreen) {
+    if (hidden.length === 0 && shortened.length === 0) return undefined
+    return { kind: 'hint', text: `table fitted to the width; ${flag} shows all of it` }
+  }
   const parts = [
     { label: 'columns hidden', titles: hidden },
     {
@@ -186,6 +199,6 @@ export function describeOmissions(
     { label: 'text shortened', titles: shortened },
   ].flatMap(({ label, titles }) => (titles.length > 0 ? [`${label}: ${titles.join(', ')}`] : []))
   if (parts.length === 0) return undefined
-  const advice = flags.map((flag) => `\`${flag}\``).join(' or ')
+  const advice = suggestsColumns ? `\`--columns\` or ${flag}` : flag
   return { kind: 'hint', text: `${parts.join('; ')}; use ${advice}` }
 }

@@ -60,9 +60,11 @@ describe.each([80, 120, 200])('in %i columns', (columns) => {
       expect(`${stdout}${stderr}`.split('\n').filter((line) => textWidth(line) > columns)).toEqual(
         [],
       )
+      const { stderr: omissions } = await tsctl([...args, `--width=${columns}`])
+      expect(stderr !== '').toBe(/^columns hidden|text shortened/.test(omissions))
       const [allTitles = []] = cellsOf((await tsctl(args)).stdout)
       expect(
-        allTitles.filter((title) => !titles.includes(title) && !stderr.includes(title)),
+        allTitles.filter((title) => !titles.includes(title) && !omissions.includes(title)),
       ).toEqual([])
     },
   )

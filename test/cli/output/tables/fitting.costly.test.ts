@@ -1,5 +1,6 @@
 // These tests check that tables fit the width of the terminal and say what they omit. In a pipe, or
 // when invoked as etcdctl, tables have their full width.
+import { PassThrough } from 'node:stream'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import {
   fitColumns,
@@ -13,7 +14,7 @@ import { noPaint } from '../../../../src/cli/output/text/colors.js'
 import { textWidth, truncateText, wrapText } from '../../../../src/cli/output/text/text-width.js'
 import { frozenClock, longTimeoutClock } from '../../../connection/timeout-clocks.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { run } from '../../framework/run.js'
+import { type RunOptions, run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 const longValue = 'a long value with 漢字 in it '.repeat(9).trim()
@@ -31,6 +32,8 @@ const tsctl = (args: string[], options: Partial<Parameters<typeof run>[1]> = {})
     clock: frozenClock,
     ...options,
   })
+
+const hint = 'Hint: table fitted to the width; `-w yaml` shows all of it\n'
 
 const commands = [
   ['endpoint', 'status'],
@@ -55,7 +58,7 @@ test.each(commands)('%s %s fits the terminal width', async (...args) => {
     expect(lines.filter((line) => textWidth(line) > columns)).toEqual([])
     expect(lines[0]).toMatch(/^\+-/)
     const isWide = piped.split('\n').some((line) => textWidth(line) > columns)
-    expect(got.stderr.startsWith('Hint: ')).toBe(isWide)
+    expect(isWide ? ['', hint] : ['']).toContain(got.stderr)
   }
   const terminal = { columns: 60 }
   const etcdctl = await tsctl([...args, '-w', 'table'], { terminal, program: 'etcdctl' })
@@ -88,7 +91,7 @@ test('selected columns that cannot fit are printed as records, in full', async (
   expect(stderr).toBe('')
 })
 
-test('the hint follows the table, and names what is hidden or shortened', async () => {
+test('the hint follows the table, in one line', async () => {
   const { shown } = await tsctl(['get', '/app', '--prefix', '-w', 'table'], {
     terminal: { columns: 80 },
   })
@@ -100,18 +103,36 @@ test('the hint follows the table, and names what is hidden or shortened', async 
       '| /app/name | a long value with 漢字 in it a long value with … |            2 |',
       '| /app/port | 8080                                             |            3 |',
       '+-----------+--------------------------------------------------+--------------+',
-      'Hint: columns hidden: CREATE REVISION, VERSION; empty or default: LEASE; text',
-      '  shortened: VALUE; use `--columns` or `-w yaml`',
-      '',
+      hint,
     ].join('\n'),
   )
 })
 
-test('status reports the columns that it omits on a narrow terminal', async () => {
+test('a terminal gets no hint about columns that are empty or have their default', async () => {
+  const args = ['get', '/app/port', '-w', 'table']
+  const { stdout, stderr } = await tsctl(args, { terminal: { columns: 66 } })
+  expect(`${stdout}`).not.toContain('LEASE')
+  expect(stderr).toBe('')
+})
+
+test.each<[string, Partial<RunOptions>]>([
+  ['in a pipe', {}],
+  ['on a terminal without a width', { terminal: { columns: 0 } }],
+  ['as etcdctl', { terminal: { columns: 66 }, program: 'etcdctl' }],
+  [
+    'with only its table on a terminal',
+    { stdout: Object.assign(new PassThrough(), { isTTY: true, columns: 66 }) },
+  ],
+])('%s, the hint of --width names the columns', async (_, options) => {
+  const { stderr } = await tsctl(['get', '/app/port', '-w', 'table', '--width=66'], options)
+  expect(stderr).toContain('empty or default columns hidden: LEASE; use `--columns` or `-w yaml`\n')
+})
+
+test('status reports that it omits columns on a narrow terminal', async () => {
   const { stdout, stderr } = await tsctl(['status'], { terminal: { columns: 60 } })
   const lines = stripColors(`${stdout}`).split('\n')
   expect(lines.filter((line) => textWidth(line) > 60)).toEqual([])
-  expect(stderr).toMatch(/^Hint: columns hidden: .*ROUND TRIP; use\s+`-w yaml`\n$/)
+  expect(stderr).toBe(hint)
 })
 
 test.each([
@@ -207,11 +228,11 @@ test.each([
   [60, ['--columns=key,lease,version'], 'KEY LEASE VERSION', undefined],
   [30, ['--columns=version,lease,key'], 'VERSION 1', undefined],
 ])(
-  'watch in %i columns with %j names the columns that it hides',
+  'watch with --width %i and %j names the columns that it hides',
   async (columns, flags, firstLine, hidden) => {
     const args = ['watch', '/app/port', '--rev=1', '--count=1', '--time', '-w', 'table', ...flags]
-    const { stdout, stderr } = await tsctl(args, { terminal: { columns } })
-    const lines = stripColors(`${stdout}`).split('\n')
+    const { stdout, stderr } = await tsctl([...args, `--width=${columns}`])
+    const lines = `${stdout}`.split('\n')
     expect(lines.filter((line) => textWidth(line) > columns)).toEqual([])
     expect(
       lines
@@ -220,7 +241,7 @@ test.each([
         .trim(),
     ).toBe(firstLine)
     expect(lines.join()).toContain('/app/port')
-    expect(/^Hint: columns hidden: (.*); use `-w jsonl`$/m.exec(stderr)?.[1]).toBe(hidden)
+    expect(/^columns hidden: (.*); use `-w jsonl`$/m.exec(stderr)?.[1]).toBe(hidden)
   },
 )
 
