@@ -140,7 +140,8 @@ export interface ColumnFit {
   readonly defaultCell?: string
   /**
    * `middle` keeps the parts of a key or URL that differ from the other rows, and is the default
-   * for a column named `key`. `end` keeps the start of a value. `wrap` keeps everything.
+   * for a column named `key`. `end` keeps the start of a value, except on a screen where other rows
+   * share that start. `wrap` keeps everything.
    */
   readonly narrowing?: 'middle' | 'end' | 'wrap' | 'none'
 }

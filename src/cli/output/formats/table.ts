@@ -170,7 +170,8 @@ function drawColumns(
   }
   const isSelection = Boolean(settings.columns?.length)
   const { isOnScreen } = terminal
-  const fitted = terminal.fitTable(columns, { ...spaceInBox(terminal.width), isSelection })
+  const space = spaceInBox(terminal.width)
+  const fitted = terminal.fitTable(columns, { ...space, isSelection, isOnScreen })
   if (fitted === undefined) return drawRecords(columns, appearance, terminal)
   const advice = { isOnScreen, suggestsColumns: !isSelection }
   const notice = terminal.describeOmissions(fitted.omissions, advice)

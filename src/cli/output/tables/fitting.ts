@@ -7,7 +7,7 @@
 //  3. Other columns are dropped from the right, except those that are required.
 //
 // Commands load it lazily through `loadTerminal()`.
-import { graphemes, textWidth, wrapText } from '../text/text-width.js'
+import { graphemes, textWidth, truncateText, wrapText } from '../text/text-width.js'
 
 /** What a column needs. All widths are in terminal columns. */
 export interface ColumnDemand {
@@ -83,14 +83,43 @@ export function fitColumns<Demand extends ColumnDemand>(
  *
  * The keys must already be escaped for display.
  */
-export function shortenKeys(keys: readonly string[], width: number): string[] {
-  const isShort = keys.map((key) => textWidth(key) <= width)
+export const shortenKeys = (keys: readonly string[], width: number): string[] =>
+  elideAll(keys, { width, keepsEnd: true })
+
+interface ElisionOptions {
+  readonly width: number
+  /** Whether the width that is left goes to the end, or to the text after the last difference. */
+  readonly keepsEnd: boolean
+}
+
+function elideAll(keys: readonly string[], options: ElisionOptions): string[] {
+  const isShort = keys.map((key) => textWidth(key) <= options.width)
   if (!isShort.includes(false)) return [...keys]
   const spelled = keys.map(charactersOf)
   const branches = branchPositions(spelled)
   return spelled.map((key, index) =>
-    isShort[index] ? (keys[index] ?? '') : elide(key, branches[index] ?? [], width),
+    isShort[index] ? (keys[index] ?? '') : elide(key, branches[index] ?? [], options),
   )
+}
+
+/**
+ * Shortens the values of a list to `width` columns. A value keeps its start, unless a different
+ * value shares so much of it that it would fill half of the width. Such values keep their
+ * differences as keys do, and then the text that follows.
+ */
+export function shortenValues(values: readonly string[], width: number): string[] {
+  if (values.every((value) => textWidth(value) <= width)) return [...values]
+  const valuesByStart = new Map<string, string[]>()
+  for (const value of new Set(values)) {
+    const start = truncateText(value, Math.ceil(width / 2) + 1)
+    const group = valuesByStart.get(start)
+    if (group === undefined) valuesByStart.set(start, [value])
+    else group.push(value)
+  }
+  const similar = [...valuesByStart.values()].filter(({ length }) => length > 1).flat()
+  const elided = elideAll(similar, { width, keepsEnd: false })
+  const shortened = new Map(similar.map((value, index) => [value, elided[index]]))
+  return values.map((value) => shortened.get(value) ?? truncateText(value, width))
 }
 
 /** Shortens a key that stands alone, such as a title. */
@@ -100,7 +129,7 @@ export const shortenKey = (key: string, width: number): string => shortenKeys([k
 export function shortenKeyAmong(key: string, keys: readonly string[], width: number): string {
   if (textWidth(key) <= width) return key
   const [branches = []] = branchPositions([key, ...keys].map(charactersOf))
-  return elide(charactersOf(key), branches, width)
+  return elide(charactersOf(key), branches, { width, keepsEnd: true })
 }
 
 /** The grapheme clusters of a key. An ASCII string is its own list of them. */
@@ -145,7 +174,11 @@ function branchPositions(keys: readonly Characters[]): number[][] {
 const contextLength = 12
 
 /** Keeps characters in the order of their importance, and replaces each gap by an ellipsis. */
-function elide(key: Characters, branches: readonly number[], width: number): string {
+function elide(
+  key: Characters,
+  branches: readonly number[],
+  { width, keepsEnd }: ElisionOptions,
+): string {
   const kept = new Set<number>()
   // The whole key is one gap at first.
   let usedWidth = 1
@@ -167,12 +200,14 @@ function elide(key: Characters, branches: readonly number[], width: number): str
       if (key[position] === undefined || !keep(position) || key[position] === '/') return
     }
   }
-  for (const position of [...branches, key.length - 1]) keep(position)
+  const anchor = keepsEnd ? key.length - 1 : (branches[0] ?? key.length - 1)
+  for (const position of [...branches, anchor]) keep(position)
   for (const position of branches.filter((branch) => kept.has(branch))) {
     keepSegment(position, 1)
     keepSegment(position, -1)
   }
-  for (let position = key.length - 1; position >= 0 && keep(position); ) position--
+  for (let position = anchor; position < key.length && keep(position); ) position++
+  for (let position = anchor; position >= 0 && keep(position); ) position--
   let text = ''
   let next = 0
   for (const position of [...kept].sort((a, b) => a - b)) {

@@ -3,7 +3,7 @@
 import type { ColumnFit, TextColumn } from '../columns/column.js'
 import type { Notice } from '../notice.js'
 import { textWidth, truncateText, wrapAtSpaces, wrapText } from '../text/text-width.js'
-import { fitColumns, shortenKeys } from './fitting.js'
+import { type ColumnDemand, fitColumns, shortenKeys, shortenValues } from './fitting.js'
 
 export interface FittedColumn extends TextColumn {
   readonly width: number
@@ -31,6 +31,8 @@ export interface FitOptions {
   readonly gap: number
   /** Whether the user has selected the columns, so that none may be hidden. */
   readonly isSelection?: boolean
+  /** See `Terminal.isOnScreen`. Only there do values lose a shared start, and titles stay whole. */
+  readonly isOnScreen?: boolean
   /**
    * For a table that will get more rows: the width that a column reserves for them. No column then
    * counts as unused.
@@ -41,22 +43,32 @@ export interface FitOptions {
 /** Text is not narrowed below this width, which also holds every ID and 64-bit number. */
 export const minTextWidth = 20
 
+/** Text that is shortened anyway gives way to the title of another column, down to this width. */
+const minShortenedWidth = 12
+
 /** A wrapped column stays as wide as its longest word, such as a time, up to this width. */
 const maxUnbrokenWordWidth = 32
+
+interface TextDemand extends ColumnDemand {
+  readonly column: TextColumn
+  /** The width of the widest cell. */
+  readonly cellWidth: number
+}
 
 /** Returns undefined if the columns that must be shown do not fit. */
 export function fitTable(
   columns: readonly TextColumn[],
-  { width, gap, isSelection = false, reservedWidth }: FitOptions,
+  { width, gap, isSelection = false, isOnScreen = false, reservedWidth }: FitOptions,
 ): FittedTable | undefined {
   const hideable = isSelection ? [] : columns.slice(1).filter(({ fit }) => !fit.isRequested)
-  const demands = columns.map((column) => {
+  const demands = columns.map((column): TextDemand => {
     const { title, cells, fit } = column
     const isNarrowable = narrowingOf(column) !== 'none'
     const isRequired = fit.isRequired ?? (fit.minorRank === undefined && isNarrowable)
     const cellWidth = widest(cells, '\n', reservedWidth?.(column) ?? 0)
     return {
       column,
+      cellWidth,
       name: column.name,
       width: Math.max(cellWidth, textWidth(title)),
       minWidth: isNarrowable ? minWidthOf(column, cellWidth) : undefined,
@@ -71,7 +83,8 @@ export function fitTable(
     { width, gap, minorNames: minorNamesOf(hideable) },
   )
   if (isTooNarrow) return undefined
-  const narrowed = shown.map((demand) => narrowColumn(demand.column, demand.width))
+  const sized = isOnScreen ? keepTitlesWhole(shown, { width, gap }) : shown
+  const narrowed = sized.map((demand) => narrowColumn(demand, { isOnScreen }))
   return {
     columns: narrowed.map(({ column }) => column),
     omissions: {
@@ -126,21 +139,56 @@ function minWidthOf(column: TextColumn, cellWidth: number): number {
   return Math.max(readableWidth, titleWidth, Math.min(wordWidth, maxUnbrokenWordWidth))
 }
 
+/**
+ * Divides the width anew if a title is broken, so that shortened text gives way to it. The titles
+ * that lack the least width come first.
+ */
+function keepTitlesWhole(
+  shown: readonly TextDemand[],
+  space: Pick<FitOptions, 'width' | 'gap'>,
+): readonly TextDemand[] {
+  const lackOf = ({ column, width }: TextDemand): number => textWidth(column.title) - width
+  const broken = shown.filter((it) => lackOf(it) > 0).sort((a, b) => lackOf(a) - lackOf(b))
+  if (broken.length === 0) return shown
+  const fitWith = (mended: readonly TextDemand[]) => {
+    const demands = shown.map((demand) => {
+      const { column, cellWidth } = demand
+      const staysBroken = broken.includes(demand) && !mended.includes(demand)
+      const titleWidth = widest([column.title], staysBroken ? titleBreakPattern : '\n', 0)
+      const minWidth = Math.max(titleWidth, minCellWidthOf(demand))
+      return { ...demand, width: Math.max(titleWidth, cellWidth), minWidth, isRequired: true }
+    })
+    return fitColumns(demands, { ...space, minorNames: [] })
+  }
+  let mended: readonly TextDemand[] = []
+  for (const demand of broken) {
+    if (!fitWith([...mended, demand]).isTooNarrow) mended = [...mended, demand]
+  }
+  return mended.length > 0 ? fitWith(mended).shown : shown
+}
+
+/** Returns how far the cells of a fitted column can give way. An ID or a number stays whole. */
+function minCellWidthOf({ column, cellWidth, width }: TextDemand): number {
+  if (cellWidth <= width || narrowingOf(column) === 'wrap') return Math.min(cellWidth, width)
+  const numbers = column.cells.filter((cell) => /^[-.\da-f]+$/.test(cell))
+  return Math.min(minTextWidth, widest(numbers, '\n', minShortenedWidth))
+}
+
 function narrowColumn(
-  column: TextColumn,
-  width: number,
+  { column, width }: TextDemand,
+  { isOnScreen }: { isOnScreen: boolean },
 ): { column: FittedColumn; isShortened: boolean } {
   const narrowing = narrowingOf(column)
   const cellLines = column.cells.map((cell, index) =>
     (column.comparedIndexes?.has(index) ? wrapComparedCell(cell, width) : cell).split('\n'),
   )
   const lines = cellLines.flat()
-  const narrowedLines =
-    narrowing === 'middle'
-      ? shortenKeys(lines, width)
-      : lines.map((line) =>
-          narrowing === 'end' ? truncateText(line, width) : wrapAtSpaces(line, width).join('\n'),
-        )
+  const narrowLines = (): string[] => {
+    if (narrowing === 'middle') return shortenKeys(lines, width)
+    if (narrowing !== 'end') return lines.map((line) => wrapAtSpaces(line, width).join('\n'))
+    return isOnScreen ? shortenValues(lines, width) : lines.map((it) => truncateText(it, width))
+  }
+  const narrowedLines = narrowLines()
   let offset = 0
   const cells = cellLines.map(({ length }) => {
     offset += length

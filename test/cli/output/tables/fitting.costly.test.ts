@@ -6,6 +6,7 @@ import {
   fitColumns,
   shortenKeyAmong,
   shortenKeys,
+  shortenValues,
   wrapKey,
 } from '../../../../src/cli/output/tables/fitting.js'
 import { createStreamingTable } from '../../../../src/cli/output/tables/streaming-table.js'
@@ -174,6 +175,26 @@ test.each([
   ],
 ])('shortened keys keep what tells them apart: %j', (keys, expected) => {
   expect(shortenKeys(keys, 14)).toEqual(expected)
+})
+
+test('only values that share their start with a different value lose it', () => {
+  const images = ['cart:1.4', 'cart:1.5', 'mail:2.0'].map((it) => `registry.example.com/shop/${it}`)
+  const prose = 'the same sentence in two rows'
+  expect(shortenValues([...images, prose, prose, 'short'], 16)).toEqual([
+    '…m/shop/cart:1.4',
+    '…m/shop/cart:1.5',
+    '…m/shop/mail:2.0',
+    'the same senten…',
+    'the same senten…',
+    'short',
+  ])
+})
+
+test('a value that loses its start keeps the text after its difference', () => {
+  const values = ['a', 'b'].map(
+    (it) => `{"path":"/var/lib/data/${it}","size":100,"mode":"read-only"}`,
+  )
+  expect(shortenValues(values, 20)[0]).toBe('…/a","size":100,"mo…')
 })
 
 test('keys that differ in several distant places stay distinct and never exceed the width', () => {

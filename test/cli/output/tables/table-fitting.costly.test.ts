@@ -3,7 +3,12 @@
 import fc from 'fast-check'
 import stringWidth from 'string-width'
 import { expect, test } from 'vitest'
-import type { Column, ColumnFit } from '../../../../src/cli/output/columns/column.js'
+import {
+  type Column,
+  type ColumnFit,
+  toTextColumn,
+} from '../../../../src/cli/output/columns/column.js'
+import { fitTable } from '../../../../src/cli/output/tables/table-fitting.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { formatRowList } from '../planned.js'
 
@@ -83,6 +88,27 @@ async function print(table: Generated, width: number, isSelection: boolean) {
 }
 
 const withoutSpaces = (value: string): string => value.replace(/\s/g, '')
+
+test('on a screen, a title is broken only if shortened text cannot give way', () => {
+  const columnOf = (title: string, cell: string) =>
+    toTextColumn({ name: title, title, fit: { narrowing: 'end' }, value: () => cell }, [cell])
+  const id = '694d7a2c5e1b3f07'
+  const columns = [
+    columnOf('value.text', 'x'.repeat(50)),
+    columnOf('value.id', id),
+    columnOf('value.replicas', '3'),
+    columnOf('value.ready', 'true'),
+  ]
+  const layoutAt = (width: number) =>
+    fitTable(columns, { width, gap: 0, isSelection: true, isOnScreen: true })
+      ?.columns.map((column) => `${column.wrappedTitle?.replace('\n', '|')} ${column.width}`)
+      .join(', ')
+  expect([61, 53, 50].map(layoutAt)).toEqual([
+    'value.text 20, value.id 16, value.replicas 14, value.ready 11',
+    'value.text 12, value.id 16, value.replicas 14, value.ready 11',
+    'value.text 15, value.id 16, value.|replicas 8, value.ready 11',
+  ])
+})
 
 test('a table fits the terminal, and announces every value that it hides or shortens', async () => {
   const outcomes = new Set<string>()
