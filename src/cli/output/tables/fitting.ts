@@ -26,10 +26,12 @@ export interface TableSpace {
   readonly gap: number
   /** The names of the minor columns, in the order in which they are dropped. */
   readonly minorNames: readonly string[]
+  /** No minor column is dropped to make text wider than this. */
+  readonly sufficientTextWidth?: number | undefined
 }
 
-/** No column is dropped to make text wider than this, so one long key does not empty a table. */
-const sufficientTextWidth = 40
+/** The usual `sufficientTextWidth`, with which one long key does not empty a table. */
+export const readableTextWidth = 40
 
 /**
  * Returns the columns that are shown, each with the width that it gets, and the dropped ones.
@@ -37,7 +39,7 @@ const sufficientTextWidth = 40
  */
 export function fitColumns<Demand extends ColumnDemand>(
   columns: readonly Demand[],
-  { width, gap, minorNames }: TableSpace,
+  { width, gap, minorNames, sufficientTextWidth = readableTextWidth }: TableSpace,
 ): { shown: Demand[]; dropped: Demand[]; isTooNarrow: boolean } {
   let kept = columns
   const fits = (widthOf: (column: Demand) => number, list = kept): boolean =>

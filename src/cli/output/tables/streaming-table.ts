@@ -37,7 +37,8 @@ const reservedWidths: Readonly<Record<string, number>> = {
 }
 const reservedNumberWidth = 8
 
-const reservedWidth = ({ name }: TextColumn): number => reservedWidths[name] ?? reservedNumberWidth
+/** On a screen, a value reserves enough for a small JSON object. */
+const reservedScreenWidths: typeof reservedWidths = { ...reservedWidths, value: 80, previous: 80 }
 
 type RowDrawer = (columns: readonly TextColumn[]) => string
 
@@ -45,7 +46,7 @@ export function createStreamingTable(
   columns: readonly Column<unknown>[],
   options: StreamingOptions,
 ): StreamingTable {
-  const { hex, isSelection, terminal } = options
+  const { hex } = options
   const renderer = createTableCellRenderer({ hex, isNarrow: true })
   let drawRows: RowDrawer | undefined
   return {
@@ -54,13 +55,30 @@ export function createStreamingTable(
       for (const row of rows) for (const cells of cellsByColumn) cells.add(row)
       const textColumns = cellsByColumn.map((cells) => cells.toTextColumn())
       if (drawRows === undefined) {
-        const space = { ...spaceInBox(terminal.width), isSelection, reservedWidth }
-        const fitted = terminal.fitTable(textColumns, space)
+        const fitted = fitFirstRows(textColumns, options)
         drawRows = fitted ? createBoxRowDrawer(fitted, options) : createRecordDrawer(options)
       }
       return drawRows(textColumns)
     },
   }
+}
+
+function fitFirstRows(
+  columns: readonly TextColumn[],
+  { terminal, isSelection }: StreamingOptions,
+): FittedTable | undefined {
+  const { isOnScreen } = terminal
+  const widths = isOnScreen ? reservedScreenWidths : reservedWidths
+  const reservedWidth = ({ name }: TextColumn): number => widths[name] ?? reservedNumberWidth
+  const options = { ...spaceInBox(terminal.width), isSelection, isOnScreen, reservedWidth }
+  const fitted = terminal.fitTable(columns, options)
+  const valueWidth = fitted?.columns.find(({ name }) => name === 'value')?.width ?? Infinity
+  if (!isOnScreen || valueWidth >= terminal.readableTextWidth) return fitted
+  // The revision identifies an event, so it gives way only to a value that is hard to read.
+  const withMinorRevision = columns.map((column) =>
+    column.name === 'modRevision' ? { ...column, fit: { minorRank: Infinity } } : column,
+  )
+  return terminal.fitTable(withMinorRevision, options)
 }
 
 function createRecordDrawer({ appearance, terminal }: StreamingOptions): RowDrawer {
@@ -116,7 +134,9 @@ function createBoxRowDrawer(
     })
     const header = isFirst ? drawer.header + drawer.separator : ''
     const shortened = [...shortenedTitles].slice(reportedCount)
-    report({ hidden: isFirst ? omissions.hidden : [], shortened })
+    if (isFirst) report({ hidden: omissions.hidden, shortened })
+    // On a screen, a later hint would stand between two rows. The ellipsis marks what is cut.
+    else if (!terminal.isOnScreen) report({ shortened })
     isFirst = false
     return header + [...drawer.drawRows(toTableText(narrowed).rows)].join('')
   }

@@ -34,8 +34,8 @@ export interface FitOptions {
   /** See `Terminal.isOnScreen`. Only there do values lose a shared start, and titles stay whole. */
   readonly isOnScreen?: boolean
   /**
-   * For a table that will get more rows: the width that a column reserves for them. No column then
-   * counts as unused.
+   * For a table that will get more rows: the width that a column reserves for them. On a screen,
+   * text then gets its width before any minor column.
    */
   reservedWidth?(column: TextColumn): number
 }
@@ -76,11 +76,16 @@ export function fitTable(
     }
   })
   const fullWidth = demands.reduce((sum, demand) => sum + demand.width + gap, -gap)
-  const keepsUnused = reservedWidth !== undefined || fullWidth <= width
-  const unused = keepsUnused ? [] : hideable.filter(isUnused)
+  const isGrowing = reservedWidth !== undefined
+  // A later row may use a column that is empty so far, such as the value after a deletion.
+  const dispensable = hideable.filter(
+    ({ fit }) => !isGrowing || (isOnScreen && fit.minorRank !== undefined),
+  )
+  const unused = fullWidth <= width ? [] : dispensable.filter(isUnused)
+  const sufficientTextWidth = isGrowing && isOnScreen ? Infinity : undefined
   const { shown, dropped, isTooNarrow } = fitColumns(
     demands.filter(({ column }) => !unused.includes(column)),
-    { width, gap, minorNames: minorNamesOf(hideable) },
+    { width, gap, minorNames: minorNamesOf(hideable), sufficientTextWidth },
   )
   if (isTooNarrow) return undefined
   const sized = isOnScreen ? keepTitlesWhole(shown, { width, gap }) : shown

@@ -2,6 +2,11 @@
 // when invoked as etcdctl, tables have their full width.
 import { PassThrough } from 'node:stream'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { defaultColumns } from '../../../../src/cli/output/columns/column.js'
+import {
+  toKeyValueRow,
+  watchColumns,
+} from '../../../../src/cli/output/columns/key-value-columns.js'
 import {
   fitColumns,
   shortenKeyAmong,
@@ -13,6 +18,7 @@ import { createStreamingTable } from '../../../../src/cli/output/tables/streamin
 import { loadTerminal } from '../../../../src/cli/output/terminal.js'
 import { noPaint } from '../../../../src/cli/output/text/colors.js'
 import { textWidth, truncateText, wrapText } from '../../../../src/cli/output/text/text-width.js'
+import { KeyValue } from '../../../../src/protocol/etcd/gen/kv.js'
 import { frozenClock, longTimeoutClock } from '../../../connection/timeout-clocks.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { type RunOptions, run } from '../../framework/run.js'
@@ -263,6 +269,33 @@ test.each([
     ).toBe(firstLine)
     expect(lines.join()).toContain('/app/port')
     expect(/^columns hidden: (.*); use `-w jsonl`$/m.exec(stderr)?.[1]).toBe(hidden)
+  },
+)
+
+test.each([
+  [80, 40],
+  [160, 80],
+])(
+  'in %i columns, watch gives a later value %i, and no hint between rows',
+  async (columns, min) => {
+    const terminal = await loadTerminal(columns, { isOnScreen: true })
+    if (terminal === undefined) throw new Error('a terminal has a width')
+    const notices: string[] = []
+    const table = createStreamingTable(defaultColumns(watchColumns({ withPrevious: false })), {
+      hex: false,
+      isSelection: false,
+      appearance: { tableStyle: 'ascii', paint: noPaint },
+      terminal,
+      onNotice: ({ text }) => notices.push(text),
+    })
+    const kvOf = (value: string) =>
+      toKeyValueRow(KeyValue.fromPartial({ key: Buffer.from('/k'), value: Buffer.from(value) }))
+    expect(table.add([{ event: 'DELETE', kv: kvOf('') }])).not.toContain('LEASE')
+    expect(notices.splice(0)).toEqual(['table fitted to the width; `-w jsonl` shows all of it'])
+    expect(table.add([{ event: 'PUT', kv: kvOf('v'.repeat(200)) }])).toContain(
+      `${'v'.repeat(min - 1)}…`,
+    )
+    expect(notices).toEqual([])
   },
 )
 
