@@ -25,6 +25,8 @@ interface Run {
   readonly startsCluster: boolean
   /** It is false if a letter or an emoji may continue it, as after a virama or a joiner. */
   readonly isClosed: boolean
+  /** The known runs that have one more character, by its code point. */
+  readonly longer: Map<number, Run>
 }
 
 /** This holds the characters and syllables of several languages, in a few megabytes. */
@@ -33,8 +35,9 @@ const maxRunCount = 50_000
 /** A run is measured again for each of its characters, so a long one would take quadratic time. */
 const maxRunLength = 32
 
-/** The runs by their text, and those of one character by its code point, which is faster. */
-const runs = new Map<string | number, Run>()
+/** The runs of one character, by its code point. All others are reached from these. */
+const firstRuns = new Map<number, Run>()
+let runCount = 0
 
 /** One of each kind of character that continues only certain clusters. */
 const continuations = ['क', '😀', '가']
@@ -42,23 +45,34 @@ const continuations = ['क', '😀', '가']
 const areSeparate = (first: string, second: string): boolean =>
   segment(first + second).containing(first.length)?.index === first.length
 
-function runOf(key: string | number): Run {
-  const known = runs.get(key)
-  if (known !== undefined) return known
-  const text = typeof key === 'number' ? String.fromCodePoint(key) : key
-  const run = {
+/** There are too many ideographs to measure each, and they are all alike. */
+const ideographPattern = /^[\u4e00-\u9fff]$/
+
+function measureRun(text: string): Run {
+  const longer = new Map<number, Run>()
+  if (ideographPattern.test(text))
+    return { text, longer, width: 2, startsCluster: true, isClosed: true }
+  return {
     text,
+    longer,
     width: stringWidth(text),
     // A mark continues any cluster, and half a flag or a Hangul jamo continues one of its own kind.
     startsCluster: areSeparate(text, text),
     isClosed: continuations.every((next) => areSeparate(text, next)),
   }
-  if (runs.size >= maxRunCount) runs.clear()
-  runs.set(key, run)
-  return run
 }
 
-const escapeCodes = [0x1b, 0x9b]
+/** Returns the run that `codePoint` makes of `previous`, or the run that it begins. */
+function runOf(codePoint: number, previous?: Run): Run {
+  const known = previous?.longer ?? firstRuns
+  let run = known.get(codePoint)
+  if (run === undefined) {
+    if (++runCount % maxRunCount === 0) firstRuns.clear()
+    run = measureRun((previous?.text ?? '') + String.fromCodePoint(codePoint))
+    known.set(codePoint, run)
+  }
+  return run
+}
 
 /** Returns the number of terminal columns that the text occupies. */
 export function textWidth(text: string): number {
@@ -68,13 +82,13 @@ export function textWidth(text: string): number {
   for (let index = 0; index < text.length; ) {
     const codePoint = text.codePointAt(index) ?? 0
     // An escape sequence has no width, although it consists of letters and digits.
-    if (escapeCodes.includes(codePoint)) return stringWidth(text)
+    if (codePoint === 0x1b || codePoint === 0x9b) return stringWidth(text)
     const next = runOf(codePoint)
     index += next.text.length
     if (run === undefined || (run.isClosed && next.startsCluster)) {
       width += run?.width ?? 0
       run = next
-    } else if (run.text.length < maxRunLength) run = runOf(run.text + next.text)
+    } else if (run.text.length < maxRunLength) run = runOf(codePoint, run)
     else return stringWidth(text)
   }
   return width + (run?.width ?? 0)
