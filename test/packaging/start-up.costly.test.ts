@@ -102,6 +102,7 @@ test.each([
 
 test.each([
   ['k', false],
+  ['订单-é', false],
   ['ที่นี่', true],
 ])('a table with the key %s evaluates string-width: %s', async (key, isEvaluated) => {
   // The library creates a segmenter when it is evaluated.

@@ -56,13 +56,11 @@ interface GuidanceFacts extends Pick<OutputFlags, 'values'> {
  * too, from `ssh -t`, and then reads both streams as one, so any sign of a script rules it out.
  */
 export function allowsGuidance(io: Io, { values, format, isAlsoForPipes }: GuidanceFacts): boolean {
-  const isScreen = (stream: Io['stdout'] | Io['stderr']): boolean =>
-    stream.isTTY === true && terminalColumns(stream) !== undefined
   return (
     isTsctl(io) &&
     format.isForTerminal &&
     scriptFlagKeys.every((key) => values[key] === undefined || values[key] === false) &&
-    (isAlsoForPipes || (isScreen(io.stdout) && isScreen(io.stderr)))
+    (isAlsoForPipes || isOnScreen(io))
   )
 }
 
