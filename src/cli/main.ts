@@ -193,7 +193,10 @@ async function prepareStreams(
     output.observeReader = (listener) => io.onReaderGone?.(() => listener(output.writer.markClosed))
 }
 
-async function openCommandRun({ resolved, parsed, command, io, output }: Invocation) {
+async function openCommandRun(
+  { resolved, parsed, command, io, output }: Invocation,
+  { printsData, startsChildren }: PreparedCommand,
+) {
   const { env, program = 'tsctl' } = io
   const { isServer, countFlags, filtersRows, sorting } = command
   const getCurrentContext = isServer
@@ -203,15 +206,18 @@ async function openCommandRun({ resolved, parsed, command, io, output }: Invocat
     output,
     getCurrentContext,
     isTsctlOnly: resolved.isTsctlOnly,
+    // What a child prints is unknown.
+    printsData: printsData || startsChildren || endsWithChildCommand(resolved, parsed),
     strictMode: isServer ? undefined : findStrictMode(resolved, parsed, env),
     flags: { ...parsed, countFlags, filtersRows, sorting },
     loadRows: () => command.loadRows(localFlags(resolved, parsed.values)),
   })
 }
 
-async function runCommand(invocation: Invocation, { run }: PreparedCommand): Promise<void> {
+async function runCommand(invocation: Invocation, prepared: PreparedCommand): Promise<void> {
+  const { run } = prepared
   const { argv, parsed, command, io } = invocation
-  const { context: ctx, printer, close } = await openCommandRun(invocation)
+  const { context: ctx, printer, close } = await openCommandRun(invocation, prepared)
   const stopKeepingAlive = io.stayAwake()
   let hasFailed = false
   try {

@@ -74,6 +74,7 @@ export const authCommand = defineGroup({
     },
   }),
   export: subcommand('Prints all users, roles and permissions for `auth import`', {
+    printsData: true,
     isTsctlOnly: true,
     declareArgs: (command) =>
       command.option(
@@ -123,6 +124,7 @@ export const authCommand = defineGroup({
     },
   }),
   token: subcommand('Logs in and prints a token for ETCDCTL_AUTH_JWT_TOKEN', {
+    printsData: true,
     isTsctlOnly: true,
     options: createNoArgsParser('token'),
     formats: ['simple'],

@@ -11,6 +11,7 @@ import { supervise } from '../framework/process/supervisor.js'
 import { fromFlag, parseSeparator, withSource } from '../framework/sources/sources.js'
 
 export const envCommand = defineCommand({
+  printsData: true,
   declareArgs: (command) =>
     command
       .argument('<prefix>', 'key')

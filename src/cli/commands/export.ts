@@ -31,6 +31,7 @@ const formats = ['jsonl', 'yaml', 'env'] as const
 type ExportFormat = (typeof formats)[number]
 
 export const exportCommand = defineCommand({
+  printsData: true,
   declareArgs: (command) =>
     command
       .argument('[prefix]', 'key')

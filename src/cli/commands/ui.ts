@@ -12,6 +12,7 @@ import { serveWebUi } from './ui/http.js'
 import { openSessions, uiEncryptionConfigFlag, uiManagedFieldsFlag } from './ui/sessions.js'
 
 export const uiCommand = defineCommand({
+  printsData: true,
   declareArgs: (command) =>
     command
       .argument('[key|prefix]', 'key')

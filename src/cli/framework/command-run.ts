@@ -34,6 +34,8 @@ export interface CommandRun {
 interface CommandRunOptions extends Omit<OutputDeps, 'globals' | 'mistake'> {
   getCurrentContext: ContextGetter
   strictMode: StrictMode | undefined
+  /** Whether the output may be for a program in any format, so that no progress may precede it. */
+  printsData: boolean
 }
 
 /**
@@ -87,7 +89,7 @@ export function createCommandRun(
       return resolve(cluster)
     },
     loadProgress: once(async () => {
-      if (!printer.allowsGuidance()) return undefined
+      if (options.printsData || env.TERM === 'dumb' || !printer.allowsGuidance()) return undefined
       const { ConnectProgress } = await import('./terminal/connect-progress.js')
       connectProgress = new ConnectProgress(io, output)
       return connectProgress

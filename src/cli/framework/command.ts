@@ -184,6 +184,8 @@ export interface CommandSpec<Flags, Options> {
   readonly startsChildren?: boolean | ((options: Options) => boolean)
   /** Whether `ctx.out.observeReader()` reports that its pipe has no reader, without a write. */
   readonly endsWithReader?: boolean | ((options: Options) => boolean)
+  /** Whether its output is for a program in any format, as a file, a token or a log is. */
+  readonly printsData?: boolean | ((options: Options) => boolean)
   /** Whether it takes more arguments than it declares, so that --strict must not count them. */
   readonly hasHiddenArgs?: boolean
   /** What it does with its key or name, which selects the checks of `mistakes/line-checks.ts`. */
@@ -267,6 +269,7 @@ export interface DefinedCommand extends Omit<OutputFlags, 'explicitFlags' | 'val
     isLongRunning: boolean
     startsChildren: boolean
     endsWithReader: boolean
+    printsData: boolean
     run(ctx: CommandContext): Promise<void>
   }
 }
@@ -336,6 +339,7 @@ export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>)
         isLongRunning: has(spec.isLongRunning),
         startsChildren: has(spec.startsChildren),
         endsWithReader: has(spec.endsWithReader),
+        printsData: has(spec.printsData),
       }
     },
   }

@@ -89,6 +89,7 @@ export const followCommand = defineCommand({
   options: parseFollowOptions,
   formats: 'any',
   isLongRunning: true,
+  printsData: true,
   async run(ctx, options) {
     // A signal is the normal way to stop the agent. Catch it, so that the changes received so far
     // are synced before the process exits.

@@ -56,10 +56,11 @@ async function explainEmptyResult(
       ? (from ?? (moment && { kind: 'cluster', ...moment }))
       : { kind: 'path', path: snapshot, ...moment }
   async function explainOtherwise(): Promise<void> {
-    if (!isShown || !ctx.out.allowsGuidance()) return
+    // A file would be read again, and a linearizable lookup would wait for a quorum.
+    const isLookupCheap = (source?.kind ?? 'cluster') === 'cluster' && !request.serializable
+    if (!isShown || !isLookupCheap || !ctx.out.allowsGuidance()) return
     const { explainMissingKey } = await import('./missing-key.js')
-    const revision = snapshot === undefined ? moment?.revision : undefined
-    await explainMissingKey(ctx, { keyArgs, request, from: source, revision })
+    await explainMissingKey(ctx, { keyArgs, request, from: source, revision: moment?.revision })
   }
   const lookup = { from: source, isUnchecked: hasRevisionFilter, explainOtherwise }
   await explainNoKeys(ctx, { ...keyArgs, ...lookup, command: 'get', level, isShown })

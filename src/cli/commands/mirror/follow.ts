@@ -59,6 +59,7 @@ export const mirrorFollowCommand = defineCommand({
   }),
   formats: 'any',
   isLongRunning: true,
+  printsData: true,
   run: (ctx, options) =>
     runWithLog(ctx, { name: 'mirror agent', config: options.log }, (log) =>
       follow(ctx, options, log),

@@ -67,9 +67,10 @@ function hintAtNewline(ctx: CommandContext, { value }: PutCondition, stored: Buf
   const expected = argToBytes(value)
   if (stored.equals(expected) || withoutNewlines(stored) !== withoutNewlines(expected)) return
   const [longer, shorter] =
-    stored.length > expected.length ? ['it', '--if-value'] : ['--if-value', 'the value']
-  const difference = `${longer} ends with a newline that ${shorter} lacks`
-  ctx.hint(`the key has ${describeValue(stored)}; ${difference}`)
+    stored.length > expected.length ? ['the value', '--if-value'] : ['--if-value', 'the value']
+  // The value may be a secret, and a pipe may lead to a log.
+  const shown = ctx.out.isOnScreen ? `the key has ${describeValue(stored)}; ` : ''
+  ctx.hint(`${shown}${longer} ends with a newline that ${shorter} lacks`)
 }
 
 const withoutNewlines = (value: Buffer): string =>

@@ -84,6 +84,7 @@ const declareFlags = (command: ArgsDeclaration) =>
 export const saveCommand = defineCommand({
   declareArgs: declareFlags,
   options: parseSaveOptions,
+  printsData: ({ file }) => file === standardOutput,
   async run(ctx, options) {
     if (options.mode === 'rotate') return saveIntoFolder(ctx, options.file, options.keep)
     await checkTarget(ctx, options)

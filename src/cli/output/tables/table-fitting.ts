@@ -94,7 +94,10 @@ export function fitTable(
     columns: narrowed.map(({ column }) => column),
     omissions: {
       unused: unused.map(({ title }) => title),
-      hidden: dropped.map(({ column }) => column.title),
+      // Later rows may fill a column that is empty so far, and no hint can follow them.
+      hidden: [...dropped.map(({ column }) => column), ...(isGrowing ? unused : [])].map(
+        ({ title }) => title,
+      ),
       shortened: narrowed
         .filter(({ isShortened }) => isShortened)
         .map(({ column }) => column.title),

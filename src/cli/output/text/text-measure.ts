@@ -63,7 +63,8 @@ function measureRun(text: string): Run {
     longer,
     width: stringWidth(text),
     // A mark continues any cluster, and half a flag or a Hangul jamo continues one of its own kind.
-    startsCluster: areSeparate(text, text),
+    // A leading jamo continues only a run that a syllable continues too, which is not closed.
+    startsCluster: /^[\u1100-\u115f]$/.test(text) || areSeparate(text, text),
     isClosed: continuations.every((next) => areSeparate(text, next)),
   }
 }

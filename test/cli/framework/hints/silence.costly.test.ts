@@ -1,7 +1,10 @@
 // These tests cover what `get`, `put`, `watch` and `wait` say in the mishaps that would otherwise
 // leave the screen empty, and what that costs in requests.
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import path from 'node:path'
 import { PassThrough } from 'node:stream'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import type { Io } from '../../../../src/cli/framework/command-run/io.js'
 import { replaceCalls } from '../../../../src/connection/channel/replace-calls.js'
 import { connect } from '../../../../src/connection/connect.js'
@@ -164,20 +167,16 @@ test('the hint for an empty directory is no mistake in strict mode', async () =>
 })
 
 test.each([
-  ['/echoed', 'v', 'the value "v\\n"; it ends with a newline that --if-value lacks'],
-  ['bare', 'v\n', 'the value "v"; --if-value ends with a newline that the value lacks'],
-  [
-    '/long',
-    'x'.repeat(100),
-    'another value of 102 bytes; it ends with a newline that --if-value lacks',
-  ],
+  ['/echoed', 'v', 'the value ends with a newline that --if-value lacks'],
+  ['bare', 'v\n', '--if-value ends with a newline that the value lacks'],
+  ['/long', 'x'.repeat(100), 'the value ends with a newline that --if-value lacks'],
   ['/echoed', 'w', undefined],
 ])(
-  '`put %s --if-value` names a newline before its error, also in a pipe',
+  '`put %s --if-value` names a newline, but not the value, before its error in a pipe',
   async (key, value, hint) => {
     const { code, stderr } = await tsctl(`put ${key} new --if-value ${value}`)
     const error = expect.stringMatching(/^Error: nothing written: .* given in --if-value \(last/)
-    const lines = hint === undefined ? [error] : [`the key has ${hint}`, error]
+    const lines = hint === undefined ? [error] : [hint, error]
     expect([code, stderr.trimEnd().split('\n')]).toEqual([7, lines])
   },
 )
@@ -236,4 +235,36 @@ test('the failures of several endpoints are cut at the edge of the screen', asyn
   expect(visibleText(command.shown())).toMatch(/^\* Waiting for .{65}…$/)
   await late.restart()
   expect([await command.code, visibleText(command.shown())]).toEqual([0, ''])
+})
+
+test.each([
+  ['get k', {}, true],
+  ['snapshot save FILE', {}, true],
+  ['get k', { TERM: 'dumb' }, false],
+  ...['export /', 'auth export', 'snapshot save -', 'env /app/ -- true', 'lock l true'].map(
+    (line) => [line, {}, false] as const,
+  ),
+])(
+  '`%s` with %j observes its connection for a progress line: %s',
+  async (line, more, isObserved) => {
+    const observed: boolean[] = []
+    const connection: RunOptions['connection'] = (_, { wrapChannel }) => {
+      const channel = { everConnected: true } as never
+      observed.push(wrapChannel !== undefined && wrapChannel(channel) !== channel)
+      throw new Error('no server')
+    }
+    await tsctl(line.replace('FILE', 'none.db'), { terminal, connection, env: { ...env, ...more } })
+    expect(observed).toEqual([isObserved])
+  },
+)
+
+test('`get` looks up no other key if that may wait for a quorum or read a file again', async () => {
+  const dir = mkdtempSync(path.join(tmpdir(), 'tsctl-silence-'))
+  onTestFinished(() => rmSync(dir, { recursive: true }))
+  const file = path.join(dir, 'keys.jsonl')
+  writeFileSync(file, (await tsctl('export /')).stdout)
+  const shownWith = async (flag: string) =>
+    (await tsctl(`get app/ --prefix ${flag}`, { terminal })).shown
+  expect(await shownWith('--consistency=l')).toContain('begins with')
+  expect([await shownWith('--consistency=s'), await shownWith(`--from=${file}`)]).toEqual(['', ''])
 })
