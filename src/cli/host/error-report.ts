@@ -61,7 +61,7 @@ async function formatError(
 async function describeError(error: unknown, argv: readonly string[], program: Program) {
   if (!(error instanceof UnknownColumnError || error instanceof NoRowsError))
     return formatFileError(error) ?? errorMessage(error)
-  const { describeColumnError } = await import('../framework/hints/column-flags.js')
+  const { describeColumnError } = await import('../framework/hints/column-errors.js')
   return describeColumnError(error, argv, program)
 }
 

@@ -332,12 +332,19 @@ export class UnknownColumnError extends UnsupportedFormatError {
   readonly advice: string
   /** The columns that lack the name: those of --columns, or those of --where and --sort-by. */
   readonly use: 'printable' | 'comparable'
+  /** The columns that were searched, from which the error report may suggest a path. */
+  readonly columns: readonly Column<never>[]
 
-  constructor(typedName: string, advice: string, use: UnknownColumnError['use'] = 'printable') {
+  constructor(
+    typedName: string,
+    advice: string,
+    { use = 'printable', columns = [] }: Partial<Pick<UnknownColumnError, 'use' | 'columns'>> = {},
+  ) {
     super(`unknown column ${quoteGoString(typedName)}; ${advice}`)
     this.typedName = typedName
     this.advice = advice
     this.use = use
+    this.columns = columns
   }
 }
 

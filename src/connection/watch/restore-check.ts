@@ -11,7 +11,9 @@
 // A read that the server rejects because of a compaction or a permission is no evidence.
 // docs/internals/simulation.md lists the restores that pass these checks.
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
-import { type RangeRequest, WatchCreateRequest_FilterType } from '../../protocol/etcd/gen/rpc.js'
+import type { RangeRequest } from '../../protocol/etcd/gen/rpc.js'
+// Through rpc.js, the bundle of every watch would load the codecs of all services.
+import { WatchCreateRequest_FilterType } from '../../protocol/etcd/gen/rpc_watch.js'
 import { type KeyRange, rangesOverlap } from '../../protocol/etcd/key-range.js'
 import type { Change } from '../../protocol/etcd/key-value-view.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'

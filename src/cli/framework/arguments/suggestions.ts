@@ -5,8 +5,9 @@
 
 import { ownValue } from '../../../platform/own-value.js'
 import { formatNames } from '../../output/format-traits.js'
+import { explainQuotes } from '../../output/selection/foreign-paths.js'
 import { goQuote } from '../command.js'
-import { globalFlags } from '../flags/global-flags.js'
+import { ColumnListError, globalFlags } from '../flags/global-flags.js'
 import { formatUsage } from '../manual/help.js'
 import { kindOf } from './declaration.js'
 import { describeDetachedValue, findDetachedValues } from './detached-value.js'
@@ -147,7 +148,9 @@ export async function formatCommandLineError(
     return `${cause}Error: ${message}\n${hint}Run '${command} --help' for usage.\n`
   }
   const resolved = await resolveCommand(argv, registry, name)
-  const errorLine = error.message === '' ? '' : `Error: ${error.message}\n`
+  const quoting =
+    error.cause instanceof ColumnListError ? `; ${explainQuotes(error.cause.list)}` : ''
+  const errorLine = error.message === '' ? '' : `Error: ${error.message}${quoting}\n`
   if (!isTsctl) return `${errorLine}${formatUsage(resolved, registry)}\n`
   const { unknownFlag } = error
   const command = [name, ...resolved.path].join(' ')

@@ -16,7 +16,6 @@ import {
 import { noSecret, Secret } from '../../../platform/secret.js'
 import { listWithoutUserInfo, maskUserInfo } from '../../../platform/user-info.js'
 import { formatNames } from '../../output/format-traits.js'
-import { explainQuotes } from '../../output/selection/foreign-paths.js'
 import {
   emptyMeans,
   optionalText,
@@ -198,12 +197,22 @@ const endpointsKind = {
   parse: (arg: string, previous: unknown) => listKind().parse(listWithoutUserInfo(arg), previous),
 }
 
+/** A list of --columns whose quotes are not valid in CSV. The error report explains them. */
+export class ColumnListError extends ValueError {
+  readonly list: string
+
+  constructor(list: string, cause: ValueError) {
+    super(cause.message, { cause })
+    this.list = list
+  }
+}
+
 function parseColumns(arg: string, previous: unknown): readonly string[] {
   try {
     return listKind().parse(arg, previous)
   } catch (cause) {
     if (!(cause instanceof ValueError)) throw cause
-    throw new ValueError(`${cause.message}; ${explainQuotes(arg)}`, { cause })
+    throw new ColumnListError(arg, cause)
   }
 }
 

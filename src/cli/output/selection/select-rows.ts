@@ -11,7 +11,6 @@ import {
 } from '../columns/column.js'
 import { type FormatSettings, UnknownColumnError, UnsupportedFormatError } from '../result.js'
 import { findTitleProblem, splitTitle } from './column-titles.js'
-import { suggestField } from './foreign-paths.js'
 
 export interface RowOrder<Row> {
   readonly column: Column<Row>
@@ -71,7 +70,7 @@ function findOrder<Row>(
   } catch (error) {
     if (!(error instanceof UnknownColumnError) || words.length === 0) throw error
     const advice = `${error.advice}; --sort-by also takes ${words.join(', ')}`
-    throw new UnknownColumnError(error.typedName, advice)
+    throw new UnknownColumnError(error.typedName, advice, { columns })
   }
 }
 
@@ -114,13 +113,15 @@ export function explainingTitles<T>(printed: readonly Column<never>[], resolve: 
     return resolve()
   } catch (error) {
     if (!(error instanceof UnknownColumnError)) throw error
-    const { typedName } = error
+    const { typedName, columns } = error
+    const use = 'comparable'
     const titled = printed.find(
       ({ customTitle }) => customTitle && isSameName(customTitle, typedName),
     )
-    if (titled === undefined) throw new UnknownColumnError(typedName, error.advice, 'comparable')
+    if (titled === undefined)
+      throw new UnknownColumnError(typedName, error.advice, { use, columns })
     const advice = `that is a title, and other flags take the field, which is ${titled.name}`
-    throw new UnknownColumnError(typedName, advice, 'comparable')
+    throw new UnknownColumnError(typedName, advice, { use })
   }
 }
 
@@ -139,14 +140,7 @@ export function findColumn<Row>(columns: readonly Column<Row>[], name: string): 
     columns.find((candidate) => isSameName(candidate.name, name)) ??
     columns.find((candidate) => isSameName(columnTitle(candidate), name))
   if (column !== undefined) return column
-  const list = `use one of: ${validNames(columns).join(', ')}`
-  const suggestion = suggestField(name, {
-    find: (step) => columns.find((candidate) => isSameName(candidate.name, step))?.name,
-    parent: columns.find(({ fieldSource }) => fieldSource)?.name,
-  })
-  // Without a leading dot, the name may as well be a misspelled column.
-  const guess = suggestion && (/^\w/.test(name) ? `${list}; for a path, ${suggestion}` : suggestion)
-  throw new UnknownColumnError(name, guess ?? list)
+  throw new UnknownColumnError(name, `use one of: ${validNames(columns).join(', ')}`, { columns })
 }
 
 export const validNames = (columns: readonly Column<never>[]): string[] =>

@@ -1,11 +1,13 @@
-// This module names the flag that a column needs, as `watch --columns time` needs --time.
+// This module completes the error for an unknown column. It names the flag that the column needs,
+// as `watch --columns time` needs --time, or the path that a name in another syntax means.
 import { type Column, columnTitle } from '../../output/columns/column.js'
 import { NoRowsError, UnknownColumnError } from '../../output/result.js'
+import { suggestField } from '../../output/selection/foreign-paths.js'
 import { isPathOf, isSameName } from '../../output/selection/select-rows.js'
 import { type Program, resolveCommand } from '../arguments/resolve-command.js'
 import { type FieldList, listFields } from '../manual/fields.js'
 
-/** Returns the message of `error`, with the flags that give the command the missing columns. */
+/** Returns the message of `error`, with the flags or the path that lead to the missing column. */
 export async function describeColumnError(
   error: UnknownColumnError | NoRowsError,
   argv: readonly string[],
@@ -17,13 +19,23 @@ export async function describeColumnError(
     const flags = formatFlags(lists.filter(({ isAdditional }) => !isAdditional))
     return flags === undefined ? error.message : `${error.message} without ${flags}`
   }
-  const { typedName, advice, use } = error
+  const { typedName, use } = error
   const lists = await listFields(resolved, use)
   const flags = formatFlags(lists.filter(({ columns }) => hasColumn(columns, typedName)))
   // The error for `--sort-by=-FIELD` is about the minus sign, which `isSameName` ignores.
-  if (flags === undefined || typedName.startsWith('-')) return error.message
-  return new UnknownColumnError(typedName, `it exists only with ${flags}; otherwise ${advice}`)
-    .message
+  const needsFlags = flags !== undefined && !typedName.startsWith('-')
+  const condition = needsFlags ? `it exists only with ${flags}; otherwise ` : ''
+  return new UnknownColumnError(typedName, condition + adviseOnName(error)).message
+}
+
+function adviseOnName({ typedName, advice, columns }: UnknownColumnError): string {
+  const suggestion = suggestField(typedName, {
+    find: (step) => columns.find(({ name }) => isSameName(name, step))?.name,
+    parent: columns.find(({ fieldSource }) => fieldSource)?.name,
+  })
+  if (suggestion === undefined) return advice
+  // Without a leading dot, the name may as well be a misspelled column.
+  return /^\w/.test(typedName) ? `${advice}; for a path, ${suggestion}` : suggestion
 }
 
 const hasColumn = (columns: readonly Column<never>[], name: string): boolean =>
