@@ -102,8 +102,8 @@ test.each([
 
 test.each([
   ['k', false],
-  ['订单-é', false],
-  ['ที่นี่', true],
+  ['订单-é-ที่นี่-⚠️👍🏽🇩🇪👩‍💻', false],
+  ['नमस्ते', true],
 ])('a table with the key %s evaluates string-width: %s', async (key, isEvaluated) => {
   // The library creates a segmenter when it is evaluated.
   const spy = `data:text/javascript,Intl.Segmenter = class extends Intl.Segmenter {

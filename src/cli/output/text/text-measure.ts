@@ -5,9 +5,10 @@
 // each distinct run is measured once.
 //
 // string-width and the segmenter take tens of milliseconds to start, which most text must not
-// cost. Common letters therefore have a fixed width, and the bundle evaluates the library at its
-// first call; see `cli-bundle.mjs`.
+// cost. `commonTextWidth` therefore comes first, and the bundle evaluates the library at its first
+// call; see `cli-bundle.mjs`.
 import stringWidth from 'string-width'
+import { commonTextWidth } from './common-width.js'
 
 export const isAscii = (text: string): boolean => /^[\x20-\x7e]*$/.test(text)
 
@@ -46,18 +47,13 @@ const continuations = ['क', '😀', '가']
 const areSeparate = (first: string, second: string): boolean =>
   segment(first + second).containing(first.length)?.index === first.length
 
-/** Letters and punctuation of Latin, Greek, Cyrillic, Hebrew and Arabic, without their marks. */
-const narrowPattern =
-  /^[ -~\xa0-\xac\xae-\u02ff\u0370-\u0482\u05d0-\u05ea\u0620-\u064a\u1e00-\u1eff\u2010-\u2027€→]$/
-
-/** Ideographs, kana, Hangul syllables, and their punctuation. */
-const widePattern =
-  /^[\u3000-\u3029\u3041-\u3096\u30a0-\u30ff\u4e00-\u9fff\uac00-\ud7a3\uff01-\uff60]$/
+/** There are too many ideographs to measure each, and they are all alike. */
+const ideographPattern = /^[\u4e00-\u9fff]$/
 
 function measureRun(text: string): Run {
   const longer = new Map<number, Run>()
-  const width = narrowPattern.test(text) ? 1 : widePattern.test(text) ? 2 : undefined
-  if (width !== undefined) return { text, longer, width, startsCluster: true, isClosed: true }
+  if (ideographPattern.test(text))
+    return { text, longer, width: 2, startsCluster: true, isClosed: true }
   return {
     text,
     longer,
@@ -82,8 +78,10 @@ function runOf(codePoint: number, previous?: Run): Run {
 }
 
 /** Returns the number of terminal columns that the text occupies. */
-export function textWidth(text: string): number {
-  if (isAscii(text)) return text.length
+export const textWidth = (text: string): number =>
+  isAscii(text) ? text.length : (commonTextWidth(text) ?? measureInRuns(text))
+
+function measureInRuns(text: string): number {
   let width = 0
   let run: Run | undefined
   for (let index = 0; index < text.length; ) {
