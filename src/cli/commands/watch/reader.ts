@@ -73,7 +73,10 @@ export class ReaderCheck implements Disposable {
     if (this.#closeOutput === undefined || this.#delayMs === undefined) return
     this.#timer ??= this.#ctx.clock.after(this.#delayMs, () => {
       this.#timer = undefined
-      if (this.#delayMs !== undefined) this.#closeOutput?.()
+      if (this.#delayMs === undefined) return
+      // The warnings about fields are skipped once the output is closed, so they are printed now.
+      this.#ctx.out.reportOnRows()
+      this.#closeOutput?.()
     })
   }
 }

@@ -63,6 +63,11 @@ test.each([
   expect((await watch(args)).code).toBe(code)
 })
 
+test('a watch that ends with its reader still warns of a field that no value has', async () => {
+  const { code, stderr } = await watch('/app/job --initial --where value.color=red')
+  expect([code, stderr]).toEqual([0, expect.stringContaining('no value has the field value.color')])
+})
+
 test('watch -i still fails at the end of its input', async () => {
   expect((await watch('-i', 'watch idle\n')).code).toBe(3)
 })
@@ -100,7 +105,7 @@ test.each([
   const observeReader = (listener: (close: () => void) => void): void => {
     seen.leave = () => listener(() => (seen.isClosed = true))
   }
-  const out = { plan: { conditions: [], columns: [] }, observeReader }
+  const out = { plan: { conditions: [], columns: [] }, observeReader, reportOnRows() {} }
   using check = new ReaderCheck({ clock, out, wouldRefuse: () => false } as never)
   for (const step of steps.split(' ')) {
     if (step === 'gone') seen.leave()
