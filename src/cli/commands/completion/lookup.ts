@@ -199,8 +199,11 @@ export async function completeKey(
   )
   const all = key === undefined ? listed : [...listed, nameOf(key)]
   const offered = all.filter(canOffer)
-  // If only a name that cannot be offered ends the common prefix, the shell would insert too much.
-  return commonPrefix(offered).equals(commonPrefix(all)) ? offered : []
+  // If only a name that cannot be offered ends the common prefix, that prefix takes its place.
+  let shared = commonPrefix(all)
+  if (offered.length === 0 || commonPrefix(offered).equals(shared)) return offered
+  while (shared.length > partial.length && !canOffer(shared)) shared = shared.subarray(0, -1)
+  return [...offered, shared]
 }
 
 /**
