@@ -129,7 +129,7 @@ export function hasKeys(response: Buffer, { count_only }: Request): boolean {
   return false
 }
 
-/** Of the chunks of a stream, only the last has a count. */
+/** Only the last chunk of a stream has a count, so the results for all chunks can be added. */
 export function countKeys(response: Buffer, { count_only }: Request): number {
   const { kvCount, metadata } = summarizeRange(response)
   return count_only ? Number(metadata.count) : kvCount

@@ -11,7 +11,7 @@ interface ReachedLeader extends ReachedMember {
   readonly leaderId: string
 }
 
-/** Returns undefined if the member list has no URL of the leader, as that of a gRPC proxy. */
+/** Returns undefined if the member list has no URL of the leader, as behind a gRPC proxy. */
 export async function connectToLeader(ctx: CommandContext): Promise<ReachedLeader | undefined> {
   // The list comes first, because its linearizable read waits for an election to end.
   const listed = await listMemberEndpoints(ctx)

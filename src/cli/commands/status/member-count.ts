@@ -8,7 +8,7 @@ import { CommandError } from '../../framework/command.js'
 export interface MemberGoal {
   /** The value of --count. */
   readonly count: number | undefined
-  /** That of --count and --expect-count which is given. */
+  /** The flag --count or --expect-count, if one of them is given. */
   readonly countFlag: { readonly name: string; readonly value: number } | undefined
   /** The number of members that must match. Without --count, --exit-code makes --wait need one. */
   readonly rowCountMin: number

@@ -45,7 +45,7 @@ const scriptFlagKeys = [
 ]
 
 interface GuidanceFacts extends Pick<OutputFlags, 'values'> {
-  /** That of the plan, which replaces the simple format if --columns is given. */
+  /** The planned format, which is not the simple format if --columns is given. */
   readonly format: OutputFormat
   /** Whether the guidance explains an error, so that it belongs in a script's log too. */
   readonly isAlsoForPipes: boolean

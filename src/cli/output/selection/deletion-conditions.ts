@@ -8,7 +8,13 @@ import { UnsupportedFormatError } from '../result.js'
 import { displayText } from '../text/display-text.js'
 import { itemsOf, parseCondition } from './condition.js'
 import { fieldText } from './field-text.js'
-import { findBrokenRule, matchesAsPattern, otherReadings, separatorRule } from './foreign-syntax.js'
+import {
+  conjunctionPattern,
+  findBrokenRule,
+  matchesAsPattern,
+  otherReadings,
+  separatorRule,
+} from './foreign-syntax.js'
 import { isMistyped, isSameWord } from './other-spelling.js'
 import { FieldReader } from './value-fields.js'
 
@@ -61,8 +67,7 @@ function createExclusion<Row extends KeyedRow>(
   const isWord = !/^(null|true|false)$/i.test(text) && JsonText.parse(text) === undefined
   let hasWarned = false
   const readings = otherReadings(`${argument}`, { column, columns }, undefined)
-  // Unlike `and`, `&&` before a condition is hardly text, even if that condition names no field.
-  const parts = text.split(/ ?&& ?(?=[\w.\\/-]+ ?(?:!?=|[<>]))/)
+  const parts = text.split(conjunctionPattern)
   // A space alone separates no items, because `not done` does not mean `done`.
   const items = parts
     .flatMap((it) => it.split(/[\n\t,;|()[\]{}"']/))

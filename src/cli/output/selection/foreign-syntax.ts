@@ -11,10 +11,18 @@ import { FieldReader } from './value-fields.js'
 
 const quotedPattern = /^(?:"(.*)"|'(.*)'|[“„‘](.*)[”“’])$/s
 
-/** Matches a comma, `&&` or `and` that is followed by another condition. */
-const separatorPattern = /(?: ?(?:,|&&) ?| and )(?=[\w.\\/-]+ ?(?:!?=|[<>]))/i
+const anySeparator = ' ?(?:,|&&) ?| and '
+const anyOperator = '!?=|[<>]'
 
-const equalitySeparatorPattern = /(?: ?(?:,|&&) ?| and )(?=[\w.\\/-]+ ?!?=)/i
+const beforeCondition = (separator: string, operator: string): RegExp =>
+  new RegExp(String.raw`(?:${separator})(?=[\w.\\/-]+ ?(?:${operator}))`, 'i')
+
+/** Matches a comma, `&&` or `and` that is followed by another condition. */
+const separatorPattern = beforeCondition(anySeparator, anyOperator)
+const equalitySeparatorPattern = beforeCondition(anySeparator, '!?=')
+
+/** Unlike `and`, `&&` before a condition is hardly text, even if that condition names no field. */
+export const conjunctionPattern = beforeCondition(' ?&& ?', anyOperator)
 
 const quoteRule = '--where compares quotes too'
 export const separatorRule = 'repeat --where for several conditions'

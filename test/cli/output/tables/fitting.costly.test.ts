@@ -275,6 +275,8 @@ test.each([
 test.each([
   [80, 40],
   [160, 80],
+  // Only LEASE is hidden here, which a later event may have.
+  [180, 80],
 ])(
   'in %i columns, watch gives a later value %i, and no hint between rows',
   async (columns, min) => {
