@@ -26,7 +26,7 @@ const commonModules = [
   'src/cli/output/changes/load-comparer.ts',
   'src/cli/output/selection/select-rows.ts',
   'src/cli/output/terminal.ts',
-  'src/connection/watch/merge-guard.ts',
+  'src/connection/watch/workarounds/merge-guard.ts',
   'src/protocol/etcd/range-summary.ts',
   'src/protocol/etcd/version-numbers.ts',
 ]
@@ -54,9 +54,9 @@ export function cliGroups(moreModules = []) {
     ]),
     chunkGroup('rows', ['src/cli/output/row-list.ts']),
     chunkGroup('watch-checks', [
-      'src/connection/watch/watch-checkpoint.ts',
-      'src/connection/watch/watch-history.ts',
-      'src/connection/watch/watch-position.ts',
+      'src/connection/watch/live/watch-checkpoint.ts',
+      'src/connection/watch/restore/watch-history.ts',
+      'src/connection/watch/live/watch-position.ts',
     ]),
     chunkGroup('location', ['src/cli/framework/sources/location.ts']),
   ]

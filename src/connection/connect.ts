@@ -29,7 +29,7 @@ import type { Guard } from './contracts/guard.js'
 import { ConnectionError } from './errors.js'
 import type { LeaseKeeper } from './lease/lease-keep-alive.js'
 import type { SeenRevision } from './seen-revision.js'
-import type { StreamPool } from './watch/stream-pool.js'
+import type { StreamPool } from './watch/stream/stream-pool.js'
 
 export type * from './connection.js'
 
@@ -160,13 +160,13 @@ function createConnection(
     watch(create, options) {
       const disconnectCount = options?.disconnectCount ?? getDisconnectCount()
       return createLazyWatch(async () => {
-        const { StreamPool, WatchSession } = await import('./watch/watch-session.js')
+        const { StreamPool, WatchSession } = await import('./watch/live/watch-session.js')
         pool ??= new StreamPool({ calls, getDisconnectCount })
         return new WatchSession({ pool, connection, disconnectCount }, create, options)
       })
     },
     async *pastEvents(span, options) {
-      const { pastEvents } = await import('./watch/past-events.js')
+      const { pastEvents } = await import('./watch/past/past-events.js')
       yield* pastEvents(calls, span, options)
     },
     async changeStream(options) {

@@ -5,9 +5,9 @@
 
 import type { Connection, ConnectOptions } from '../../connection/connect.js'
 import { cancelReason } from '../../connection/errors.js'
-import { followRange } from '../../connection/watch/follow-range.js'
-import { isCausedBySlowReader } from '../../connection/watch/slow-reader.js'
-import { startOfListing } from '../../connection/watch/watch-checkpoint.js'
+import { followRange } from '../../connection/watch/live/follow-range.js'
+import { isCausedBySlowReader } from '../../connection/watch/live/slow-reader.js'
+import { startOfListing } from '../../connection/watch/live/watch-checkpoint.js'
 import { splitIntoTransactions } from '../../data/keyspace/plans/apply.js'
 import { createClusterSource } from '../../data/keyspace/sources/cluster-source.js'
 import { formatMoment } from '../../data/keyspace/sources/source-spec.js'

@@ -16,7 +16,7 @@ export async function findProxyError(
 ): Promise<UnsupportedError | undefined> {
   if (calls.getToken() === undefined) return undefined
   const options = { signal, deadlineMs: proxyCheckTimeoutMs }
-  const isProxy = await import('../watch/server-bugs.js')
+  const isProxy = await import('../watch/workarounds/server-bugs.js')
     .then(({ detectGrpcProxy }) => detectGrpcProxy(calls, options))
     .catch(() => false)
   if (!isProxy) return undefined

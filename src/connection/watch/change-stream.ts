@@ -9,10 +9,10 @@ import { RpcError, Status } from '../../protocol/grpc/status.js'
 import type { CallOptions, CallStream, Calls } from '../contracts/calls.js'
 import type { ChangeStream, ChangeStreamOptions, ServerBugs } from '../contracts/watch.js'
 import { CompactedError, cancellationStatus } from '../errors.js'
-import { throwIfCompacted } from './compaction-check.js'
-import { MergeGuard } from './merge-guard.js'
-import { fetchServerBugs } from './server-bugs.js'
-import { WatchRequests } from './watch-requests.js'
+import { WatchRequests } from './stream/watch-requests.js'
+import { throwIfCompacted } from './workarounds/compaction-check.js'
+import { MergeGuard } from './workarounds/merge-guard.js'
+import { fetchServerBugs } from './workarounds/server-bugs.js'
 
 /** Thrown when an unfragmented response exceeds `answerMaxBytes`. */
 export class LargeAnswerError extends OperatingError {

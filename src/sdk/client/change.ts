@@ -1,6 +1,6 @@
 // This module defines the changes that `Etcd.watch()` delivers, and computes for each one the
 // position from which another watch can resume.
-import { formatCheckpoint } from '../../connection/watch/watch-checkpoint.js'
+import { formatCheckpoint } from '../../connection/watch/live/watch-checkpoint.js'
 import type { Event } from '../../protocol/etcd/gen/kv.js'
 import type { KeyValueView, Change as StoredChange } from '../../protocol/etcd/key-value-view.js'
 import { LazyEvent } from '../../protocol/etcd/watch-response.js'

@@ -5,13 +5,13 @@
 import type { Connection } from '../../connection/connection.js'
 import { pendingConfirmation } from '../../connection/contracts/lease-signal.js'
 import { cancellationError } from '../../connection/errors.js'
-import { followRange, type Loss } from '../../connection/watch/follow-range.js'
-import { isCausedBySlowReader, slowReaderMessage } from '../../connection/watch/slow-reader.js'
+import { followRange, type Loss } from '../../connection/watch/live/follow-range.js'
+import { isCausedBySlowReader, slowReaderMessage } from '../../connection/watch/live/slow-reader.js'
 import {
   type Checkpoint,
   parseCheckpoint,
   startOfListing,
-} from '../../connection/watch/watch-checkpoint.js'
+} from '../../connection/watch/live/watch-checkpoint.js'
 import { createClusterSource } from '../../data/keyspace/sources/cluster-source.js'
 import { LinkedAbortController } from '../../platform/abort/linked-abort.js'
 import { systemClock, type Timer } from '../../platform/time/clock.js'

@@ -1,14 +1,14 @@
 // Tests as tables what follows an idle or failed stream, for a watch and for a read of past events.
 import { expect, test } from 'vitest'
 import { CompactedError, UnsupportedError } from '../../../src/connection/errors.js'
-import { decideResume } from '../../../src/connection/watch/resume-decision.js'
-import { bugsOfVersion } from '../../../src/connection/watch/server-bugs.js'
-import { StreamFailure } from '../../../src/connection/watch/shared-stream.js'
+import { decideResume } from '../../../src/connection/watch/live/resume-decision.js'
 import {
   decideAfterFailure,
   decideWhenIdle,
   firstMode,
-} from '../../../src/connection/watch/span-decisions.js'
+} from '../../../src/connection/watch/past/span-decisions.js'
+import { StreamFailure } from '../../../src/connection/watch/stream/shared-stream.js'
+import { bugsOfVersion } from '../../../src/connection/watch/workarounds/server-bugs.js'
 import { status } from '../fake-server.js'
 
 const lost = status('unavailable', 'connection lost')

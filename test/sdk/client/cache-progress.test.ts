@@ -2,7 +2,7 @@
 // unhandled rejection would end the user's program, and fails the test run.
 import { expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connection.js'
-import { bugsOfVersion } from '../../../src/connection/watch/server-bugs.js'
+import { bugsOfVersion } from '../../../src/connection/watch/workarounds/server-bugs.js'
 import { systemClock } from '../../../src/platform/time/clock.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import { CacheProgress } from '../../../src/sdk/client/cache-progress.js'

@@ -8,20 +8,20 @@ const command = '../cli/commands/watch'
 const mutations: readonly SourceMutation[] = [
   {
     name: '--initial follows its listing without a baseline',
-    file: `${watch}/follow-range.ts`,
+    file: `${watch}/live/follow-range.ts`,
     original: 'extraEvents: 0, baseline }',
     replacement: 'extraEvents: 0, ...(request.progress_notify !== false && { baseline }) }',
   },
   {
     name: 'wait follows its read without a baseline',
-    file: `${watch}/follow-range.ts`,
+    file: `${watch}/live/follow-range.ts`,
     original: 'extraEvents: 0, baseline }',
     replacement:
       'extraEvents: 0, ...((params.decodesLate || params.waitsForLeader) && { baseline }) }',
   },
   {
     name: 'a transaction with a put and a deletion is not compared',
-    file: `${watch}/baseline.ts`,
+    file: `${watch}/restore/baseline.ts`,
     original: '  const newestKey = events.findLast(isLastingPut)',
     replacement: `const put = events.findLast(({ type }) => type === Event_EventType.PUT)
       if (put?.kv?.mod_revision === last.kv?.mod_revision) return emptyBaseline(revision)
@@ -29,7 +29,7 @@ const mutations: readonly SourceMutation[] = [
   },
   {
     name: 'a compaction at the last event of a state file hides that it is missing',
-    file: `${watch}/restore-check.ts`,
+    file: `${watch}/restore/restore-check.ts`,
     original: 'if (put === undefined) return false',
     replacement: `if (put === undefined) return false
       const isReadable = await read(check, { key: put.key }, revisionOfKey(put) - 1n)
@@ -37,37 +37,37 @@ const mutations: readonly SourceMutation[] = [
   },
   {
     name: 'a put that its own transaction has undone is taken for a restore',
-    file: `${watch}/baseline.ts`,
+    file: `${watch}/restore/baseline.ts`,
     original: 'if (later.key.equals(put.key)) return false',
     replacement: '',
   },
   {
     name: 'the deletion of a key that its own transaction has created is taken for a restore',
-    file: `${watch}/restore-check.ts`,
+    file: `${watch}/restore/restore-check.ts`,
     original: '({ isDeletion }) => isDeletion)',
     replacement: '() => false)',
   },
   {
     name: 'a restore between the listing and the watch is not checked',
-    file: `${watch}/follow-range.ts`,
+    file: `${watch}/live/follow-range.ts`,
     original: '...checked,',
     replacement: '',
   },
   {
     name: 'a restore between two pages is not checked',
-    file: `${watch}/follow-range.ts`,
+    file: `${watch}/live/follow-range.ts`,
     original: 'checked.disconnectCount !== connection.disconnectCount',
     replacement: 'false',
   },
   {
     name: 'the keys are not counted',
-    file: `${watch}/restore-check.ts`,
+    file: `${watch}/restore/restore-check.ts`,
     original: 'if (Number(count) !== Number(expected)) return true',
     replacement: '',
   },
   {
     name: 'newer keys are not searched',
-    file: `${watch}/restore-check.ts`,
+    file: `${watch}/restore/restore-check.ts`,
     original: 'return revisionOfKey(found) > lastPutAt',
     replacement: 'return false',
   },
@@ -79,19 +79,19 @@ const mutations: readonly SourceMutation[] = [
   },
   {
     name: 'the header of a lagging member is taken for a restore',
-    file: `${watch}/watch-history.ts`,
+    file: `${watch}/restore/watch-history.ts`,
     original: 'this.contradicts(current?.header)',
     replacement: 'this.contradicts(created)',
   },
   {
     name: 'an old server hides the deletions of the compaction revision',
-    file: `${watch}/watch-attempt.ts`,
+    file: `${watch}/live/watch-attempt.ts`,
     original: 'bugs?.hidesCompaction === true',
     replacement: 'false',
   },
   {
     name: 'a baseline is taken to be complete after --only delete',
-    file: `${watch}/restore-check.ts`,
+    file: `${watch}/restore/restore-check.ts`,
     original: 'filters.length > 0 ||',
     replacement: '',
   },

@@ -5,9 +5,15 @@ import { createHash } from 'node:crypto'
 import { findDiscontinuity, type KnownPosition } from '../../../connection/cluster-position.js'
 import type { WatchCreate } from '../../../connection/connect.js'
 import type { KeyState } from '../../../connection/contracts/watch.js'
-import { latestOf, revisionOfKey } from '../../../connection/watch/baseline.js'
-import { type RestoreCheckDeps, unlessRejected } from '../../../connection/watch/restore-check.js'
-import { type Checkpoint, formatCheckpoint } from '../../../connection/watch/watch-checkpoint.js'
+import {
+  type Checkpoint,
+  formatCheckpoint,
+} from '../../../connection/watch/live/watch-checkpoint.js'
+import { latestOf, revisionOfKey } from '../../../connection/watch/restore/baseline.js'
+import {
+  type RestoreCheckDeps,
+  unlessRejected,
+} from '../../../connection/watch/restore/restore-check.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import { toRevisionNumber } from '../../../protocol/etcd/revision-number.js'
 

@@ -19,9 +19,9 @@ import {
   followRange,
   type KeyReader,
   type Loss,
-} from '../../../connection/watch/follow-range.js'
-import { unlessRejected } from '../../../connection/watch/restore-check.js'
-import { type Checkpoint, startOfListing } from '../../../connection/watch/watch-checkpoint.js'
+} from '../../../connection/watch/live/follow-range.js'
+import { type Checkpoint, startOfListing } from '../../../connection/watch/live/watch-checkpoint.js'
+import { unlessRejected } from '../../../connection/watch/restore/restore-check.js'
 import { ContextError } from '../../../platform/abort/context-error.js'
 import { LinkedAbortController } from '../../../platform/abort/linked-abort.js'
 import { errorMessage } from '../../../platform/error-message.js'

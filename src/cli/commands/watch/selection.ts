@@ -1,13 +1,14 @@
 // This module decides what a resumable watch prints of an update, and which checkpoint it has
 // reached then. It does no I/O.
+
+import type { RangeUpdate } from '../../../connection/watch/live/follow-range.js'
+import { afterKeys, type Checkpoint } from '../../../connection/watch/live/watch-checkpoint.js'
 import {
   emptyBaseline,
   latestOf,
   revisionOf,
   withEvents,
-} from '../../../connection/watch/baseline.js'
-import type { RangeUpdate } from '../../../connection/watch/follow-range.js'
-import { afterKeys, type Checkpoint } from '../../../connection/watch/watch-checkpoint.js'
+} from '../../../connection/watch/restore/baseline.js'
 import { type Event, Event_EventType } from '../../../protocol/etcd/gen/kv.js'
 import { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'

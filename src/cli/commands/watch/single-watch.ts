@@ -4,7 +4,10 @@
 
 import type { Watch, WatchCreate } from '../../../connection/connect.js'
 import { cancellationError, cancelReason } from '../../../connection/errors.js'
-import { isCausedBySlowReader, slowReaderMessage } from '../../../connection/watch/slow-reader.js'
+import {
+  isCausedBySlowReader,
+  slowReaderMessage,
+} from '../../../connection/watch/live/slow-reader.js'
 import type { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { prefixRange } from '../../../protocol/etcd/key-range.js'
 import type { ParsedArgs } from '../../framework/arguments/parse.js'

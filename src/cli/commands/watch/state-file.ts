@@ -9,12 +9,12 @@
 import path from 'node:path'
 import type { KnownPosition } from '../../../connection/cluster-position.js'
 import type { WatchCreate } from '../../../connection/connect.js'
-import type { RestoreCheckDeps } from '../../../connection/watch/restore-check.js'
 import {
   type Checkpoint,
   formatCheckpoint,
   parseCheckpoint,
-} from '../../../connection/watch/watch-checkpoint.js'
+} from '../../../connection/watch/live/watch-checkpoint.js'
+import type { RestoreCheckDeps } from '../../../connection/watch/restore/restore-check.js'
 import { hiddenSibling } from '../../../data/claim/claim.js'
 import { FileClaim } from '../../../data/claim/file-claim.js'
 import type { FileHandle, Files } from '../../../platform/files/files.js'

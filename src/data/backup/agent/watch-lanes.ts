@@ -9,7 +9,7 @@
 // Changes from the first lane are delivered immediately. Those of a later lane are buffered until
 // all lanes before it have finished.
 
-import { revisionsPerBatch } from '../../../connection/watch/merge-guard.js'
+import { revisionsPerBatch } from '../../../connection/watch/workarounds/merge-guard.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
 
 /** The number of revisions per lane, which is what etcd sends a watch in one round. */

@@ -8,7 +8,7 @@
 //     many watches     ▒▒▒▒ ─── scan ─── ▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒▒
 
 import type { PastSpan } from '../../../connection/contracts/watch.js'
-import { revisionsPerBatch } from '../../../connection/watch/merge-guard.js'
+import { revisionsPerBatch } from '../../../connection/watch/workarounds/merge-guard.js'
 import type { Clock } from '../../../platform/time/clock.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
 

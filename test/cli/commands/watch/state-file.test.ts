@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { StateFile } from '../../../../src/cli/commands/watch/state-file.js'
-import type { Checkpoint } from '../../../../src/connection/watch/watch-checkpoint.js'
+import type { Checkpoint } from '../../../../src/connection/watch/live/watch-checkpoint.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
 
 async function openStateFile() {

@@ -4,7 +4,7 @@
 import { isAccessRefused, isPermissionDenied } from '../../../../connection/auth/login.js'
 import type { Connection } from '../../../../connection/connect.js'
 import { cancellationError } from '../../../../connection/errors.js'
-import { followRange } from '../../../../connection/watch/follow-range.js'
+import { followRange } from '../../../../connection/watch/live/follow-range.js'
 import type { Clock } from '../../../../platform/time/clock.js'
 import { pause } from '../../../../platform/time/pause.js'
 import type { KeyRange } from '../../../../protocol/etcd/key-range.js'
