@@ -2,6 +2,7 @@
 import stringWidth from 'string-width'
 import { expect, test } from 'vitest'
 import { textWidth } from '../../../../src/cli/output/text/text-measure.js'
+import { seededRandom } from '../../../support/disks/fake-files.js'
 
 test('every character, and every emoji in its forms, is as wide as string-width says', () => {
   const characters = Array.from({ length: 0x20000 }, (_, code) => String.fromCodePoint(code))
@@ -12,4 +13,22 @@ test('every character, and every emoji in its forms, is as wide as string-width 
     ...emoji.flatMap((it) => suffixes.map((suffix) => it + suffix)),
   ]
   expect(texts.filter((text) => textWidth(text) !== stringWidth(text))).toEqual([])
+})
+
+test('the letters and marks of each script, in any order, are as wide as string-width says', () => {
+  const random = seededRandom(1)
+  const pick = <T>(items: T[]) => items[random(items.length)] as T
+  const others = [...'\u200c\u200d\u200b a가❤😀\ufe0f\u0301']
+  const wrong = []
+  for (let block = 0x300; block < 0xac00; block += block === 0x2e00 ? 0x7680 : 0x80) {
+    const characters = Array.from({ length: 0x80 }, (_, at) => String.fromCodePoint(block + at))
+    const marks = characters.filter((it) => /\p{M}/u.test(it))
+    const viramas = marks.filter((it) => stringWidth(`क${it}क`) < 2)
+    const kinds = [characters, characters, marks, viramas, others].filter((it) => it.length > 0)
+    for (let count = 0; count < (marks.length > 0 ? 3000 : 300); count++) {
+      const text = Array.from({ length: 5 }, () => pick(pick(kinds))).join('')
+      if (textWidth(text) !== stringWidth(text)) wrong.push(text)
+    }
+  }
+  expect(wrong).toEqual([])
 })
