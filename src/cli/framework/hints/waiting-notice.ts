@@ -28,8 +28,9 @@ const silenceMs = 1000
 
 interface NoKeysHint extends AsyncDisposable {
   /**
-   * Skips the delay for a key that looks like a directory. Under --strict the delay stays, because
-   * an earlier check would refuse a command that sees its key in the meantime.
+   * Skips the delay for a key that looks like a directory, once the command has found it missing.
+   * Under --strict the delay stays, because an earlier check would refuse a command that sees its
+   * key in the meantime.
    */
   checkDirectoryNow(): void
 }

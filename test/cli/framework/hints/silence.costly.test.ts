@@ -108,9 +108,10 @@ test.each([80, 160])('the screens at %i columns', async (columns) => {
     add(line, command.shown())
   }
   for (const line of ['watch /任务/', 'wait /任务/']) {
-    // The hint appears although the clock stands still.
     const command = start(`${line} --timeout 9s`, { columns })
-    await command.waitForOutput(/--prefix/)
+    // `wait` has read its key, so its hint appears although the clock stands still.
+    if (line.startsWith('wait')) await command.waitForOutput(/--prefix/)
+    else await advanceUntil(command, '--prefix')
     add(line, command.shown())
     command.clock.advance(10_000)
     await command.code
@@ -198,9 +199,22 @@ test.each([
   expect(command.methods).toEqual(methods)
 })
 
+test('a watch that sees its key within a second makes no lookup', async () => {
+  const command = start('watch /marker/ --count 1')
+  await eventually('an event', async () => {
+    await tsctl('put /marker/ v')
+    return command.shown().includes('PUT') || undefined
+  })
+  await command.code
+  expect(command.methods).not.toContain('Range')
+})
+
 test('a watch of an existing key that ends with a slash looks it up only once', async () => {
   const command = start('watch /marker/ --timeout 9s')
-  await eventually('the lookup', async () => command.methods.find((it) => it === 'Range'))
+  await eventually('the lookup', async () => {
+    command.clock.advance(100)
+    return command.methods.find((it) => it === 'Range')
+  })
   command.clock.advance(10_000)
   await command.code
   expect(command.methods.filter((it) => it === 'Range')).toHaveLength(1)
