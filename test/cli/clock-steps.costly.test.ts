@@ -1,14 +1,13 @@
 // Tests that the server and the long-running commands without a lease keep working when the wall
 // clock is set or their process is suspended.
 // `test/simulation/leases/` tests the commands that hold a lease.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { systemClock } from '../../src/platform/time/clock.js'
 import { connected } from '../connection/connecting.js'
 import { Choices } from '../simulation/salvage/choices.js'
 import { createMachineClock } from '../support/clocks/machine-clock.js'
+import { testDir } from '../support/disks/test-dirs.js'
 import { eventually } from '../support/servers/cluster.js'
 import { startEmbedded } from '../support/servers/embedded.js'
 import { liveRun } from './framework/live-run.js'
@@ -24,8 +23,7 @@ test('the server, watch and both agents work across steps and suspensions', asyn
   await using source = await startEmbedded(options)
   await using copy = await startEmbedded({ ...options, config: { name: 'copy' } })
   await using connection = await connected(source.endpoint)
-  const folder = await mkdtemp(path.join(tmpdir(), 'clock-steps-'))
-  onTestFinished(() => rm(folder, { recursive: true, force: true }))
+  const folder = testDir()
   const backup = path.join(folder, 'backup')
   const env = { ETCDCTL_ENDPOINTS: source.endpoint }
   const key = Buffer.from('/app/key')

@@ -3,15 +3,15 @@
 // executable.
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { Etcd } from '../../src/sdk/client/client.js'
 import { deflatedFrame, frame, sized } from '../data/kubernetes/compressed.js'
 import { encryptValue } from '../data/kubernetes/encrypted.js'
+import { suiteDir } from '../support/disks/test-dirs.js'
 import { programArgv } from '../support/programs/program.js'
 import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
 
@@ -26,7 +26,7 @@ function runBuilt(endpoint: string, args: string[], env: Record<string, string> 
 }
 
 describe('the built program', () => {
-  const folder = mkdtempSync(path.join(tmpdir(), 'tsctl-lazy-'))
+  const folder = suiteDir()
   let server: EmbeddedServer
   let etcd: Etcd
   beforeAll(async () => {
@@ -36,7 +36,6 @@ describe('the built program', () => {
   afterAll(async () => {
     await etcd.close()
     await server[Symbol.asyncDispose]()
-    rmSync(folder, { recursive: true })
   })
 
   test('diagnoses an endpoint that speaks only HTTP/1.1', async () => {

@@ -3,10 +3,9 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, constants, openSync, readFileSync, writeSync } from 'node:fs'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
+import { suiteDir } from '../support/disks/test-dirs.js'
 import { programArgv } from '../support/programs/program.js'
 
 const [program = '', ...programArgs] = programArgv()
@@ -14,11 +13,7 @@ const args = [...programArgs, 'version']
 const env = { PATH: process.env.PATH }
 const versionOutput = (): string => execFileSync(program, args, { env, encoding: 'utf8' })
 
-let dir = ''
-beforeAll(async () => {
-  dir = await mkdtemp(path.join(tmpdir(), 'tsctl-output-'))
-})
-afterAll(() => rm(dir, { recursive: true }))
+const dir = suiteDir()
 
 test('appends to a file after its existing content', () => {
   const file = path.join(dir, 'file')

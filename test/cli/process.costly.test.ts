@@ -3,18 +3,10 @@
 
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import {
-  cpSync,
-  existsSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { testDir } from '../support/disks/test-dirs.js'
 import { binary, nodeScript, programArgv, programCommand } from '../support/programs/program.js'
 import { needsBash } from '../support/programs/system-programs.js'
 import { repetitions } from '../support/runner/repetitions.js'
@@ -120,8 +112,7 @@ test('exits silently when standard output is closed', needsBash, async () => {
 test.each(repetitions({ always: ['version'], all: ['version', 'server --help'] }))(
   '`%s` prints the same with intact, damaged and missing code caches',
   async (line) => {
-    const copy = mkdtempSync(path.join(tmpdir(), 'tsctl-caches-'))
-    onTestFinished(() => rmSync(copy, { recursive: true }))
+    const copy = testDir()
     for (const folder of ['bin', 'dist/cli']) {
       cpSync(path.join(root, folder), path.join(copy, folder), { recursive: true })
     }

@@ -1,13 +1,13 @@
 // Tests that an ordinary successful command prints nothing on standard error, apart from an undo
 // command or a progress line. A notice that always appears would hide the one that matters.
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type RunningCluster, startCluster } from '../../src/sdk/test-server/cluster.js'
 import { jsonObject } from '../data/kubernetes/objects.js'
 import { ignoreStalls } from '../support/clocks/stalls.js'
+import { suiteDir } from '../support/disks/test-dirs.js'
 import { repetitions } from '../support/runner/repetitions.js'
 import { describeWithEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
 import { type RunOptions, run } from './framework/run.js'
@@ -93,14 +93,13 @@ const outputs: [string, RunOptions][] = [
 ]
 
 describe.each(outputs)('%s', (_name, output) => {
-  let dir = ''
+  const dir = suiteDir()
   let cluster: RunningCluster
   const tsctl = (...args: string[]) => {
     const env = { XDG_CONFIG_HOME: dir, XDG_STATE_HOME: dir, ...output.env }
     return run(args, { ...output, connection: 'real', env })
   }
   beforeAll(async () => {
-    dir = await mkdtemp(path.join(tmpdir(), 'quiet-'))
     await writeFile(path.join(dir, 'config.json'), '{"port": 80, "features": {}}')
     cluster = await startCluster()
     await tsctl('context', 'set', 'dev', '--endpoints', cluster.members[0]?.endpoint ?? '')
@@ -113,10 +112,7 @@ describe.each(outputs)('%s', (_name, output) => {
     }
     await tsctl('del', '/registry/configmaps/old/settings')
   })
-  afterAll(async () => {
-    await cluster[Symbol.asyncDispose]()
-    await rm(dir, { recursive: true, force: true })
-  })
+  afterAll(() => cluster[Symbol.asyncDispose]())
 
   // A terminal and --strict get more notices than a plain pipe does.
   const always = (output.terminal ?? output.env) ? commands : commands.slice(0, 9)

@@ -3,12 +3,12 @@
 // earlier tokens. The scheduled tier runs the members as processes, and repeats the tests
 // on a real etcd.
 import { generateKeyPairSync } from 'node:crypto'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { Permission_Type as Type } from '../../src/protocol/etcd/gen/auth.js'
 import { type Fields, type Method, TokenClient } from '../server/token-client.js'
+import { temporaryDir } from '../support/disks/temporary-dir.js'
 import { repetitions } from '../support/runner/repetitions.js'
 import {
   type ClusterMember,
@@ -264,29 +264,26 @@ function defineTests(program: Program) {
 }
 
 test.concurrent('a JWT survives a member restart and is valid until the auth store changes', async () => {
-  const dir = await mkdtemp(path.join(tmpdir(), 'cluster-jwt-'))
-  try {
-    const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
-    const at = { private: path.join(dir, 'key'), public: path.join(dir, 'pub') }
-    await writeFile(at.private, privateKey.export({ type: 'sec1', format: 'pem' }))
-    await writeFile(at.public, publicKey.export({ type: 'spki', format: 'pem' }))
-    const flag = `--auth-token=jwt,sign-method=ES256,priv-key=${at.private},pub-key=${at.public}`
-    await using cluster = await startThree('tsctl', [flag])
-    await using users = new AuthClients(cluster)
-    await users.setUp()
-    const [first, , third] = cluster.members as unknown as Three
-    const ann = await users.logIn(first, 'ann', 'a')
-    await third.stop('SIGKILL')
-    await third.start()
-    expect(await users.everywhere('Put', { key }, ann)).toEqual(all('ok'))
-    expect(await users.everywhere('Range', { key: other }, ann)).toEqual(all(denied))
-    expect(await users.at(first, 'RoleAdd', { name: 'more' }, users.root)).toBe('ok')
-    // Each read waits until its member has applied the change.
-    expect(await users.everywhere('Range', { key }, ann)).toEqual(all(oldRevision))
-    expect(await users.everywhere('Put', { key }, ann)).toEqual(all(oldRevision))
-    const again = await users.logIn(third, 'ann', 'a')
-    expect(await users.everywhere('Put', { key }, again)).toEqual(all('ok'))
-  } finally {
-    await rm(dir, { recursive: true, force: true })
-  }
+  await using tempDir = temporaryDir()
+  const { dir } = tempDir
+  const { privateKey, publicKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
+  const at = { private: path.join(dir, 'key'), public: path.join(dir, 'pub') }
+  await writeFile(at.private, privateKey.export({ type: 'sec1', format: 'pem' }))
+  await writeFile(at.public, publicKey.export({ type: 'spki', format: 'pem' }))
+  const flag = `--auth-token=jwt,sign-method=ES256,priv-key=${at.private},pub-key=${at.public}`
+  await using cluster = await startThree('tsctl', [flag])
+  await using users = new AuthClients(cluster)
+  await users.setUp()
+  const [first, , third] = cluster.members as unknown as Three
+  const ann = await users.logIn(first, 'ann', 'a')
+  await third.stop('SIGKILL')
+  await third.start()
+  expect(await users.everywhere('Put', { key }, ann)).toEqual(all('ok'))
+  expect(await users.everywhere('Range', { key: other }, ann)).toEqual(all(denied))
+  expect(await users.at(first, 'RoleAdd', { name: 'more' }, users.root)).toBe('ok')
+  // Each read waits until its member has applied the change.
+  expect(await users.everywhere('Range', { key }, ann)).toEqual(all(oldRevision))
+  expect(await users.everywhere('Put', { key }, ann)).toEqual(all(oldRevision))
+  const again = await users.logIn(third, 'ann', 'a')
+  expect(await users.everywhere('Put', { key }, again)).toEqual(all('ok'))
 })

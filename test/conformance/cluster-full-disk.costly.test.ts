@@ -3,8 +3,7 @@
 // freed. They run in this process with writes that fail, and in the scheduled tier also with
 // separate processes, one on a small file system (Linux, root).
 import { mkdirSync } from 'node:fs'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { systemFiles } from '../../src/platform/files/files.js'
@@ -16,6 +15,7 @@ import { startServer } from '../../src/server/server.js'
 import { run } from '../cli/framework/run.js'
 import { fillingFiles } from '../support/disks/filling-files.js'
 import { canMountSmallDisk, mountSmallDisk } from '../support/disks/small-disk.js'
+import { testDir } from '../support/disks/test-dirs.js'
 import { freePorts } from '../support/network/free-ports.js'
 import { repetitions } from '../support/runner/repetitions.js'
 import { skipWhen } from '../support/runner/skipping.js'
@@ -41,7 +41,7 @@ interface FullDiskCluster extends AsyncDisposable {
 }
 
 async function inThisProcess(): Promise<FullDiskCluster> {
-  const dir = await mkdtemp(path.join(tmpdir(), 'full-disk-'))
+  const dir = testDir()
   const ports = await freePorts(6)
   const disk = fillingFiles(systemFiles)
   const names = ['m1', 'm2', 'm3']
@@ -78,21 +78,16 @@ async function inThisProcess(): Promise<FullDiskCluster> {
     async [Symbol.asyncDispose]() {
       await setFull(false)
       await Promise.all(servers.map((server) => server.kill()))
-      await rm(dir, { recursive: true, force: true })
     },
   }
 }
 
 async function withProcesses(): Promise<FullDiskCluster> {
-  const dir = await mkdtemp(path.join(tmpdir(), 'full-disk-'))
+  const dir = testDir()
   const mount = path.join(dir, 'small')
   mkdirSync(mount)
   const disk = mountSmallDisk(mount, 4 * 1024 * 1024)
   const filler = path.join(mount, 'filler')
-  const remove = async () => {
-    disk[Symbol.dispose]()
-    await rm(dir, { recursive: true, force: true })
-  }
   try {
     const cluster = await startProcessCluster({
       programs: ['tsctl', 'tsctl', 'tsctl'],
@@ -108,11 +103,11 @@ async function withProcesses(): Promise<FullDiskCluster> {
       free: () => rm(filler),
       async [Symbol.asyncDispose]() {
         await cluster[Symbol.asyncDispose]()
-        await remove()
+        disk[Symbol.dispose]()
       },
     }
   } catch (error) {
-    await remove()
+    disk[Symbol.dispose]()
     throw error
   }
 }

@@ -2,11 +2,9 @@
 // disconnecting the leader. It must reject requests with etcd's errors while the others keep
 // serving, and all must have the same data after the partition heals. The same test runs against a
 // real etcd.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { TokenClient } from '../server/token-client.js'
+import { temporaryDir } from '../support/disks/temporary-dir.js'
 import {
   type NamespaceMachines,
   namespacesSkipReason,
@@ -87,38 +85,35 @@ describe.concurrent('a partition', skipWhen(reason !== undefined, reason ?? ''),
   for (const program of ['tsctl', 'etcd'] as const) {
     const title = `isolates the leader of ${program} while the majority keeps serving`
     test(title, needsEtcdIf(program === 'etcd'), async () => {
-      const dir = await mkdtemp(path.join(tmpdir(), 'partition-'))
+      await using tempDir = temporaryDir()
+      const { dir } = tempDir
       using machines = startMachines(3)
-      try {
-        await using cluster = await startOn(machines, program, dir)
-        const leader = await waitForLeader(cluster.members)
-        await put(leader, 'k', 'before')
-        const rest = cluster.members.filter((member) => member !== leader)
-        machines.disconnect(cluster.members.indexOf(leader))
-        const early = callOutcomes(leader, ['Put', 'Range'])
-        await untilServed(rest[0] as ClusterMember)
-        expect(rest).toContain(await waitForLeader(rest))
-        for (const member of rest) expect(await readValue(member, 'k')).toBe('majority')
+      await using cluster = await startOn(machines, program, dir)
+      const leader = await waitForLeader(cluster.members)
+      await put(leader, 'k', 'before')
+      const rest = cluster.members.filter((member) => member !== leader)
+      machines.disconnect(cluster.members.indexOf(leader))
+      const early = callOutcomes(leader, ['Put', 'Range'])
+      await untilServed(rest[0] as ClusterMember)
+      expect(rest).toContain(await waitForLeader(rest))
+      for (const member of rest) expect(await readValue(member, 'k')).toBe('majority')
 
-        await eventually('the isolated leader steps down', () =>
-          withMember(leader, async ({ maintenance }) =>
-            (await maintenance.status()).leader === '0' ? true : undefined,
-          ),
-        )
-        const late = callOutcomes(leader, ['Put'])
-        for (const outcome of [...(await early), ...(await late)]) {
-          expect(outcome).toMatch(expectedErrors[program])
-        }
-        // The isolated member may still serve serializable reads from its old state.
-        expect(await readValue(leader, 'k', 'stale')).toBe('before')
-
-        machines.reconnect(cluster.members.indexOf(leader))
-        await eventually('the member accepts writes again', () => put(leader, 'other', 'healed'))
-        expect(await readValue(leader, 'k')).toBe('majority')
-        await waitForSameHash(cluster.members)
-      } finally {
-        await rm(dir, { recursive: true, force: true })
+      await eventually('the isolated leader steps down', () =>
+        withMember(leader, async ({ maintenance }) =>
+          (await maintenance.status()).leader === '0' ? true : undefined,
+        ),
+      )
+      const late = callOutcomes(leader, ['Put'])
+      for (const outcome of [...(await early), ...(await late)]) {
+        expect(outcome).toMatch(expectedErrors[program])
       }
+      // The isolated member may still serve serializable reads from its old state.
+      expect(await readValue(leader, 'k', 'stale')).toBe('before')
+
+      machines.reconnect(cluster.members.indexOf(leader))
+      await eventually('the member accepts writes again', () => put(leader, 'other', 'healed'))
+      expect(await readValue(leader, 'k')).toBe('majority')
+      await waitForSameHash(cluster.members)
     })
   }
 })

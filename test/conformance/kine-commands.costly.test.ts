@@ -2,8 +2,7 @@
 // at the same revisions. A command must give the same result on both, or refuse and name kine
 // without having written anything. Its timeout is a minute, so a command that waits fails the test.
 
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { liveRun } from '../cli/framework/live-run.js'
@@ -14,6 +13,7 @@ import {
   expectLineForEach,
   listCommandNames,
 } from '../support/command-names.js'
+import { temporaryDir } from '../support/disks/temporary-dir.js'
 import { startEmbedded } from '../support/servers/embedded.js'
 import { describeWithKine, startKine } from '../support/servers/real-kine.js'
 import { type Case, cases, setUpLines } from './command-cases.js'
@@ -39,7 +39,7 @@ test('every command has a case', async () => {
 /** A server under test, with its second server and its folder. */
 async function openSide(server: AsyncDisposable & { readonly endpoint: string }) {
   const other = await startEmbedded({ storage: 'memory' })
-  const dir = await mkdtemp(path.join(tmpdir(), 'kine-commands-'))
+  const { dir, removeDir } = temporaryDir()
   await writeFile(path.join(dir, 'access.json'), '{"users":{},"roles":{}}')
   const names = { SELF: `http://${server.endpoint}`, OTHER: `http://${other.endpoint}`, DIR: dir }
   const env = { VISUAL: 'sed -i.old s/3/edited/', PATH: process.env.PATH ?? '' }
@@ -80,7 +80,7 @@ async function openSide(server: AsyncDisposable & { readonly endpoint: string })
   async function close(): Promise<void> {
     await Promise.all(connections.map((connection) => connection.close()))
     await Promise.all([server, other].map((it) => it[Symbol.asyncDispose]()))
-    await rm(dir, { recursive: true })
+    await removeDir()
   }
   return { tsctl, readKeys, close, connection: connections[0] }
 }

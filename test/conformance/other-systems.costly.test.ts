@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest'
 import type { Files } from '../../src/platform/files/files.js'
 import { acquireLock, currentProcessOwner } from '../../src/storage/dir-lock.js'
 import { lastLine, type RunOptions, run } from '../cli/framework/run.js'
-import { temporaryDir } from '../storage/bbolt/databases.js'
+import { temporaryDir } from '../support/disks/temporary-dir.js'
 import {
   createMacOsFiles,
   createWindowsFiles,
@@ -25,7 +25,7 @@ async function startWithKey(files: Files) {
 
 test('on Windows, no command replaces an open file or warns about directory modes', async () => {
   usePlatform('win32')
-  await using dir = await temporaryDir()
+  await using dir = temporaryDir()
   const started = await startWithKey(createWindowsFiles())
   await using server = started.server
   const expectSuccess = async (...args: string[]) =>
@@ -46,7 +46,7 @@ describe.each([
   ['Windows', createWindowsFiles],
 ])('on %s', (_, createFiles) => {
   test('a lock counts while it is held, not while its process ID exists', async () => {
-    await using dir = await temporaryDir()
+    await using dir = temporaryDir()
     const [files, file] = [createFiles(), dir.file('lock')]
     const owner = await currentProcessOwner(files)
     await writeFile(file, `${process.ppid} held\n`)
@@ -57,7 +57,7 @@ describe.each([
   })
 
   test('the lock of an older version counts while its process ID exists', async () => {
-    await using dir = await temporaryDir()
+    await using dir = temporaryDir()
     const [files, file] = [createFiles(), dir.file('lock')]
     await writeFile(file, `${process.ppid}\n`)
     await expect(acquireLock(file, await currentProcessOwner(files), files)).rejects.toThrow(

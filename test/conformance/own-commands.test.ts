@@ -1,8 +1,5 @@
 // Runs every command that etcdctl lacks once against the bundled server, and once against the
 // installed etcd, which may have fewer RPCs.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { liveRun } from '../cli/framework/live-run.js'
 import { run } from '../cli/framework/run.js'
@@ -12,6 +9,7 @@ import {
   expectLineForEach,
   listOwnCommandNames,
 } from '../support/command-names.js'
+import { suiteDir } from '../support/disks/test-dirs.js'
 import { startEmbedded } from '../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
 import { startWebUiServer } from '../support/servers/web-ui-server.js'
@@ -75,7 +73,7 @@ describeWithEtcd('on etcd', () => defineTests(startRealEtcd))
 
 function defineTests(startServer: () => Promise<Server>) {
   let server: Server
-  let folder: string
+  const folder = suiteDir()
   const env = () => ({
     ETCDCTL_ENDPOINTS: server.endpoint,
     EDITOR: 'echo two >',
@@ -91,7 +89,6 @@ function defineTests(startServer: () => Promise<Server>) {
 
   beforeAll(async () => {
     server = await startServer()
-    folder = await mkdtemp(path.join(tmpdir(), 'own-commands-'))
     await tsctl('put app/a one')
     await tsctl('role add reader')
     await tsctl('role grant-permission reader read app/ --prefix')
@@ -107,10 +104,7 @@ function defineTests(startServer: () => Promise<Server>) {
     mirror.interrupt()
     expect(await mirror.code, mirror.stderr()).toBe(0)
   })
-  afterAll(async () => {
-    await server[Symbol.asyncDispose]()
-    await rm(folder, { recursive: true })
-  })
+  afterAll(() => server[Symbol.asyncDispose]())
 
   test('ui', async () => {
     await using ui = await startWebUiServer(['ui', '--endpoints', server.endpoint])

@@ -4,13 +4,13 @@
 
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { run } from '../cli/framework/run.js'
+import { testDir } from '../support/disks/test-dirs.js'
 import { programArgv, programFile } from '../support/programs/program.js'
 import { repetitions } from '../support/runner/repetitions.js'
 import { eventually, type Program } from '../support/servers/cluster.js'
@@ -150,29 +150,25 @@ test('reports the path of a missing configuration file', async () => {
 })
 
 test('notifies systemd when it is ready to serve clients', async () => {
-  const dir = await mkdtemp(path.join(tmpdir(), 'server-words-'))
-  try {
-    // A fake systemd-notify writes its arguments to a file.
-    const argsFile = path.join(dir, 'told')
-    const script = `#!/bin/sh\necho "$@" "$NOTIFY_SOCKET" > ${argsFile}\n`
-    await writeFile(path.join(dir, 'systemd-notify'), script, { mode: 0o755 })
-    const env = { PATH: `${dir}:${process.env.PATH}`, NOTIFY_SOCKET: '/run/notify' }
-    const args = ['--data-dir=', '--listen-peer-urls=', '--listen-client-urls=http://127.0.0.1:0']
-    const [program = '', ...first] = programArgv()
-    const child = spawn(program, [...first, 'server', ...args], {
-      env,
-      stdio: ['ignore', 'ignore', 'pipe'],
-    })
-    const lines: string[] = []
-    for await (const line of createInterface({ input: child.stderr })) {
-      lines.push(line)
-      if (/successfully notified|failed to notify/.test(line)) child.kill()
-    }
-    expect(lines.join()).toContain('successfully notified init daemon')
-    expect(await readFile(argsFile, 'utf8')).toBe('--ready /run/notify\n')
-  } finally {
-    await rm(dir, { recursive: true, force: true })
+  const dir = testDir()
+  // A fake systemd-notify writes its arguments to a file.
+  const argsFile = path.join(dir, 'told')
+  const script = `#!/bin/sh\necho "$@" "$NOTIFY_SOCKET" > ${argsFile}\n`
+  await writeFile(path.join(dir, 'systemd-notify'), script, { mode: 0o755 })
+  const env = { PATH: `${dir}:${process.env.PATH}`, NOTIFY_SOCKET: '/run/notify' }
+  const args = ['--data-dir=', '--listen-peer-urls=', '--listen-client-urls=http://127.0.0.1:0']
+  const [program = '', ...first] = programArgv()
+  const child = spawn(program, [...first, 'server', ...args], {
+    env,
+    stdio: ['ignore', 'ignore', 'pipe'],
+  })
+  const lines: string[] = []
+  for await (const line of createInterface({ input: child.stderr })) {
+    lines.push(line)
+    if (/successfully notified|failed to notify/.test(line)) child.kill()
   }
+  expect(lines.join()).toContain('successfully notified init daemon')
+  expect(await readFile(argsFile, 'utf8')).toBe('--ready /run/notify\n')
 })
 
 test('SIGHUP does not stop a server without a terminal, as under nohup', async () => {
@@ -195,7 +191,7 @@ async function memberStartedBy(
   { args, env = {}, file }: StartupConfig,
   endpoint: string,
 ): Promise<{ member: string; directories: string[] }> {
-  const dir = await mkdtemp(path.join(tmpdir(), 'server-words-'))
+  const dir = testDir()
   let child: ChildProcess | undefined
   try {
     const link = path.join(dir, 'etcd')
@@ -218,6 +214,5 @@ async function memberStartedBy(
       child.kill('SIGKILL')
       await ended
     }
-    await rm(dir, { recursive: true, force: true })
   }
 }

@@ -2,15 +2,15 @@
 // holds the data, either CLI saves it, both CLIs inspect the file, either CLI restores it, and
 // either server starts on the result. All sixteen combinations must give the same state. CI
 // runs the two in which every step changes between etcd's programs and ours.
-import { cp, mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import type { Connection } from '../../src/connection/connect.js'
 import { verifySnapshot } from '../../src/data/snapshot/checks/verify.js'
 import { systemFiles as files } from '../../src/platform/files/files.js'
 import { openDatabase } from '../../src/storage/bbolt/reader.js'
 import { connected } from '../connection/connecting.js'
+import { suiteDir } from '../support/disks/test-dirs.js'
 import { repetitions } from '../support/runner/repetitions.js'
 import { startEmbedded } from '../support/servers/embedded.js'
 import { isEtcdSince, needsSnapshotTool, snapshotTool } from '../support/servers/etcd-version.js'
@@ -57,11 +57,7 @@ async function runOk(name: string, args: readonly string[], endpoint = ''): Prom
 }
 
 describeWithEtcd('snapshots', () => {
-  let dir: string
-  beforeAll(async () => {
-    dir = await mkdtemp(path.join(tmpdir(), 'snapshot-matrix-'))
-  })
-  afterAll(() => rm(dir, { recursive: true }))
+  const dir = suiteDir()
 
   describe.each(hosts)('of %s', (source) => {
     let state: WholeState

@@ -1,10 +1,10 @@
 // These tests follow the tutorial with tsctl and the bundled server, and in the scheduled tier also
 // with a real etcd and with etcdctl. They compare the full output with what the tutorial shows.
 // Each step runs twice, with flags and with ETCDCTL_* variables.
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { suiteDir } from '../support/disks/test-dirs.js'
 import { withAsciiBorders } from '../support/etcdctl-differences.js'
 import { repetitions } from '../support/runner/repetitions.js'
 import { installedClusterVersion, isEtcdSince } from '../support/servers/etcd-version.js'
@@ -36,15 +36,11 @@ for (const [name, client, serve] of selected) {
   const suite = isNew ? describe : describeWithEtcd
   suite(`the tutorial: ${name}`, () => {
     let server: RunningServer
-    let dir: string
+    const dir = suiteDir()
     beforeAll(async () => {
       server = await serve()
-      dir = await mkdtemp(path.join(tmpdir(), 'tutorial-'))
     })
-    afterAll(async () => {
-      await server?.[Symbol.asyncDispose]()
-      await rm(dir, { recursive: true, force: true })
-    })
+    afterAll(() => server?.[Symbol.asyncDispose]())
 
     describe.each(['flags', 'variables'] as const)('configured by %s', (how) => {
       const isByFlags = how === 'flags'

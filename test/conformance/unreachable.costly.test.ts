@@ -1,10 +1,10 @@
 // Runs every command against an endpoint where nothing listens. A request without a deadline would
 // wait forever, and could write to whichever server starts there later.
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, test, vi } from 'vitest'
+import { beforeAll, test, vi } from 'vitest'
 import { run } from '../cli/framework/run.js'
+import { suiteDir } from '../support/disks/test-dirs.js'
 import { cases } from './command-cases.js'
 
 /** These commands run until they are stopped or their condition holds, so they outlast outages. */
@@ -13,14 +13,12 @@ const waitingCommand =
 
 vi.setConfig({ maxConcurrency: cases.length })
 
-let dir: string
+const dir = suiteDir()
 
 beforeAll(async () => {
-  dir = await mkdtemp(path.join(tmpdir(), 'unreachable-'))
   await writeFile(path.join(dir, 'access.json'), '{"users":{},"roles":{}}')
   await writeFile(path.join(dir, 'app.jsonl'), '{"key":"/app/a","value":"1"}\n')
 })
-afterAll(() => rm(dir, { recursive: true }))
 
 test.concurrent.for(cases.filter(({ line }) => !waitingCommand.test(line)))(
   '$line fails after its timeout',

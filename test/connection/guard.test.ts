@@ -1,19 +1,19 @@
 // Tests the guards of a context (read-only mode and protected keys). No command may send a
 // forbidden request, and reads must still work.
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import type { Connection } from '../../src/connection/connect.js'
 import { prefixRange, rangesOverlap } from '../../src/protocol/etcd/key-range.js'
 import { type Run, run } from '../cli/framework/run.js'
+import { suiteDir } from '../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
 import { connected } from './connecting.js'
 
 let server: EmbeddedServer
 let other: EmbeddedServer
 let connection: Connection
-let folder: string
+const folder = suiteDir()
 const runUnguarded = async (...args: string[]): Promise<Run> =>
   run(args, { env: { ETCDCTL_ENDPOINTS: server.endpoint }, connection: 'real' })
 
@@ -21,7 +21,6 @@ beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
   connection = await connected(server.endpoint)
   other = await startEmbedded({ storage: 'memory' })
-  folder = await mkdtemp(path.join(tmpdir(), 'guard-'))
   await writeFile(path.join(folder, 'new.env'), 'NEW=1\n')
   const text = `contexts:
   ro: { endpoints: ["${server.endpoint}"], readOnly: true }
@@ -35,7 +34,6 @@ afterAll(async () => {
   await connection.close()
   await server[Symbol.asyncDispose]()
   await other[Symbol.asyncDispose]()
-  await rm(folder, { recursive: true, force: true })
 })
 
 const put = (key: string, value: string) =>

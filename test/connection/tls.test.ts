@@ -1,16 +1,16 @@
 // Tests loading the PEM files that the TLS flags name. Problems are reported before connecting,
 // with the messages of etcdctl.
 import { execFileSync } from 'node:child_process'
-import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { createChannel } from '../../src/connection/channel/channel.js'
 import type { TlsSettings } from '../../src/connection/connect.js'
 import { createTlsReloader, readTlsOptions } from '../../src/connection/tls.js'
 import { systemRandom } from '../../src/platform/random.js'
 import { systemClock } from '../../src/platform/time/clock.js'
 import { rawServer } from '../protocol/grpc/harness.js'
+import { suiteDir } from '../support/disks/test-dirs.js'
 import { freePorts } from '../support/network/free-ports.js'
 import { tlsFixture } from '../support/network/tls-fixture.js'
 import { connected, defaults, failure } from './connecting.js'
@@ -20,18 +20,16 @@ const crt = tlsFixture('client.crt')
 const key = tlsFixture('client.key')
 const ca = tlsFixture('ca.crt')
 
-let dir: string
+const dir = suiteDir()
 const inDir = (name: string): string => path.join(dir, name)
 
 beforeAll(async () => {
-  dir = await mkdtemp(path.join(tmpdir(), 'tls-'))
   const malformed = '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n'
   await writeFile(inDir('text.txt'), 'no PEM\n')
   await writeFile(inDir('unfit.crt'), malformed)
   await symlink('loop', inDir('loop'))
   await writeFile(inDir('both.crt'), (await readFile(key, 'utf8')) + (await readFile(crt, 'utf8')))
 })
-afterAll(() => rm(dir, { recursive: true }))
 
 test('a replaced file is used from the next dial on, unless it is incomplete', async () => {
   const cacert = inDir('renewed.crt')

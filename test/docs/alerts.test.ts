@@ -1,10 +1,10 @@
 // Tests the alert rules of the manual with Prometheus's own `promtool test rules`.
 import { spawnSync } from 'node:child_process'
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { parse } from 'yaml'
+import { testDir } from '../support/disks/test-dirs.js'
 import { repetitions } from '../support/runner/repetitions.js'
 
 const guides = path.join(import.meta.dirname, '../../docs/guides')
@@ -122,8 +122,7 @@ test('each alert of the manual has a scenario in which it fires', () => {
 })
 
 test('the alerts fire for failing backups and mirrors, and never for healthy ones', ({ skip }) => {
-  const cwd = mkdtempSync(path.join(tmpdir(), 'alerts-'))
-  onTestFinished(() => rmSync(cwd, { recursive: true }))
+  const cwd = testDir()
   const write = (name: string, content: unknown): void =>
     writeFileSync(path.join(cwd, name), JSON.stringify(content))
   write('rules.yaml', { groups: [{ name: 'backup', rules }] })

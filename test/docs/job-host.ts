@@ -4,11 +4,11 @@ import assert from 'node:assert'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
-import { copyFile, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { copyFile, mkdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { startServer } from '../../src/sdk/test-server/library.js'
 import { longTimeoutEnv } from '../cli/framework/run.js'
+import { temporaryDir } from '../support/disks/temporary-dir.js'
 import { freePorts } from '../support/network/free-ports.js'
 import { tlsFixture } from '../support/network/tls-fixture.js'
 import { findProgram } from '../support/programs/find-program.js'
@@ -34,7 +34,7 @@ const jobTimeoutMs = 120_000
 export type JobHost = Awaited<ReturnType<typeof startJobHost>>
 
 export async function startJobHost(bucket?: BucketAccess) {
-  const root = await mkdtemp(path.join(tmpdir(), 'job-host-'))
+  const { dir: root, removeDir } = temporaryDir('job-host-')
   await createFiles(root, bucket)
   const [port = 0] = await freePorts(1)
   const endpoint = `https://127.0.0.1:${port}`
@@ -101,7 +101,7 @@ export async function startJobHost(bucket?: BucketAccess) {
     stopCluster: () => server.stop(),
     async [Symbol.asyncDispose]() {
       await server[Symbol.asyncDispose]()
-      await rm(root, { recursive: true })
+      await removeDir()
     },
   }
   const flags = [

@@ -1,12 +1,10 @@
 // Executes each procedure of docs/guides/mirror.md on two servers. The commands come from the
 // guide, and the tests play the application between its steps. The scheduled tier uses real etcd
 // servers, and executes every procedure twice in a row.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { type LiveRun, liveRun } from '../cli/framework/live-run.js'
 import { run } from '../cli/framework/run.js'
+import { testDir } from '../support/disks/test-dirs.js'
 import { readSteps } from '../support/mirror-guide.js'
 import { repetitions } from '../support/runner/repetitions.js'
 import { eventually } from '../support/servers/cluster.js'
@@ -33,7 +31,7 @@ describeOnServers('the procedures of the mirror guide', () => {
   const tsctl = (line: string) => run(line.split(' '), { connection: 'real', env })
 
   beforeEach(async () => {
-    const dir = await mkdtemp(path.join(tmpdir(), 'mirror-guide-'))
+    const dir = testDir()
     env = { XDG_CONFIG_HOME: dir, XDG_STATE_HOME: dir }
     servers = await Promise.all([startServer(), startServer()])
     await tsctl(`context set prod --endpoints http://${servers[0]?.endpoint}`)
@@ -43,7 +41,6 @@ describeOnServers('the procedures of the mirror guide', () => {
   afterEach(async () => {
     await stopAgents()
     await Promise.all(servers.map((server) => server[Symbol.asyncDispose]()))
-    await rm(env.XDG_CONFIG_HOME, { recursive: true })
   })
 
   async function stopAgents(): Promise<void> {

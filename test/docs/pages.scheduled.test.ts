@@ -1,10 +1,8 @@
 // Tests the examples of the manual that use a second cluster, whose processes elect a leader and
 // lose a member. UPDATE_GOLDEN=1 writes the actual output into the pages.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
 import { test } from 'vitest'
 import { run } from '../cli/framework/run.js'
+import { testDir } from '../support/disks/test-dirs.js'
 import { startProcessCluster } from '../support/servers/cluster.js'
 import { startSyntheticBackup } from '../support/synthetic-backup.js'
 import { compareOrUpdate, inputsOf, pagesWithProd } from './page-examples.js'
@@ -15,43 +13,39 @@ import { recordTranscripts } from './transcript.js'
 test('the examples that use two clusters print what is shown', async () => {
   const flags = ['--strict-reconfig-check=false', '--heartbeat-interval=50']
   await using prod = await startProcessCluster({ programs: ['tsctl', 'tsctl', 'tsctl'], flags })
-  const folder = await mkdtemp(path.join(tmpdir(), 'backup-'))
-  try {
-    const endpoints = prod.endpoints.join(',')
-    const tsctl = (...args: string[]) =>
-      run(args, { env: { ETCDCTL_ENDPOINTS: endpoints }, connection: 'real' })
-    await tsctl('put', '/orders/1', 'two lamps')
-    await tsctl('put', '/orders/2', 'a chair')
-    const backup = await startSyntheticBackup(folder, prod.endpoints[0] ?? '')
-    await tsctl('del', '/orders/', '--prefix')
-    const deletedMs = Date.now() - 3_600_000
-    await backup.follow((revision) => deletedMs - (revision === 4 ? 0 : 3_600_000))
-    await prod.members[2]?.stop('SIGKILL')
+  const folder = testDir()
+  const endpoints = prod.endpoints.join(',')
+  const tsctl = (...args: string[]) =>
+    run(args, { env: { ETCDCTL_ENDPOINTS: endpoints }, connection: 'real' })
+  await tsctl('put', '/orders/1', 'two lamps')
+  await tsctl('put', '/orders/2', 'a chair')
+  const backup = await startSyntheticBackup(folder, prod.endpoints[0] ?? '')
+  await tsctl('del', '/orders/', '--prefix')
+  const deletedMs = Date.now() - 3_600_000
+  await backup.follow((revision) => deletedMs - (revision === 4 ? 0 : 3_600_000))
+  await prod.members[2]?.stop('SIGKILL')
 
-    const minuteBefore = new Date(deletedMs - 60_000).toISOString()
-    const toActualInput = (line: string) =>
-      line.replace('@14:04', `@${minuteBefore}`).replace('/backup/prod', folder)
-    const toDocumentedOutput = (text: string) =>
-      prod.members.reduce(
-        (text, { endpoint, peerUrl }, index) =>
-          text
-            .replaceAll(endpoint, `10.0.0.${index + 1}:2379`)
-            .replaceAll(/:\d+$/.exec(endpoint)?.[0] ?? endpoint, ':2379')
-            .replaceAll(peerUrl, `http://10.0.0.${index + 1}:2380`),
-        text.replaceAll(`@${minuteBefore}`, '@14:04').replaceAll(folder, '/backup/prod'),
-      )
-    const setupCommands = [
-      'tsctl context set staging',
-      'unset ETCDCTL_ENDPOINTS',
-      `tsctl context set prod --endpoints ${endpoints}`,
-      'tsctl context use staging',
-    ]
-    for (const page of pagesWithProd) {
-      const examples = inputsOf(page).map((input) => input.map(toActualInput))
-      const [, ...printed] = await recordTranscripts([setupCommands, ...examples])
-      compareOrUpdate(page, printed.map(toDocumentedOutput))
-    }
-  } finally {
-    await rm(folder, { recursive: true, force: true })
+  const minuteBefore = new Date(deletedMs - 60_000).toISOString()
+  const toActualInput = (line: string) =>
+    line.replace('@14:04', `@${minuteBefore}`).replace('/backup/prod', folder)
+  const toDocumentedOutput = (text: string) =>
+    prod.members.reduce(
+      (text, { endpoint, peerUrl }, index) =>
+        text
+          .replaceAll(endpoint, `10.0.0.${index + 1}:2379`)
+          .replaceAll(/:\d+$/.exec(endpoint)?.[0] ?? endpoint, ':2379')
+          .replaceAll(peerUrl, `http://10.0.0.${index + 1}:2380`),
+      text.replaceAll(`@${minuteBefore}`, '@14:04').replaceAll(folder, '/backup/prod'),
+    )
+  const setupCommands = [
+    'tsctl context set staging',
+    'unset ETCDCTL_ENDPOINTS',
+    `tsctl context set prod --endpoints ${endpoints}`,
+    'tsctl context use staging',
+  ]
+  for (const page of pagesWithProd) {
+    const examples = inputsOf(page).map((input) => input.map(toActualInput))
+    const [, ...printed] = await recordTranscripts([setupCommands, ...examples])
+    compareOrUpdate(page, printed.map(toDocumentedOutput))
   }
 })

@@ -3,13 +3,13 @@
 
 import { execFile, spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { startServer } from '../../src/sdk/test-server/library.js'
 import { longTimeoutEnv } from '../cli/framework/run.js'
+import { suiteDir } from '../support/disks/test-dirs.js'
 import { programArgv } from '../support/programs/program.js'
 import { needsBash } from '../support/programs/system-programs.js'
 
@@ -28,9 +28,8 @@ function blockOf(file: string): string {
 const workflow = blockOf('.github/workflows/etcd.yml')
 const secrets = { ETCD_ROOT_PASSWORD: 's3cret-root', SHOP_PASSWORD: 's3cret-shop' }
 
-let project = ''
+const project = suiteDir()
 beforeAll(async () => {
-  project = await mkdtemp(path.join(tmpdir(), 'pipelines-'))
   // The dependency is a local package that starts the build, so that `npm ci` needs no registry.
   const manifest = { dependencies: { tsctl: 'file:tool' } }
   const tool = { name: 'tsctl', version: '0.0.0', bin: { tsctl: 'tsctl' } }
@@ -49,7 +48,6 @@ beforeAll(async () => {
     await writeFile(path.join(project, name), content, { mode: 0o755 })
   }
 })
-afterAll(() => rm(project, { recursive: true }))
 
 type Variables = Record<string, string>
 

@@ -1,10 +1,10 @@
 // Writes the code samples of the pages about the client and about testing into a temporary project,
 // in which `tsctl` is this checkout, and starts the server that they use.
 import { execFile } from 'node:child_process'
-import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { promisify } from 'node:util'
+import { temporaryDir } from '../support/disks/temporary-dir.js'
 import { startEmbedded } from '../support/servers/embedded.js'
 
 export const root = path.join(import.meta.dirname, '../..')
@@ -33,7 +33,7 @@ export interface SampleProject extends AsyncDisposable {
 
 export async function createSampleProject(): Promise<SampleProject> {
   const samples: Sample[] = []
-  const dir = await mkdtemp(path.join(tmpdir(), 'samples-'))
+  const { dir, removeDir } = temporaryDir('samples-')
   const server = await startEmbedded({ storage: 'memory' })
   await mkdir(path.join(dir, 'node_modules'))
   await symlink(root, path.join(dir, 'node_modules/tsctl'))
@@ -56,7 +56,7 @@ export async function createSampleProject(): Promise<SampleProject> {
       (await promisify(execFile)(process.execPath, args, { cwd: dir })).stdout,
     async [Symbol.asyncDispose]() {
       await server[Symbol.asyncDispose]()
-      await rm(dir, { recursive: true, force: true })
+      await removeDir()
     },
   }
 }

@@ -2,10 +2,10 @@
 // Each page gets its own server and an empty directory, so that its examples are reproducible.
 
 import { spawn } from 'node:child_process'
-import { mkdtemp, rm, symlink } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { symlink } from 'node:fs/promises'
 import path from 'node:path'
 import { longTimeoutEnv } from '../cli/framework/run.js'
+import { temporaryDir } from '../support/disks/temporary-dir.js'
 import { programFile } from '../support/programs/program.js'
 import { startEmbedded } from '../support/servers/embedded.js'
 import { grantExampleLease, joinCommandLines } from './examples.js'
@@ -23,31 +23,28 @@ export async function recordTranscripts(
     config: { listenPeerUrls: ['http://127.0.0.1:0'], unsafeNoFsync: true },
   })
   await grantExampleLease(server.endpoint)
-  const dir = await mkdtemp(path.join(tmpdir(), 'manual-'))
-  try {
-    await symlink(programFile, path.join(dir, 'tsctl'))
-    const env: Record<string, string> = {
-      ...(process.env as Record<string, string>),
-      ...longTimeoutEnv,
-      PATH: `${dir}:${process.env.PATH}`,
-      HOME: dir,
-      // The contexts of the user who runs the tests are neither used nor changed.
-      XDG_CONFIG_HOME: path.join(dir, '.config'),
-      TSCTL_CONTEXT: '',
-      ETCDCTL_ENDPOINTS: `127.0.0.1:${server.port}`,
-    }
-    const printed: string[] = []
-    for (const example of examples) {
-      let text = ''
-      for (const command of joinCommandLines(example)) {
-        text += `$ ${command}\n${withFinalNewline(await runCommand(command, { cwd: dir, env }))}`
-      }
-      printed.push(text.replaceAll(`:${server.port}`, ':23790'))
-    }
-    return printed
-  } finally {
-    await rm(dir, { recursive: true, force: true })
+  await using tempDir = temporaryDir('manual-')
+  const { dir } = tempDir
+  await symlink(programFile, path.join(dir, 'tsctl'))
+  const env: Record<string, string> = {
+    ...(process.env as Record<string, string>),
+    ...longTimeoutEnv,
+    PATH: `${dir}:${process.env.PATH}`,
+    HOME: dir,
+    // The contexts of the user who runs the tests are neither used nor changed.
+    XDG_CONFIG_HOME: path.join(dir, '.config'),
+    TSCTL_CONTEXT: '',
+    ETCDCTL_ENDPOINTS: `127.0.0.1:${server.port}`,
   }
+  const printed: string[] = []
+  for (const example of examples) {
+    let text = ''
+    for (const command of joinCommandLines(example)) {
+      text += `$ ${command}\n${withFinalNewline(await runCommand(command, { cwd: dir, env }))}`
+    }
+    printed.push(text.replaceAll(`:${server.port}`, ':23790'))
+  }
+  return printed
 }
 
 const withFinalNewline = (text: string): string =>

@@ -4,18 +4,17 @@ import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import fs from 'node:fs'
 import { createServer } from 'node:http'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
+import { testDir } from '../support/disks/test-dirs.js'
 
 const moduleUrl = new URL('../../packaging/download-package.mjs', import.meta.url)
 const integrityOf = (bytes) => `sha512-${createHash('sha512').update(bytes).digest('base64')}`
 
 /** Downloads a package for another platform, with the mirror's address in the file `npmrc`. */
 async function download({ npmrc, integrity = undefined }) {
-  const dir = fs.mkdtempSync(path.join(tmpdir(), 'my mirror-'))
-  onTestFinished(() => fs.rmSync(dir, { recursive: true }))
+  const dir = testDir()
   const write = (name, text) => {
     fs.mkdirSync(path.dirname(path.join(dir, name)), { recursive: true })
     fs.writeFileSync(path.join(dir, name), text)

@@ -1,13 +1,11 @@
 // This module runs a script of the project with a real npm that talks only to a local registry.
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
 import { createServer, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
 import { text } from 'node:stream/consumers'
 import { onTestFinished } from 'vitest'
+import { testDir } from '../support/disks/test-dirs.js'
 
 type Respond = (request: IncomingMessage, body: string) => [status: number, json: unknown]
 
@@ -18,10 +16,9 @@ export async function startFakeRegistry(respond: Respond) {
     response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(json))
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
-  const home = mkdtempSync(path.join(tmpdir(), 'npm-home-'))
+  const home = testDir()
   onTestFinished(() => {
     server.close()
-    rmSync(home, { recursive: true })
   })
   const registry = `//127.0.0.1:${(server.address() as AddressInfo).port}/`
   // No other variable is inherited, so the script sees no real credentials and no real workflow.

@@ -3,19 +3,19 @@
 // tests that instead.
 import { execFile } from 'node:child_process'
 import { existsSync } from 'node:fs'
-import { cp, mkdtemp, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp, readdir, readFile, symlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { promisify } from 'node:util'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { pages } from '../docs/pages.js'
+import { suiteDir, testDir } from '../support/disks/test-dirs.js'
 import { recordChunks, withoutAcceptedCache } from '../support/programs/recorded-start.js'
 import { startEmbedded } from '../support/servers/embedded.js'
 import { defineLibraryTests } from './library-tests.js'
 
 const checkout = path.join(import.meta.dirname, '../..')
 const typescript = path.join(checkout, 'node_modules/typescript/bin/tsc')
-let project: string
+const project = suiteDir()
 
 const run = async (command: string, ...args: readonly string[]): Promise<string> => {
   const { stdout } = await promisify(execFile)(command, args, { cwd: project })
@@ -23,14 +23,12 @@ const run = async (command: string, ...args: readonly string[]): Promise<string>
 }
 
 beforeAll(async () => {
-  project = await mkdtemp(path.join(tmpdir(), 'tsctl-package-'))
   await run('npm', 'pack', '--silent', '--pack-destination', project, checkout)
   const [tarball = ''] = await readdir(project)
   await writeFile(path.join(project, 'package.json'), '{ "type": "commonjs" }')
   await run('npm', 'install', '--offline', '--silent', `./${tarball}`)
   await run('npm', 'install', '--offline', '--silent', '--global', '--prefix=global', tarball)
 })
-afterAll(() => rm(project, { recursive: true, force: true }))
 
 test('a global install can start a server and connect to it', async () => {
   const tsctl = path.join(project, 'global/bin/tsctl')
@@ -146,15 +144,11 @@ test('a program bundled with esbuild or vite runs without the package', async ()
   const bundled = ['--bundle', '--platform=node', '--format=esm', '--outfile=esbuild/it.mjs']
   await run(installed('esbuild/bin/esbuild'), 'working.mjs', ...bundled, '--log-level=error')
   // Run the bundles outside of the project, where the package cannot be resolved.
-  const elsewhere = await mkdtemp(path.join(tmpdir(), 'tsctl-bundled-'))
-  try {
-    for (const bundler of ['vite', 'esbuild']) {
-      await cp(path.join(project, bundler), path.join(elsewhere, bundler), { recursive: true })
-      const output = await run(process.execPath, path.join(elsewhere, bundler, 'it.mjs'))
-      expect(output, bundler).toBe('b false true b\n')
-    }
-  } finally {
-    await rm(elsewhere, { recursive: true, force: true })
+  const elsewhere = testDir()
+  for (const bundler of ['vite', 'esbuild']) {
+    await cp(path.join(project, bundler), path.join(elsewhere, bundler), { recursive: true })
+    const output = await run(process.execPath, path.join(elsewhere, bundler, 'it.mjs'))
+    expect(output, bundler).toBe('b false true b\n')
   }
 })
 

@@ -1,11 +1,11 @@
 // These tests keep the start of the built command fast without measuring time: V8 must accept the
 // code caches, and a short command must not load the large parts that it does not use.
 import { execFile, spawnSync } from 'node:child_process'
-import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { promisify } from 'node:util'
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { testDir } from '../support/disks/test-dirs.js'
 import { checkout } from '../support/programs/program.js'
 import {
   type LoadedChunk,
@@ -152,8 +152,7 @@ test('stack traces do not show the folder in which the caches were made', () => 
 })
 
 test('a package without a build says so, and how to get one', () => {
-  const folder = mkdtempSync(path.join(tmpdir(), 'tsctl-unbuilt-'))
-  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const folder = testDir()
   cpSync(path.join(checkout, 'bin'), path.join(folder, 'bin'), { recursive: true })
   const args = [path.join(folder, 'bin/tsctl.js'), 'version']
   const { status, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' })

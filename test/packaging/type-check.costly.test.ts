@@ -1,15 +1,14 @@
 // Tests the type check of `npm run check` on small projects with this checkout's list of folders.
 import { spawnSync } from 'node:child_process'
 import fs from 'node:fs'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
+import { testDir } from '../support/disks/test-dirs.js'
 
 const { include } = JSON.parse(fs.readFileSync('tsconfig.scripts.json', 'utf8'))
 
 function check(files: Record<string, string>) {
-  const folder = fs.mkdtempSync(path.join(tmpdir(), 'tsctl-types-'))
-  onTestFinished(() => fs.rmSync(folder, { recursive: true }))
+  const folder = testDir()
   const config = { include, compilerOptions: { noEmit: true, lib: ['es5'] } }
   for (const [name, text] of Object.entries({ ...files, 'it.json': JSON.stringify(config) })) {
     fs.mkdirSync(path.join(folder, name, '..'), { recursive: true })

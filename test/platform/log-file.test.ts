@@ -1,25 +1,16 @@
 // Tests log files, which are appended to and rotated as by etcd's logging library, with the file
 // names that log collectors expect.
-import {
-  existsSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { gunzipSync } from 'node:zlib'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { LogFile, type LogRotation } from '../../src/platform/log-file.js'
+import { testDir } from '../support/disks/test-dirs.js'
 
 let dir: string
 beforeEach(() => {
-  dir = mkdtempSync(path.join(tmpdir(), 'log-'))
+  dir = testDir()
 })
-afterEach(() => rmSync(dir, { recursive: true, force: true }))
 
 const dayMs = 24 * 60 * 60 * 1000
 const start = Date.UTC(2026, 11, 18, 17, 16, 41, 123)

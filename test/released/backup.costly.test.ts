@@ -3,8 +3,7 @@
 // of the recorded cluster.
 
 import { existsSync, readFileSync } from 'node:fs'
-import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp, mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { finishedFiles, readChain } from '../../src/data/backup/chain/chain.js'
@@ -23,6 +22,7 @@ import { currentProcessOwner } from '../../src/storage/dir-lock.js'
 import { liveRun } from '../cli/framework/live-run.js'
 import { run } from '../cli/framework/run.js'
 import { tsctl as tsctlTool } from '../conformance/tools.js'
+import { testDir } from '../support/disks/test-dirs.js'
 import { repetitions } from '../support/runner/repetitions.js'
 import { describeWithS3, startS3Server } from '../support/s3/s3-server.js'
 import { startScriptedS3 } from '../support/s3/scripted-s3.js'
@@ -44,13 +44,12 @@ type Env = Record<string, string>
 const polling = { timeout: 60_000, interval: 250 }
 
 let dir = ''
-beforeEach(async () => {
-  dir = await mkdtemp(path.join(tmpdir(), 'released-backup-'))
+beforeEach(() => {
+  dir = testDir()
   vi.stubEnv('TZ', 'UTC')
 })
-afterEach(async () => {
+afterEach(() => {
   vi.unstubAllEnvs()
-  await rm(dir, { recursive: true, force: true })
 })
 
 async function tsctl(line: string, env: Env = {}): Promise<string> {

@@ -1,23 +1,19 @@
 // These tests check that data stored by released versions opens in full and produces the recorded
 // output. They cover the data directories of a stopped and of a killed member, a snapshot and, if
 // the release had them, exports, contexts and watch state files.
-import { copyFile, mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { copyFile, readdir, readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { tsctl } from '../conformance/tools.js'
 import { TokenClient } from '../server/token-client.js'
+import { suiteDir } from '../support/disks/test-dirs.js'
 import { binary } from '../support/programs/program.js'
 import { startEmbedded } from '../support/servers/embedded.js'
 import { startServerProcess } from '../support/servers/server-process.js'
 import { unpackArchive } from './archive.js'
 import { type Release, releases } from './releases.js'
 
-let dir = ''
-beforeAll(async () => {
-  dir = await mkdtemp(path.join(tmpdir(), 'released-'))
-})
-afterAll(() => rm(dir, { recursive: true, force: true }))
+const dir = suiteDir()
 
 const unpack = ({ name, folder }: Release, which: 'stopped' | 'killed'): Promise<string> =>
   unpackArchive(path.join(folder, `${which}.tar.gz`), { to: path.join(dir, name, which) })

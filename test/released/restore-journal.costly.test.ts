@@ -1,11 +1,11 @@
 // These tests check that a restore that a released version began can be completed.
 import { existsSync } from 'node:fs'
-import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readdir, readFile } from 'node:fs/promises'
 import path from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { run } from '../cli/framework/run.js'
 import { tsctl } from '../conformance/tools.js'
+import { testDir } from '../support/disks/test-dirs.js'
 import { startEmbedded } from '../support/servers/embedded.js'
 import { unpackArchive } from './backup-support.js'
 import { releases } from './releases.js'
@@ -14,8 +14,7 @@ const archiveName = 'interrupted-restore.tar.gz'
 const withJournal = releases.filter(({ folder }) => existsSync(path.join(folder, archiveName)))
 
 test.each(withJournal)('the interrupted restore of $name is completed', async ({ folder }) => {
-  const dataDir = await mkdtemp(path.join(tmpdir(), 'released-restore-'))
-  onTestFinished(() => rm(dataDir, { recursive: true }))
+  const dataDir = testDir()
   await unpackArchive(path.join(folder, archiveName), { to: dataDir })
   const { keptDir } = JSON.parse(await readFile(`${dataDir}/replace.tmp/journal.json`, 'utf8'))
   const oldDatabase = await readFile(`${dataDir}/${keptDir}/snap/db`)

@@ -1,13 +1,13 @@
 // Tests how the scheduled run handles its steps, and that its workflow runs all of them.
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readFileSync, symlinkSync } from 'node:fs'
 import path from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { parse } from 'yaml'
 import { formatResults, runSteps } from '../../scripts/scheduled/run-steps.mjs'
 import { etcdReleases } from '../../scripts/scheduled/servers.mjs'
 import { defineSteps } from '../../scripts/scheduled/steps.mjs'
+import { testDir } from '../support/disks/test-dirs.js'
 
 const workflowFile = '.github/workflows/scheduled.yml'
 const shell = (script: string) => ({ argv: ['sh', '-c', script] })
@@ -77,8 +77,7 @@ test('the workflow has a job for each step', () => {
 })
 
 test('the steps with an etcd sample the long tables only in a short run', () => {
-  const dir = mkdtempSync(path.join(tmpdir(), 'servers-'))
-  onTestFinished(() => rmSync(dir, { recursive: true }))
+  const dir = testDir()
   mkdirSync(path.join(dir, etcdReleases['3.5']))
   const commandsOf = (isShort: boolean) =>
     defineSteps({ seed: '7', isShort, serversDir: dir })
@@ -89,10 +88,9 @@ test('the steps with an etcd sample the long tables only in a short run', () => 
 })
 
 test('the step wine names what is missing, and uses a Node that is already downloaded', () => {
-  const dir = mkdtempSync(path.join(tmpdir(), 'servers-'))
+  const dir = testDir()
   onTestFinished(() => {
     vi.unstubAllEnvs()
-    rmSync(dir, { recursive: true })
   })
   vi.stubEnv('PATH', dir)
   const steps = defineSteps({ seed: '1', isShort: false, serversDir: dir })
@@ -113,8 +111,7 @@ test('the step wine names what is missing, and uses a Node that is already downl
 })
 
 test('without Go, the newest etcd is used if it is built, and otherwise reported as missing', () => {
-  const dir = mkdtempSync(path.join(tmpdir(), 'servers-'))
-  onTestFinished(() => rmSync(dir, { recursive: true }))
+  const dir = testDir()
   const findEtcd = () => {
     const argv = ['scripts/scheduled/newest-etcd.mjs', dir]
     return spawnSync(process.execPath, argv, { encoding: 'utf8', env: { PATH: dir } })

@@ -2,10 +2,10 @@
 // the same users. Each must accept the other's tokens, and each must reject them as outdated after
 // an auth change.
 import { createPublicKey, generateKeyPairSync, type KeyObject } from 'node:crypto'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
+import { suiteDir } from '../support/disks/test-dirs.js'
 import { startEmbedded } from '../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
 import { TokenClient } from './token-client.js'
@@ -20,11 +20,7 @@ const methods: [string, KeyObject][] = [
 ]
 
 describeWithEtcd('signed tokens', () => {
-  let dir: string
-  beforeAll(async () => {
-    dir = await mkdtemp(path.join(tmpdir(), 'jwt-'))
-  })
-  afterAll(() => rm(dir, { recursive: true, force: true }))
+  const dir = suiteDir()
 
   test.each(methods)(
     'signed with %s are accepted by both servers until the auth revision changes',

@@ -1,13 +1,13 @@
 // Tests that a member that applies many entries at once needs no more memory than it would if they
 // arrived one by one. The sizes are the store's own estimates.
-import { cp, mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp } from 'node:fs/promises'
 import path from 'node:path'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import * as rpc from '../../src/protocol/etcd/gen/rpc.js'
 import { requestField } from '../../src/server/proposer.js'
 import type { ServiceDeps } from '../../src/server/rpc/service-deps.js'
 import { Store } from '../../src/storage/mvcc/store.js'
+import { testDir } from '../support/disks/test-dirs.js'
 import { repetitions } from '../support/runner/repetitions.js'
 import { copyLiveDataDir, startEmbedded } from '../support/servers/embedded.js'
 
@@ -53,8 +53,7 @@ async function peakHeapBytes(work: () => Promise<unknown>): Promise<number> {
 }
 
 test('replaying the log needs no more memory than the running member did', async () => {
-  const dataDir = await mkdtemp(path.join(tmpdir(), 'backlog-'))
-  onTestFinished(() => rm(dataDir, { recursive: true, force: true }))
+  const dataDir = testDir()
   await using live = await startEmbedded({ config: { unsafeNoFsync: true } })
   const emptyDatabase = path.join(dataDir, 'empty.db')
   await cp(live.dbFile, emptyDatabase)

@@ -1,13 +1,11 @@
 // Tests a single-member cluster with a full disk: the member rejects writes, can be stopped, and
 // has all its data after a restart. The conformance tests cover a full disk in a multi-member
 // cluster.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { type Files, systemFiles } from '../../src/platform/files/files.js'
 import { connected, failure } from '../connection/connecting.js'
 import { fillingFiles } from '../support/disks/filling-files.js'
+import { testDir } from '../support/disks/test-dirs.js'
 import { eventually } from '../support/servers/cluster.js'
 import { copyLiveDataDir, startEmbedded } from '../support/servers/embedded.js'
 import { TokenClient } from './token-client.js'
@@ -63,8 +61,7 @@ test('a single member serves reads while its disk is full and accepts writes aga
 })
 
 test('a single member that restarts on a full disk accepts logins, and serves its last write', async () => {
-  const dataDir = await mkdtemp(path.join(tmpdir(), 'full-disk-'))
-  onTestFinished(() => rm(dataDir, { recursive: true, force: true }))
+  const dataDir = testDir()
   const key = Buffer.from('last')
   await using first = await startEmbedded()
   await using admin = new TokenClient(first.port)

@@ -2,14 +2,12 @@
 // still has enough memory to restart and delete every key, and accept writes again once the keys
 // are deleted.
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
 import net from 'node:net'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Connection } from '../../src/connection/connect.js'
 import { WatchRequest, WatchResponse } from '../../src/protocol/etcd/gen/rpc.js'
 import { connected, failure } from '../connection/connecting.js'
+import { testDir } from '../support/disks/test-dirs.js'
 import { createMemoryGroup } from '../support/programs/control-group.js'
 import { binary } from '../support/programs/program.js'
 import { skipWhen } from '../support/runner/skipping.js'
@@ -43,8 +41,7 @@ async function fill({ kv }: Connection): Promise<number> {
 }
 
 async function expectUsableWhenFull(limits: ProcessLimits): Promise<void> {
-  const dir = await mkdtemp(path.join(tmpdir(), 'memory-'))
-  onTestFinished(() => rm(dir, { recursive: true, force: true }))
+  const dir = testDir()
   const start = () => startServerProcess([`--data-dir=${dir}/data`], limits)
   await using first = await start()
   const client = await connected(first.endpoint)

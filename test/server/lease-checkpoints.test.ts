@@ -1,10 +1,9 @@
 // Tests lease checkpoints. When they are enabled, the remaining TTL of a long lease is written to
 // the log so that the next leader resumes from it, both after a crash and in a real etcd that takes
 // over the log.
-import { cp, mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp, rm } from 'node:fs/promises'
 import path from 'node:path'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import type { Connection } from '../../src/connection/connect.js'
 import { silentLog } from '../../src/platform/log.js'
 import { LeaseCheckpointRequest } from '../../src/protocol/etcd/gen/raft_internal.js'
@@ -13,6 +12,7 @@ import { startLeaseCheckpoints } from '../../src/server/background.js'
 import { requestField } from '../../src/server/proposer.js'
 import { connected } from '../connection/connecting.js'
 import { createManualClock } from '../support/clocks/manual-clock.js'
+import { testDir } from '../support/disks/test-dirs.js'
 import { copyLiveDataDir } from '../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
 
@@ -34,12 +34,11 @@ describe('a one-hour lease, after six minutes and a crash,', () => {
    */
   let dir: string
   let crashDir: string
-  beforeEach(async () => {
-    parent = await mkdtemp(path.join(tmpdir(), 'lease-checkpoints-'))
+  beforeEach(() => {
+    parent = testDir()
     dir = path.join(parent, 'dir')
     crashDir = path.join(parent, 'left')
   })
-  afterEach(() => rm(parent, { recursive: true, force: true }))
 
   async function start(dataDir: string, leaseCheckpoint: boolean) {
     const config = { leaseCheckpoint, maxClusterVersion: '3.4.0' }

@@ -1,18 +1,15 @@
 // Tests a server that receives more connections than its open-file limit allows. It must refuse the
 // excess connections and still be able to write its log and checkpoints.
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
 import net from 'node:net'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { ConnectionLimiter } from '../../src/protocol/grpc/server/connection-limiter.js'
 import { connected } from '../connection/connecting.js'
+import { testDir } from '../support/disks/test-dirs.js'
 import { startServerProcess } from '../support/servers/server-process.js'
 
 test('idle connections cannot use up the file descriptors that the server needs', async () => {
-  const dir = await mkdtemp(path.join(tmpdir(), 'files-'))
-  onTestFinished(() => rm(dir, { recursive: true, force: true }))
+  const dir = testDir()
   await using server = await startServerProcess([`--data-dir=${dir}/data`], { openFiles: 256 })
   await using client = await connected(server.endpoint)
   await client.kv.put({ key: Buffer.from('k') })

@@ -1,8 +1,7 @@
 // Tests TLS between members: two members that connect with several kinds of certificates, and a
 // member that has no certificate.
-import { copyFile, mkdtemp, readFile, rm } from 'node:fs/promises'
+import { copyFile, readFile } from 'node:fs/promises'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import tls from 'node:tls'
 import { afterEach, beforeEach, expect, test } from 'vitest'
@@ -14,6 +13,7 @@ import type { PeerTls } from '../../src/server/peer/peer-url.js'
 import { createSystemPlatform } from '../../src/server/platform.js'
 import { type Server, startServer } from '../../src/server/server.js'
 import { createAdmission } from '../../src/server/tls/admission.js'
+import { testDir } from '../support/disks/test-dirs.js'
 import { openPlainChannel } from '../support/network/open-plain-channel.js'
 import { eventually } from '../support/servers/cluster.js'
 import { freePorts } from '../support/servers/real-etcd.js'
@@ -29,13 +29,10 @@ const identity = {
 let dir: string
 const running: Server[] = []
 
-beforeEach(async () => {
-  dir = await mkdtemp(path.join(tmpdir(), 'peer-tls-'))
+beforeEach(() => {
+  dir = testDir()
 })
-afterEach(async () => {
-  await Promise.all(running.splice(0).map((server) => server.close()))
-  await rm(dir, { recursive: true, force: true })
-})
+afterEach(() => Promise.all(running.splice(0).map((server) => server.close())))
 
 async function start(settings: Partial<ServerConfig>): Promise<Server> {
   const config = resolveServerConfig({ listenClientUrls: ['http://127.0.0.1:0'], ...settings })

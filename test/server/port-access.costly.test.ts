@@ -2,14 +2,14 @@
 // revocation lists and addresses are tried against the bundled server and a real etcd. Certificate
 // files that are replaced at run time must apply from the next connection.
 import { X509Certificate } from 'node:crypto'
-import { copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { copyFile, readFile, writeFile } from 'node:fs/promises'
 import https from 'node:https'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import type { TLSSocket } from 'node:tls'
 import { describe, expect, test } from 'vitest'
 import { parseServerSettings } from '../../src/cli/commands/server/flags.js'
 import type { ServerConfig } from '../../src/server/config.js'
+import { testDir } from '../support/disks/test-dirs.js'
 import { skipWhen } from '../support/runner/skipping.js'
 import { startEmbedded } from '../support/servers/embedded.js'
 import { isEtcdSince } from '../support/servers/etcd-version.js'
@@ -149,52 +149,48 @@ describe.each(rules)('with $flags', ({ flags, atClientPort, atPeerPort, needsNew
 })
 
 test('replaced TLS files apply from the next connection, once the certificate and key match', async () => {
-  const dir = await mkdtemp(path.join(tmpdir(), 'renewed-'))
-  try {
-    const tempPath = (name: string): string => path.join(dir, name)
-    const put = (name: string, from: string): Promise<void> => copyFile(from, tempPath(name))
-    await put('server.crt', memberFixture('one.crt'))
-    await put('server.key', memberFixture('key.pem'))
-    await put('ca.crt', memberFixture('ca.crt'))
-    await writeFile(tempPath('crl'), await readFile(memberFixture('revoked.crl')))
-    const { urls, all } = await tlsFlagsForFreePorts([
-      ...['', 'peer-'].flatMap((prefix) => [
-        `--${prefix}cert-file=${tempPath('server.crt')}`,
-        `--${prefix}key-file=${tempPath('server.key')}`,
-        `--${prefix}trusted-ca-file=${tempPath('ca.crt')}`,
-        `--${prefix || 'client-'}crl-file=${tempPath('crl')}`,
-      ]),
-    ])
-    await using server = await startEmbedded({ config: configFromFlags(all) })
-    const presentedSerials = () => Promise.all(urls.map((url) => tryConnect(url, 'two')))
-    const serials = await Promise.all(['one', 'two'].map(serialOf))
-    const [before = '', after = ''] = serials
-    expect(await presentedSerials()).toEqual([before, before])
+  const dir = testDir()
+  const tempPath = (name: string): string => path.join(dir, name)
+  const put = (name: string, from: string): Promise<void> => copyFile(from, tempPath(name))
+  await put('server.crt', memberFixture('one.crt'))
+  await put('server.key', memberFixture('key.pem'))
+  await put('ca.crt', memberFixture('ca.crt'))
+  await writeFile(tempPath('crl'), await readFile(memberFixture('revoked.crl')))
+  const { urls, all } = await tlsFlagsForFreePorts([
+    ...['', 'peer-'].flatMap((prefix) => [
+      `--${prefix}cert-file=${tempPath('server.crt')}`,
+      `--${prefix}key-file=${tempPath('server.key')}`,
+      `--${prefix}trusted-ca-file=${tempPath('ca.crt')}`,
+      `--${prefix || 'client-'}crl-file=${tempPath('crl')}`,
+    ]),
+  ])
+  await using server = await startEmbedded({ config: configFromFlags(all) })
+  const presentedSerials = () => Promise.all(urls.map((url) => tryConnect(url, 'two')))
+  const serials = await Promise.all(['one', 'two'].map(serialOf))
+  const [before = '', after = ''] = serials
+  expect(await presentedSerials()).toEqual([before, before])
 
-    // A half-finished renewal: the key has been replaced but the certificate has not.
-    await put('server.key', path.join(tls, 'server.key'))
-    expect(await presentedSerials()).toEqual([before, before])
-    expect(server.log.join('')).toContain('is not the private key of')
-    await put('server.key', memberFixture('key.pem'))
-    await put('server.crt', memberFixture('two.crt'))
-    expect(await presentedSerials()).toEqual([after, after])
+  // A half-finished renewal: the key has been replaced but the certificate has not.
+  await put('server.key', path.join(tls, 'server.key'))
+  expect(await presentedSerials()).toEqual([before, before])
+  expect(server.log.join('')).toContain('is not the private key of')
+  await put('server.key', memberFixture('key.pem'))
+  await put('server.crt', memberFixture('two.crt'))
+  expect(await presentedSerials()).toEqual([after, after])
 
-    expect(await Promise.all(urls.map((url) => tryConnect(url, 'revoked')))).toEqual([
-      'refused',
-      'refused',
-    ])
-    await put('ca.crt', path.join(tls, 'ca.crt'))
-    expect(await presentedSerials()).toEqual(['refused', 'refused'])
-    await put('ca.crt', memberFixture('ca.crt'))
-    expect(await presentedSerials()).toEqual([after, after])
+  expect(await Promise.all(urls.map((url) => tryConnect(url, 'revoked')))).toEqual([
+    'refused',
+    'refused',
+  ])
+  await put('ca.crt', path.join(tls, 'ca.crt'))
+  expect(await presentedSerials()).toEqual(['refused', 'refused'])
+  await put('ca.crt', memberFixture('ca.crt'))
+  expect(await presentedSerials()).toEqual([after, after])
 
-    // With an unreadable CRL the server cannot know which certificates are revoked, so it rejects
-    // all.
-    await writeFile(tempPath('crl'), 'nothing')
-    expect(await presentedSerials()).toEqual(['refused', 'refused'])
-  } finally {
-    await rm(dir, { recursive: true, force: true })
-  }
+  // With an unreadable CRL the server cannot know which certificates are revoked, so it rejects
+  // all.
+  await writeFile(tempPath('crl'), 'nothing')
+  expect(await presentedSerials()).toEqual(['refused', 'refused'])
 })
 
 const serialOf = async (name: string): Promise<string> =>

@@ -3,9 +3,7 @@
 // server.
 import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
+import { readFile, rm } from 'node:fs/promises'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Connection } from '../../src/connection/connect.js'
@@ -17,6 +15,7 @@ import { silentLog } from '../../src/platform/log.js'
 import { checkDatabase } from '../../src/storage/bbolt/check.js'
 import { run } from '../cli/framework/run.js'
 import { connected, type Disposable } from '../connection/connecting.js'
+import { suiteDir } from '../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
 import { isEtcdSince, needsSnapshotTool, runSnapshotTool } from '../support/servers/etcd-version.js'
 import { describeWithEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
@@ -25,10 +24,9 @@ const deps = { files: systemFiles, log: silentLog }
 const keyCount = 500
 let server: EmbeddedServer
 let client: Disposable<Connection>
-let dir: string
+const dir = suiteDir()
 
 beforeAll(async () => {
-  dir = await mkdtemp(path.join(tmpdir(), 'snapshots-'))
   server = await startEmbedded()
   client = await connected(server.endpoint)
   await client.lease.leaseGrant({ ID: '77', TTL: '6000' })
@@ -53,7 +51,6 @@ beforeAll(async () => {
 afterAll(async () => {
   await client?.close()
   await server?.[Symbol.asyncDispose]()
-  await rm(dir, { recursive: true, force: true })
 })
 
 const env = () => ({ ETCDCTL_ENDPOINTS: server.endpoint })

@@ -3,13 +3,13 @@
 // command is run wherever process behavior matters.
 
 import { spawnSync } from 'node:child_process'
-import { mkdir, mkdtemp, open, readdir, rm, writeFile } from 'node:fs/promises'
+import { mkdir, open, readdir, rm, writeFile } from 'node:fs/promises'
 import net from 'node:net'
 import { tmpdir } from 'node:os'
-import path from 'node:path'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { beforeEach, describe, expect, test } from 'vitest'
 import { run } from '../cli/framework/run.js'
 import { connected, failure } from '../connection/connecting.js'
+import { testDir } from '../support/disks/test-dirs.js'
 import { programArgv } from '../support/programs/program.js'
 import { repetitions } from '../support/runner/repetitions.js'
 import { needsLinux, skipWhen } from '../support/runner/skipping.js'
@@ -17,11 +17,8 @@ import { startEmbedded } from '../support/servers/embedded.js'
 import { runTsctl, startServerProcess } from '../support/servers/server-process.js'
 
 let dir: string
-beforeEach(async () => {
-  dir = await mkdtemp(path.join(tmpdir(), 'start-'))
-})
-afterEach(async () => {
-  await rm(dir, { recursive: true, force: true })
+beforeEach(() => {
+  dir = testDir()
 })
 
 const listen = '--listen-client-urls=http://127.0.0.1:0'

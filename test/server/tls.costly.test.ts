@@ -1,15 +1,15 @@
 // Tests the client port over TLS: which clients it accepts, as which user, and which settings
 // prevent the server from starting.
 import { X509Certificate } from 'node:crypto'
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import https from 'node:https'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { type ConnectionOptions, connect } from 'node:tls'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { ServerConfig } from '../../src/server/config.js'
 import { createSelfSignedCertificate } from '../../src/server/tls/self-signed.js'
 import { run } from '../cli/framework/run.js'
+import { testDir } from '../support/disks/test-dirs.js'
 import { tlsFixture } from '../support/network/tls-fixture.js'
 import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
@@ -95,30 +95,26 @@ describe('a server with a trusted CA for clients', () => {
 })
 
 test('client and server read PEM files with Windows encodings and line endings', async () => {
-  const dir = await mkdtemp(path.join(tmpdir(), 'pem-'))
+  const dir = testDir()
   const saveAsWindows = async (name: string, encoding: 'utf8' | 'utf16le'): Promise<string> => {
     const text = (await readFile(tlsFixture(name), 'latin1')).replaceAll('\n', '\r\n')
     const file = path.join(dir, name)
     await writeFile(file, `\uFEFFsubject=/CN=test\r\n${text}`, encoding)
     return file
   }
-  try {
-    const [cert, key] = [
-      await saveAsWindows('client.crt', 'utf8'),
-      await saveAsWindows('client.key', 'utf16le'),
-    ]
-    const cacert = await saveAsWindows('ca.crt', 'utf8')
-    await using server = await start({
-      certFile: await saveAsWindows('server.crt', 'utf16le'),
-      keyFile: await saveAsWindows('server.key', 'utf8'),
-      trustedCaFile: cacert,
-      clientCertAuth: true,
-    })
-    const flags = [`--cacert=${cacert}`, `--cert=${cert}`, `--key=${key}`]
-    expect((await tsctl(server, 'put', 'k', 'v', ...flags)).stdout.toString()).toBe('OK\n')
-  } finally {
-    await rm(dir, { recursive: true })
-  }
+  const [cert, key] = [
+    await saveAsWindows('client.crt', 'utf8'),
+    await saveAsWindows('client.key', 'utf16le'),
+  ]
+  const cacert = await saveAsWindows('ca.crt', 'utf8')
+  await using server = await start({
+    certFile: await saveAsWindows('server.crt', 'utf16le'),
+    keyFile: await saveAsWindows('server.key', 'utf8'),
+    trustedCaFile: cacert,
+    clientCertAuth: true,
+  })
+  const flags = [`--cacert=${cacert}`, `--cert=${cert}`, `--key=${key}`]
+  expect((await tsctl(server, 'put', 'k', 'v', ...flags)).stdout.toString()).toBe('OK\n')
 })
 
 describe('--auto-tls', () => {
@@ -217,14 +213,10 @@ describe('invalid TLS settings are rejected before any port is opened', () => {
   })
 
   test('an empty certificate file', async () => {
-    const dir = await mkdtemp(path.join(tmpdir(), 'tls-'))
-    try {
-      await writeFile(path.join(dir, 'empty'), '')
-      const config = { ...files, certFile: path.join(dir, 'empty') }
-      await expect(start(config)).rejects.toThrow('not a certificate in PEM form')
-    } finally {
-      await rm(dir, { recursive: true, force: true })
-    }
+    const dir = testDir()
+    await writeFile(path.join(dir, 'empty'), '')
+    const config = { ...files, certFile: path.join(dir, 'empty') }
+    await expect(start(config)).rejects.toThrow('not a certificate in PEM form')
   })
 })
 

@@ -3,8 +3,7 @@
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile, stat, symlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { type Files, systemFiles } from '../../src/platform/files/files.js'
@@ -14,6 +13,7 @@ import { currentProcessOwner, type LockOwner } from '../../src/storage/dir-lock.
 import { DataDirError } from '../../src/storage/errors.js'
 import { findFileLockedByEtcd } from '../../src/storage/etcd-lock.js'
 import { FakeFiles, seededRandom } from '../support/disks/fake-files.js'
+import { testDir } from '../support/disks/test-dirs.js'
 import { needsLinux } from '../support/runner/skipping.js'
 import { describeWithEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
 
@@ -221,14 +221,8 @@ test('does not remove a stale lock that another process has just taken over', as
   expect((await files.readFile('/data/member/tsctl.lock')).toString()).toBe('11 a\n')
 })
 
-async function temporaryDir(): Promise<string> {
-  const tempDir = await mkdtemp(path.join(tmpdir(), 'data-dir-'))
-  onTestFinished(() => rm(tempDir, { recursive: true, force: true }))
-  return tempDir
-}
-
 test('on a real disk, creates directories with mode 0700 and writes the PID to the lock file', async () => {
-  const real = path.join(await temporaryDir(), 'new.etcd')
+  const real = path.join(testDir(), 'new.etcd')
   const opened = await openDataDir(real, { files: systemFiles, log: silentLog })
   for (const each of [real, `${real}/member`, `${real}/member/snap`]) {
     expect((await stat(each)).mode & 0o777).toBe(0o700)
@@ -284,7 +278,7 @@ async function readStartTime(pid: number | undefined): Promise<string> {
 }
 
 test('lockedByEtcd() finds no lock on an unlocked file, a symlink to it or a missing file', async () => {
-  const file = path.join(await temporaryDir(), 'free')
+  const file = path.join(testDir(), 'free')
   await writeFile(file, '')
   await symlink(file, `${file}-link`)
   expect(

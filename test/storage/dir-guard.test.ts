@@ -8,12 +8,12 @@ import { createWal } from '../../src/storage/wal/open.js'
 import { segmentPaths } from '../../src/storage/wal/segment.js'
 import { captureLog } from '../support/capture-log.js'
 import { holdLock, needsFlock } from '../support/disks/kernel-locks.js'
+import { temporaryDir } from '../support/disks/temporary-dir.js'
 import { needsLinux } from '../support/runner/skipping.js'
-import { temporaryDir } from './bbolt/databases.js'
 
 /** Opens a directory with a separate WAL, by default with a new segment after each save. */
 async function setUp({ segmentBytes = 1 } = {}) {
-  const { dir: root } = await temporaryDir()
+  const { dir: root } = temporaryDir()
   const files: Files = { ...systemFiles }
   const lines: string[] = []
   const log = { ...captureLog((line) => lines.push(line)), info() {} }

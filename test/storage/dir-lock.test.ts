@@ -1,11 +1,10 @@
 // Tests the lock of a data directory on a full disk, where no block is ever released.
-import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { readdir, readFile } from 'node:fs/promises'
+import { expect, test } from 'vitest'
 import { type Files, systemFiles } from '../../src/platform/files/files.js'
 import { silentLog } from '../../src/platform/log.js'
 import { openDataDir } from '../../src/storage/data-dir.js'
+import { testDir } from '../support/disks/test-dirs.js'
 
 const noSpace = () => Promise.reject(Object.assign(new Error('no space'), { code: 'ENOSPC' }))
 
@@ -19,8 +18,7 @@ const withoutBlocks: Files = {
 }
 
 async function setUp() {
-  const dir = await mkdtemp(path.join(tmpdir(), 'dir-lock-'))
-  onTestFinished(() => rm(dir, { recursive: true, force: true }))
+  const dir = testDir()
   const alive = new Set<string>()
   const open = (identity: string, files: Files) => {
     const owner = { identity, isAlive: async (other: string) => alive.has(other) }

@@ -15,12 +15,12 @@ import { systemClock } from '../../src/platform/time/clock.js'
 import { saveDatabase } from '../../src/storage/bbolt/writer.js'
 import { lockMember, memberLockFile } from '../../src/storage/member-lock.js'
 import { holdLock, needsFlock } from '../support/disks/kernel-locks.js'
+import { temporaryDir } from '../support/disks/temporary-dir.js'
 import { filesWithoutProc } from '../support/programs/other-systems.js'
 import { needsLinux } from '../support/runner/skipping.js'
-import { temporaryDir } from './bbolt/databases.js'
 
 async function setUp() {
-  const { dir } = await temporaryDir()
+  const { dir } = temporaryDir()
   onTestFinished(() => rm(dir, { recursive: true }))
   await mkdir(`${dir}/member/snap`, { recursive: true })
   async function lock(identity: string, { seesHolder = false } = {}) {

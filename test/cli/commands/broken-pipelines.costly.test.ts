@@ -1,8 +1,7 @@
 // Tests the ways in which a pipeline that changes many keys (`import`, `copy`, `rollback`) can
 // break. The commands run with --prune and --yes, so accepting a broken input would delete keys.
 // Each case must leave the cluster at its previous revision.
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
@@ -10,6 +9,7 @@ import type { Connection } from '../../../src/connection/connect.js'
 import { openEnd } from '../../../src/protocol/etcd/key-order.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import { open } from '../../data/keyspace/sample-history.js'
+import { suiteDir } from '../../support/disks/test-dirs.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { liveTsctl } from '../framework/live-tsctl.js'
@@ -18,14 +18,13 @@ import { type RunOptions, run } from '../framework/run.js'
 let server: EmbeddedServer
 let otherServer: EmbeddedServer
 let connection: Connection
-let dir = ''
+const dir = suiteDir()
 /** The output of `export app`: three keys, of which the last has a lease. */
 let fullExport = ''
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
   otherServer = await startEmbedded({ storage: 'memory' })
   connection = await open(server.endpoint)
-  dir = await mkdtemp(path.join(tmpdir(), 'pipelines-'))
   const runOnOther = liveTsctl(() => otherServer)
   await runOnOther('put', 'app/a', 'new')
   await runOnOther('put', 'app/b', 'new')
@@ -39,7 +38,6 @@ afterAll(async () => {
   await connection.close()
   await server[Symbol.asyncDispose]()
   await otherServer[Symbol.asyncDispose]()
-  await rm(dir, { recursive: true, force: true })
 })
 beforeEach(async () => {
   await connection.kv.deleteRange({ key: openEnd, range_end: openEnd })

@@ -1,7 +1,6 @@
 // Tests backups and snapshot files in a bucket on a real S3 server. Commands must print the same
 // output for them as for the same files on the local disk.
-import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readdir, readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { openBucket } from '../../../src/data/s3/bucket.js'
@@ -11,6 +10,7 @@ import { systemRandom as random } from '../../../src/platform/random.js'
 import { systemClock as clock } from '../../../src/platform/time/clock.js'
 import { open } from '../../data/keyspace/sample-history.js'
 import { recordedFile } from '../../data/snapshot/snapshot-files.js'
+import { suiteDir } from '../../support/disks/test-dirs.js'
 import { describeWithS3, type S3Server, startS3Server } from '../../support/s3/s3-server.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { startSyntheticBackup } from '../../support/synthetic-backup.js'
@@ -19,12 +19,11 @@ import { lastLine, run } from '../framework/run.js'
 describeWithS3('a bucket', () => {
   let server: S3Server
   let cluster: EmbeddedServer
-  let folder: string
+  const folder = suiteDir()
   /** The time of the only change that the backup agent records after its snapshot. */
   const time = Date.parse('2026-12-23T14:05:00')
 
   beforeAll(async () => {
-    folder = await mkdtemp(path.join(tmpdir(), 'buckets-'))
     ;[server, cluster] = await Promise.all([startS3Server(), startEmbedded({ storage: 'memory' })])
     await server.createBucket('backups')
     const endpoint = { AWS_ENDPOINT_URL_S3: server.endpoint }
@@ -50,7 +49,6 @@ describeWithS3('a bucket', () => {
   afterAll(async () => {
     await server[Symbol.asyncDispose]()
     await cluster[Symbol.asyncDispose]()
-    await rm(folder, { recursive: true })
   })
 
   const cli = async (...args: string[]) => {

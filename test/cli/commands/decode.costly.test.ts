@@ -1,12 +1,12 @@
 // Tests --decode on the browsing commands: values are searched, printed and compared in their
 // decoded form.
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { systemFiles } from '../../../src/platform/files/files.js'
 import { Etcd } from '../../../src/sdk/client/client.js'
 import { encryptValue } from '../../data/kubernetes/encrypted.js'
+import { suiteDir } from '../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { type Run, run } from '../framework/run.js'
 
@@ -78,7 +78,7 @@ describe('a value encrypted by Kubernetes', () => {
   const key = '/registry/secrets/shop/a'
   const secret = Buffer.alloc(32, 7)
   let server: EmbeddedServer
-  let dir: string
+  const dir = suiteDir()
   let flags: readonly string[]
   const tsctl = (...args: string[]): Promise<Run> =>
     run(args, { connection: 'real', env: { ETCDCTL_ENDPOINTS: server.endpoint } })
@@ -90,7 +90,6 @@ describe('a value encrypted by Kubernetes', () => {
 
   beforeAll(async () => {
     server = await startEmbedded({ storage: 'memory' })
-    dir = await mkdtemp(path.join(tmpdir(), 'encrypted-'))
     const config = path.join(dir, 'enc.yaml')
     const keys = `[{ name: one, secret: ${secret.toString('base64')} }]`
     await writeFile(config, `resources:\n- providers:\n  - aesgcm: { keys: ${keys} }\n`)
@@ -104,10 +103,7 @@ describe('a value encrypted by Kubernetes', () => {
     }
     await etcd.close()
   })
-  afterAll(async () => {
-    await server?.[Symbol.asyncDispose]()
-    await rm(dir, { recursive: true })
-  })
+  afterAll(() => server?.[Symbol.asyncDispose]())
 
   test('is decrypted by every command that prints values', async () => {
     expect(await runWithDecode('get', key)).toContain('"word": "changed"')

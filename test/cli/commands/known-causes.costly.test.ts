@@ -2,7 +2,7 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { recordedFile } from '../../data/snapshot/snapshot-files.js'
-import { temporaryDir } from '../../storage/bbolt/databases.js'
+import { temporaryDir } from '../../support/disks/temporary-dir.js'
 import { startCuttingProxy } from '../../support/network/cutting-proxy.js'
 import { freePorts } from '../../support/network/free-ports.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
@@ -89,7 +89,7 @@ test.each([
 })
 
 test('snapshot save with two endpoints prints a line that works', async () => {
-  await using dir = await temporaryDir()
+  await using dir = temporaryDir()
   const line = `--endpoints=${server.endpoint} snapshot save ${dir.file('s.db')} --color=never`
   const { stderr } = await tsctl(line, { terminal })
   const [, remedy] = /--keep.*?\btsctl (--endpoints [^\n]*)/s.exec(stderr)
@@ -137,7 +137,7 @@ test.each([
   ['server --config-file FILE', 'name:_m1\n', /line 1: a no-break/],
   ['context show a', 'contexts:\n__a:\n____user: ann\n', /:2: .* no-break/],
 ])('%s names the cause in %j', async (line, text, cause) => {
-  await using dir = await temporaryDir()
+  await using dir = temporaryDir()
   await mkdir(dir.file('tsctl'))
   const file = dir.file('tsctl/config.yaml')
   await writeFile(file, text.replaceAll('_', '\u00a0'))

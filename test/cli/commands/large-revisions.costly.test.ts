@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { Store } from '../../../src/storage/mvcc/store.js'
 import { encodeRevision } from '../../../src/storage/schema.js'
 import { database, record, snapshotOf } from '../../data/snapshot/snapshot-files.js'
-import { temporaryDir } from '../../storage/bbolt/databases.js'
+import { temporaryDir } from '../../support/disks/temporary-dir.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 import { needsEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
 import { run } from '../framework/run.js'
@@ -31,7 +31,7 @@ async function restore(dir, revision) {
 }
 
 test('formats print them exactly, and computations refuse them', needsEtcd, async () => {
-  await using dir = await temporaryDir()
+  await using dir = temporaryDir()
   await using etcd = await startRealEtcd({
     flags: [`--data-dir=${await restore(dir, BigInt(max))}`],
   })
@@ -54,7 +54,7 @@ test('formats print them exactly, and computations refuse them', needsEtcd, asyn
 })
 
 test('at the limit, the server refuses writes, but reads, saves and restarts', async () => {
-  await using dir = await temporaryDir()
+  await using dir = temporaryDir()
   await using server = await startEmbedded({ dataDir: await restore(dir, BigInt(max - 1)) })
   const tsctl = clientOf(server)
   expect((await tsctl('put k 2')).code).toBe(0)
@@ -83,7 +83,7 @@ test('writes that a log already has beyond the limit are kept, in a valid order'
 test.each(['snapshot status', 'get k --from'])(
   '%s tells a large revision from damage',
   async (line) => {
-    await using dir = await temporaryDir()
+    await using dir = temporaryDir()
     const read = () => run([...line.split(' '), dir.file('s.db')])
     await writeBumped(dir.file('s.db'), 2n ** 60n)
     expect(await read()).toMatchObject(tooLarge)

@@ -1,12 +1,12 @@
 // Tests how commands interpret a location: URLs of other providers, access keys that are limited to
 // a prefix, and buckets that are shared with other objects and other programs.
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { type Files, systemFiles } from '../../../src/platform/files/files.js'
 import { madeUpKeys } from '../../data/s3/test-settings.js'
 import { recordedFile } from '../../data/snapshot/snapshot-files.js'
+import { suiteDir } from '../../support/disks/test-dirs.js'
 import { listing, type ScriptedS3, s3Error, startScriptedS3 } from '../../support/s3/scripted-s3.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { liveRun } from '../framework/live-run.js'
@@ -14,13 +14,12 @@ import { lastLine, run } from '../framework/run.js'
 
 let cluster: EmbeddedServer
 let s3: ScriptedS3
-let home: string
+const home = suiteDir()
 let env: Record<string, string>
 
 beforeAll(async () => {
   cluster = await startEmbedded({ storage: 'memory' })
   s3 = await startScriptedS3()
-  home = await mkdtemp(path.join(tmpdir(), 'locations-'))
   const endpoints = { ETCDCTL_ENDPOINTS: cluster.endpoint, AWS_ENDPOINT_URL: s3.endpoint }
   env = { ...madeUpKeys, ...endpoints, HOME: home }
   await cli('put /mode live')
@@ -29,7 +28,6 @@ beforeAll(async () => {
 afterAll(async () => {
   await cluster[Symbol.asyncDispose]()
   await s3[Symbol.asyncDispose]()
-  await rm(home, { recursive: true })
 })
 
 const cli = (line: string, files = systemFiles) =>

@@ -1,7 +1,6 @@
 // Tests `lock`: argument parsing, and locks over a real socket. It covers the order of waiters, the
 // handling of the child command, mutual exclusion with the real etcdctl, and lost leases.
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { parseLockOptions } from '../../../src/cli/commands/lock.js'
@@ -9,6 +8,7 @@ import { listProcesses } from '../../../src/platform/process/process-list.js'
 import { systemClock } from '../../../src/platform/time/clock.js'
 import { AdvancingClock } from '../../../src/sdk/test-server/clock.js'
 import { etcdctl } from '../../conformance/tools.js'
+import { suiteDir, testDir } from '../../support/disks/test-dirs.js'
 import { startCuttingProxy } from '../../support/network/cutting-proxy.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { eventually } from '../../support/servers/cluster.js'
@@ -129,19 +129,15 @@ function lockTests(
   { includesAllCases }: { includesAllCases: boolean },
 ): void {
   let server: RunningServer
-  let dir: string
+  const dir = suiteDir()
   let env: Record<string, string>
   let name: string
   let count = 0
   beforeAll(async () => {
     server = await startServer()
-    dir = await mkdtemp(path.join(tmpdir(), 'lock-'))
     env = { ETCDCTL_ENDPOINTS: server.endpoint, PATH: process.env.PATH ?? '' }
   })
-  afterAll(async () => {
-    await server?.[Symbol.asyncDispose]()
-    await rm(dir, { recursive: true, force: true })
-  })
+  afterAll(() => server?.[Symbol.asyncDispose]())
   beforeEach(() => {
     count++
     name = `lock${count}`
@@ -371,7 +367,7 @@ function lockTests(
   })
 
   test('a command continues with a warning when the key is deleted', async () => {
-    const flag = path.join(await mkdtemp(path.join(tmpdir(), 'lock-')), 'finish')
+    const flag = path.join(testDir(), 'finish')
     const script = 'until [ -e "$0" ]; do sleep 0.05; done; rm -r "$(dirname "$0")"'
     const lock = liveRun(['lock', name, '--ttl=600', '--', 'sh', '-c', script, flag], env)
     await waitForKeyCount(1)

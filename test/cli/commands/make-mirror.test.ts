@@ -1,13 +1,11 @@
 // Tests `make-mirror`: argument parsing, and mirroring between the bundled server and a real etcd
 // in both directions.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { parseMakeMirrorOptions } from '../../../src/cli/commands/make-mirror.js'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { tsctl } from '../../conformance/tools.js'
 import { createManualClock } from '../../support/clocks/manual-clock.js'
+import { testDir } from '../../support/disks/test-dirs.js'
 import { startCuttingProxy } from '../../support/network/cutting-proxy.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { withMember } from '../../support/servers/cluster.js'
@@ -115,8 +113,7 @@ test('the destination takes timeouts and size limits from the global flags and v
 })
 
 test('the destination may be a context, with its credentials', async () => {
-  const home = await mkdtemp(path.join(tmpdir(), 'mirror-'))
-  onTestFinished(() => rm(home, { recursive: true }))
+  const home = testDir()
   const environment = { env: { HOME: home }, connection: () => ({}) }
   await run(['context', 'set', 'staging', '--endpoints=s:1', '--user=u:p'], environment)
   const { dialled } = await run(['make-mirror', 'staging', '--endpoints=here:1'], environment)

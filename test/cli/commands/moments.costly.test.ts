@@ -1,8 +1,7 @@
 // Tests that a continuous backup can be read like any other source of keys, at any moment (a
 // revision or a point in time).
 import { existsSync } from 'node:fs'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { encodeFrame, frameKind } from '../../../src/data/backup/format/frames.js'
@@ -12,11 +11,12 @@ import { systemFiles as files } from '../../../src/platform/files/files.js'
 import { systemClock as clock } from '../../../src/platform/time/clock.js'
 import { startTestAgent } from '../../data/backup/test-agent.js'
 import { open } from '../../data/keyspace/sample-history.js'
+import { suiteDir, testDir } from '../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { run } from '../framework/run.js'
 
 let server: EmbeddedServer
-let folder: string
+const folder = suiteDir()
 /**
  * `between` is a time between the first and the second change. `early` is a time before the backup
  * agent started.
@@ -32,7 +32,6 @@ const cli = async (...argv: string[]) => {
 
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
-  folder = await mkdtemp(path.join(tmpdir(), 'moments-'))
   const connection = await open(server.endpoint)
   const put = (value: string) =>
     connection.kv.put({ key: Buffer.from('/app/mode'), value: Buffer.from(value) })
@@ -49,10 +48,7 @@ beforeAll(async () => {
   await connection.close()
 })
 
-afterAll(async () => {
-  await server[Symbol.asyncDispose]()
-  await rm(folder, { recursive: true })
-})
+afterAll(() => server[Symbol.asyncDispose]())
 
 test('ls, history and diff read a revision and a time that the cluster has compacted', async () => {
   expect((await cli('ls', '/app/', '--from', `${folder}@${between}`)).stdout).toBe('mode\n')
@@ -102,51 +98,47 @@ test('a moment can be saved as a snapshot file, restored to a data directory, an
 })
 
 test('a context with a backup serves compacted revisions and times from that backup', async () => {
-  const home = await mkdtemp(path.join(tmpdir(), 'contexts-'))
+  const home = testDir()
   const env = { XDG_CONFIG_HOME: home }
   const outputOf = async (...argv: string[]) => {
     const { stdout, stderr } = await run(argv, { env, connection: 'real' })
     return String(stdout) + String(stderr)
   }
-  try {
-    const to = ['--endpoints', server.endpoint, '--backup', folder]
-    expect(await outputOf('context', 'set', 'here', ...to)).toContain('context here saved')
-    expect(await outputOf('context', 'show', 'here')).toContain(`backup: ${folder}\n`)
-    // The cluster has compacted revision 3, and it does not record times.
-    for (const from of ['here@3', `here@${between}`]) {
-      expect(await outputOf('ls', '/app/', '--from', from)).toBe('mode\n')
-    }
-    await outputOf('context', 'use', 'here')
-    expect(await outputOf('get', '/app/mode', '--print-value-only')).not.toBe('')
-    expect(await outputOf('ls', '/app/', '--from', `@${between}`)).toBe('mode\n')
-    expect(await outputOf('ls', '/app/', '--from', '3')).toBe('mode\n')
-    // The cluster has compacted every change but the last, which was made after the backup agent
-    // had stopped.
-    const time = / \d{4}-\d\d-\d\d \d\d:\d\d:\d\d /.source
-    const lines = [`2 {24}PUT .* old`, `3 {3}${time}PUT .* live`, `4 {3}${time}DELETE`]
-    const history = new RegExp(`^${lines.map((line) => ` +${line}\n`).join('')} +5 {24}PUT .*\n$`)
-    expect(await outputOf('history', '/app/mode')).toMatch(history)
-    expect(await outputOf('history', '/app/', '--from', 'here')).toMatch(/ old\n.* live\n/)
-
-    await using other = await startEmbedded({ storage: 'memory' })
-    await outputOf('context', 'set', 'other', '--endpoints', other.endpoint, '--backup', folder)
-    const foreignBackupOutput = await outputOf('history', '/app/mode', '--from', 'other')
-    expect(foreignBackupOutput).toMatch(
-      /^the backup in .* does not match this cluster \(the cluster.*\n$/,
-    )
-
-    // An unreadable backup must not hide the history that the cluster still has.
-    const segmentHeader = Buffer.from(JSON.stringify({ format: 1000 }))
-    const newerSegment = Buffer.concat(encodeFrame(frameKind.header, 0, [segmentHeader]))
-    await writeFile(path.join(home, '00000001-20261223T090000Z.changes'), newerSegment)
-    await outputOf('context', 'set', 'here', '--backup', home)
-    const partialHistory = await outputOf('history', '/app/mode', '--from', 'here')
-    expect(partialHistory).toMatch(
-      / PUT .*\n.* newer tsctl.*; the context's backup is ignored, .* timestamps are not available\n$/,
-    )
-  } finally {
-    await rm(home, { recursive: true })
+  const to = ['--endpoints', server.endpoint, '--backup', folder]
+  expect(await outputOf('context', 'set', 'here', ...to)).toContain('context here saved')
+  expect(await outputOf('context', 'show', 'here')).toContain(`backup: ${folder}\n`)
+  // The cluster has compacted revision 3, and it does not record times.
+  for (const from of ['here@3', `here@${between}`]) {
+    expect(await outputOf('ls', '/app/', '--from', from)).toBe('mode\n')
   }
+  await outputOf('context', 'use', 'here')
+  expect(await outputOf('get', '/app/mode', '--print-value-only')).not.toBe('')
+  expect(await outputOf('ls', '/app/', '--from', `@${between}`)).toBe('mode\n')
+  expect(await outputOf('ls', '/app/', '--from', '3')).toBe('mode\n')
+  // The cluster has compacted every change but the last, which was made after the backup agent
+  // had stopped.
+  const time = / \d{4}-\d\d-\d\d \d\d:\d\d:\d\d /.source
+  const lines = [`2 {24}PUT .* old`, `3 {3}${time}PUT .* live`, `4 {3}${time}DELETE`]
+  const history = new RegExp(`^${lines.map((line) => ` +${line}\n`).join('')} +5 {24}PUT .*\n$`)
+  expect(await outputOf('history', '/app/mode')).toMatch(history)
+  expect(await outputOf('history', '/app/', '--from', 'here')).toMatch(/ old\n.* live\n/)
+
+  await using other = await startEmbedded({ storage: 'memory' })
+  await outputOf('context', 'set', 'other', '--endpoints', other.endpoint, '--backup', folder)
+  const foreignBackupOutput = await outputOf('history', '/app/mode', '--from', 'other')
+  expect(foreignBackupOutput).toMatch(
+    /^the backup in .* does not match this cluster \(the cluster.*\n$/,
+  )
+
+  // An unreadable backup must not hide the history that the cluster still has.
+  const segmentHeader = Buffer.from(JSON.stringify({ format: 1000 }))
+  const newerSegment = Buffer.concat(encodeFrame(frameKind.header, 0, [segmentHeader]))
+  await writeFile(path.join(home, '00000001-20261223T090000Z.changes'), newerSegment)
+  await outputOf('context', 'set', 'here', '--backup', home)
+  const partialHistory = await outputOf('history', '/app/mode', '--from', 'here')
+  expect(partialHistory).toMatch(
+    / PUT .*\n.* newer tsctl.*; the context's backup is ignored, .* timestamps are not available\n$/,
+  )
 })
 
 test('finding the oldest revision needs a watch only if the cluster has compacted', async () => {

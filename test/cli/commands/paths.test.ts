@@ -1,20 +1,18 @@
 // Tests paths of the wrong kind: a directory instead of a file, a file instead of a directory, and
 // a bucket where only a local path works. The error must name the path and the problem, and nothing
 // may be created.
-import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, readdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
+import { suiteDir } from '../../support/disks/test-dirs.js'
 import { isWindows } from '../../support/programs/other-systems.js'
 import { run } from '../framework/run.js'
 
-let dir = ''
+const dir = suiteDir()
 beforeAll(async () => {
-  dir = await mkdtemp(path.join(tmpdir(), 'paths-'))
   await mkdir(path.join(dir, 'folder'))
   await writeFile(path.join(dir, 'file'), 'text')
 })
-afterAll(() => rm(dir, { recursive: true }))
 
 /**
  * The bucket name `b` below is too short to be valid, so no bucket is contacted even if the check

@@ -1,9 +1,9 @@
 // Tests `rollback` and `copy`: which keys they change, which they leave alone, and how changes are
 // undone.
-import { cp, mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { testDir } from '../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { liveTsctl } from '../framework/live-tsctl.js'
 import { run } from '../framework/run.js'
@@ -130,7 +130,7 @@ test('copy --to writes to another cluster and handles leases according to --leas
 })
 
 test('--leases renew reads the TTL from a snapshot file and from the WAL of a member', async () => {
-  const dir = await mkdtemp(path.join(tmpdir(), 'leases-'))
+  const dir = testDir()
   const [backup, member] = [path.join(dir, 'backup.db'), path.join(dir, 'member')]
   await using other = await startEmbedded()
   await other.restart() // After the restart, its database records that it is the only member.
@@ -148,5 +148,4 @@ test('--leases renew reads the TTL from a snapshot file and from the WAL of a me
     expect(await tsctl('lease', 'timetolive', row.lease)).toContain('TTL(500s)')
     expect(await tsctl('export', 'app', '--from', source)).toContain('"ttl":500')
   }
-  await rm(dir, { recursive: true })
 })

@@ -1,11 +1,10 @@
 // Tests the CLI when it is started under the names of etcd's own tools, `etcdctl` and `etcdutl`.
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
+import { readFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
 import { programName } from '../../../src/cli/framework/process/program.js'
 import { tsctlVersion } from '../../../src/protocol/etcd/version.js'
 import { recordedFile } from '../../data/snapshot/snapshot-files.js'
+import { testDir } from '../../support/disks/test-dirs.js'
 import { lastLine, type Run, run } from '../framework/run.js'
 
 const etcdutl = (...args: string[]): Promise<Run> => run(args, { program: 'etcdutl' })
@@ -71,9 +70,8 @@ test('etcdutl offers exactly the commands of the real etcdutl', async () => {
 })
 
 test('etcdutl logs the steps of a restore', async () => {
-  const dir = await mkdtemp(path.join(tmpdir(), 'names-'))
+  const dir = testDir()
   const { code, stderr } = await etcdutl('snapshot', 'restore', recordedFile, `--data-dir=${dir}`)
-  await rm(dir, { recursive: true })
   expect(code).toBe(0)
   expect([...stderr.matchAll(/\tinfo\t([^\t]+)\t{/g)].map(([, message]) => message)).toEqual([
     'restoring snapshot',

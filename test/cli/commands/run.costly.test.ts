@@ -2,23 +2,19 @@
 // receives forwarded signals, and determines the exit code.
 
 import { watch } from 'node:fs'
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { parseRunOptions } from '../../../src/cli/commands/run.js'
 import { UsageError } from '../../../src/cli/framework/command.js'
+import { suiteDir } from '../../support/disks/test-dirs.js'
 import { programArgv } from '../../support/programs/program.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 import { runTsctl } from '../../support/servers/server-process.js'
 import { liveRun } from '../framework/live-run.js'
 import { lastLine, run } from '../framework/run.js'
 
-let dir: string
-beforeAll(async () => {
-  dir = await mkdtemp(path.join(tmpdir(), 'run-'))
-})
-afterAll(() => rm(dir, { recursive: true, force: true }))
+const dir = suiteDir()
 
 const env = { PATH: process.env.PATH ?? '' }
 /** Returns the arguments that run a JavaScript program under `run`. */

@@ -1,23 +1,22 @@
 // Tests the progress line of `snapshot save` and `snapshot restore`, and Ctrl-C while it is shown.
 // The snapshots are large, so that the commands are still running then.
-import { cp, mkdtemp, readdir, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp, readdir } from 'node:fs/promises'
 import path from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { writeBigSnapshot } from '../../../scripts/generate/big-snapshot.js'
 import { systemClock } from '../../../src/platform/time/clock.js'
 import { connected } from '../../connection/connecting.js'
 import { recordedFile } from '../../data/snapshot/snapshot-files.js'
+import { testDir } from '../../support/disks/test-dirs.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 import { liveRun } from '../framework/live-run.js'
 
 let dir: string
 let file: string
-beforeEach(async () => {
-  dir = await mkdtemp(path.join(tmpdir(), 'snapshot-'))
+beforeEach(() => {
+  dir = testDir()
   file = path.join(dir, 'snap.db')
 })
-afterEach(() => rm(dir, { recursive: true }))
 
 /** On this clock, the delay before the first frame of progress passes in a few milliseconds. */
 const terminalWithoutDelay = {

@@ -2,21 +2,10 @@
 // they leave on disk.
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import {
-  cp,
-  mkdir,
-  mkdtemp,
-  readdir,
-  readFile,
-  rm,
-  stat,
-  symlink,
-  writeFile,
-} from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp, mkdir, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { Writable } from 'node:stream'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { ConnectionError } from '../../../src/connection/errors.js'
 import { systemFiles } from '../../../src/platform/files/files.js'
 import { type DeepPartial, SnapshotResponse } from '../../../src/protocol/etcd/gen/rpc.js'
@@ -27,6 +16,7 @@ import { connected, failure } from '../../connection/connecting.js'
 import { recordedFile } from '../../data/snapshot/snapshot-files.js'
 import { readContents } from '../../storage/bbolt/databases.js'
 import { FakeFiles, seededRandom } from '../../support/disks/fake-files.js'
+import { testDir } from '../../support/disks/test-dirs.js'
 import { startCuttingProxy } from '../../support/network/cutting-proxy.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 import {
@@ -42,11 +32,10 @@ import { lastLine, run } from '../framework/run.js'
 
 let dir: string
 let file: string
-beforeEach(async () => {
-  dir = await mkdtemp(path.join(tmpdir(), 'snapshot-'))
+beforeEach(() => {
+  dir = testDir()
   file = path.join(dir, 'snap.db')
 })
-afterEach(() => rm(dir, { recursive: true }))
 
 const database = Buffer.alloc(4096, 'page')
 const digest = createHash('sha256').update(database).digest()

@@ -1,30 +1,25 @@
 // Tests that a command tries an unavailable bucket in one round of attempts, and then reports it.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type Clock, systemClock } from '../../../src/platform/time/clock.js'
 import { madeUpKeys } from '../../data/s3/test-settings.js'
 import { recordedFile } from '../../data/snapshot/snapshot-files.js'
+import { suiteDir } from '../../support/disks/test-dirs.js'
 import { type ScriptedS3, s3Error, startScriptedS3 } from '../../support/s3/scripted-s3.js'
 import { lastLine, run } from '../framework/run.js'
 
 const attemptsPerRound = 6
 
 let s3: ScriptedS3
-let home: string
+const home = suiteDir()
 
 beforeAll(async () => {
   s3 = await startScriptedS3()
   s3.script = () => s3Error(503, 'SlowDown')
-  home = await mkdtemp(path.join(tmpdir(), 'unavailable-bucket-'))
   await cli('snapshot restore FILE --data-dir OLD')
 })
 
-afterAll(async () => {
-  await s3[Symbol.asyncDispose]()
-  await rm(home, { recursive: true })
-})
+afterAll(() => s3[Symbol.asyncDispose]())
 
 /** Only the delays between attempts are shortened, so that no request times out. */
 const clock: Clock = {

@@ -2,13 +2,13 @@
 // sessions, and its behavior on a real etcd.
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { Writable } from 'node:stream'
-import { afterAll, beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import type { WatchCreate } from '../../../src/connection/connect.js'
 import { type DeepPartial, WatchResponse } from '../../../src/protocol/etcd/gen/rpc.js'
+import { testDir } from '../../support/disks/test-dirs.js'
 import { eventually } from '../../support/servers/cluster.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
 import { type LiveRun, liveRun } from '../framework/live-run.js'
@@ -167,38 +167,33 @@ test.each([
 })
 
 test('runs the command once for each event, with the event in its environment', async () => {
-  const dir = await mkdtemp(path.join(tmpdir(), 'watch-'))
-  try {
-    const file = path.join(dir, 'seen')
-    const script = `read -r line && exit 9; env | grep ^ETCD_WATCH | sort >> ${file}`
-    const header = { revision: '6' }
-    const { connection } = fakeWatchConnection(created, {
-      header,
-      events: [put('a', '1'), put('\n', '"')],
-    })
-    const env = { PATH: process.env.PATH ?? '' }
-    const result = await run(['watch', 'a', '--', 'sh', '-c', script], { connection, env })
-    expect(result.stderr).toBe('Error: watch is canceled by the server\n')
-    expect(await readFile(file, 'utf8')).toBe(
-      [
-        'ETCD_WATCH_EVENT_TYPE="PUT"\nETCD_WATCH_KEY="a"',
-        'ETCD_WATCH_REVISION=6\nETCD_WATCH_VALUE="1"',
-        'ETCD_WATCH_EVENT_TYPE="PUT"\nETCD_WATCH_KEY="\\n"',
-        'ETCD_WATCH_REVISION=6\nETCD_WATCH_VALUE="\\""',
-        '',
-      ].join('\n'),
-    )
-  } finally {
-    await rm(dir, { recursive: true })
-  }
+  const dir = testDir()
+  const file = path.join(dir, 'seen')
+  const script = `read -r line && exit 9; env | grep ^ETCD_WATCH | sort >> ${file}`
+  const header = { revision: '6' }
+  const { connection } = fakeWatchConnection(created, {
+    header,
+    events: [put('a', '1'), put('\n', '"')],
+  })
+  const env = { PATH: process.env.PATH ?? '' }
+  const result = await run(['watch', 'a', '--', 'sh', '-c', script], { connection, env })
+  expect(result.stderr).toBe('Error: watch is canceled by the server\n')
+  expect(await readFile(file, 'utf8')).toBe(
+    [
+      'ETCD_WATCH_EVENT_TYPE="PUT"\nETCD_WATCH_KEY="a"',
+      'ETCD_WATCH_REVISION=6\nETCD_WATCH_VALUE="1"',
+      'ETCD_WATCH_EVENT_TYPE="PUT"\nETCD_WATCH_KEY="\\n"',
+      'ETCD_WATCH_REVISION=6\nETCD_WATCH_VALUE="\\""',
+      '',
+    ].join('\n'),
+  )
 })
 
 test.each([
   ['SIGTERM', 143, 'run\n'],
   ['SIGUSR1', 5, 'run\nrun\n'],
 ] as const)('after its command has handled %s, watch exits with %i', async (signal, code, runs) => {
-  const dir = await mkdtemp(path.join(tmpdir(), 'watch-'))
-  onTestFinished(() => rm(dir, { recursive: true }))
+  const dir = testDir()
   const file = path.join(dir, 'seen')
   const started = path.join(dir, 'started')
   // Only the first command waits for the signal. Every command succeeds.
@@ -218,20 +213,16 @@ test.each([
 })
 
 test('with -w jsonl, a command gets an event that is too large for a variable', async () => {
-  const dir = await mkdtemp(path.join(tmpdir(), 'watch-'))
-  try {
-    const large = 'x'.repeat(1_100_000)
-    const events = [put('a', large), put('b', '1')]
-    const { connection } = fakeWatchConnection(created, { events })
-    const file = path.join(dir, 'seen')
-    const script = '{ echo "$ETCD_WATCH_KEY=$ETCD_WATCH_VALUE"; cat; } >> "$0"'
-    const env = { PATH: process.env.PATH ?? '', ETCD_WATCH_VALUE: 'inherited' }
-    await run(['watch', 'a', '-w', 'jsonl', '--', 'sh', '-c', script, file], { connection, env })
-    const [first, line = '', second] = (await readFile(file, 'utf8')).split('\n')
-    expect([first, JSON.parse(line).value === large, second]).toEqual(['"a"=', true, '"b"="1"'])
-  } finally {
-    await rm(dir, { recursive: true })
-  }
+  const dir = testDir()
+  const large = 'x'.repeat(1_100_000)
+  const events = [put('a', large), put('b', '1')]
+  const { connection } = fakeWatchConnection(created, { events })
+  const file = path.join(dir, 'seen')
+  const script = '{ echo "$ETCD_WATCH_KEY=$ETCD_WATCH_VALUE"; cat; } >> "$0"'
+  const env = { PATH: process.env.PATH ?? '', ETCD_WATCH_VALUE: 'inherited' }
+  await run(['watch', 'a', '-w', 'jsonl', '--', 'sh', '-c', script, file], { connection, env })
+  const [first, line = '', second] = (await readFile(file, 'utf8')).split('\n')
+  expect([first, JSON.parse(line).value === large, second]).toEqual(['"a"=', true, '"b"="1"'])
 })
 
 /**

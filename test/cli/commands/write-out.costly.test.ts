@@ -1,8 +1,7 @@
 // These tests run every command that etcdctl lacks with the --write-out formats, and the scheduled
 // tier tries every pair. Each format must be printed or refused, unless the command is listed as an
 // exception. test/conformance and test/cli/output check the formats of etcdctl's commands.
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parse as parseYaml } from 'yaml'
@@ -12,6 +11,7 @@ import {
   listCommandNames,
   listOwnCommandNames,
 } from '../../support/command-names.js'
+import { suiteDir } from '../../support/disks/test-dirs.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { startSyntheticBackup } from '../../support/synthetic-backup.js'
@@ -68,7 +68,7 @@ const commandsWithoutData = [
 ]
 
 let server: EmbeddedServer
-const folder = mkdtempSync(path.join(tmpdir(), 'tsctl-write-out-'))
+const folder = suiteDir()
 
 async function tsctl(line: string, env: Record<string, string> = {}) {
   const args = line
@@ -97,10 +97,7 @@ beforeAll(async () => {
   writeFileSync(path.join(folder, 'same.json'), '{"/app/a":"2"}')
   writeFileSync(path.join(folder, 'access.yaml'), 'roles:\n  reader: []\n')
 })
-afterAll(async () => {
-  await server[Symbol.asyncDispose]()
-  rmSync(folder, { recursive: true })
-})
+afterAll(() => server[Symbol.asyncDispose]())
 
 test('every command that etcdctl lacks is tested below or listed as an exception', async () => {
   expectLineForEach(await listOwnCommandNames(), {

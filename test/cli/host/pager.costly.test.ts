@@ -1,26 +1,22 @@
 // These tests check which commands use a pager, what the pager receives, and what happens to
 // messages that are printed while it is open.
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { pagerCommand } from '../../../src/cli/host/pager.js'
+import { suiteDir } from '../../support/disks/test-dirs.js'
 import { usePlatform } from '../../support/programs/other-systems.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { run } from '../framework/run.js'
 
 let server: EmbeddedServer
-let dir: string
+const dir = suiteDir()
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
-  dir = await mkdtemp(path.join(tmpdir(), 'pager-'))
   const env = { ETCDCTL_ENDPOINTS: server.endpoint }
   await run(['put', 'a/b', 'c'], { env, connection: 'real' })
 })
-afterAll(async () => {
-  await server[Symbol.asyncDispose]()
-  await rm(dir, { recursive: true })
-})
+afterAll(() => server[Symbol.asyncDispose]())
 
 /**
  * Runs a command with a pager that saves its input. `paged` in the result is that input, or empty

@@ -9,10 +9,10 @@ import {
   statSync,
   writeFileSync,
 } from 'node:fs'
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { connected } from '../../connection/connecting.js'
+import { temporaryDir } from '../../support/disks/temporary-dir.js'
 import { startConnectProxy, startSocksProxy } from '../../support/network/forward-proxies.js'
 import { freePorts } from '../../support/network/free-ports.js'
 import { s3Error, startScriptedS3 } from '../../support/s3/scripted-s3.js'
@@ -134,7 +134,7 @@ export async function createWorld(kind: ServerKind): Promise<World> {
     startSocksProxy({ login }),
     startConnectProxy({ login }),
   ])
-  const root = await mkdtemp(path.join(tmpdir(), 'secrets-'))
+  const { dir: root, removeDir } = temporaryDir('secrets-')
   const dir = path.join(root, 'shared')
   const [closedPort, metricsPort] = await freePorts(2)
   const addressOf = (address: string) => (kind === 'absent' ? `127.0.0.1:${closedPort}` : address)
@@ -257,7 +257,7 @@ export async function createWorld(kind: ServerKind): Promise<World> {
     run: runTrial,
     async [Symbol.asyncDispose]() {
       await Promise.all([first, second, s3, socks, connect].map((it) => it[Symbol.asyncDispose]()))
-      await rm(root, { recursive: true, force: true })
+      await removeDir()
     },
   }
 }

@@ -3,7 +3,6 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import fs from 'node:fs'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
@@ -12,6 +11,7 @@ import { systemFiles } from '../../../src/platform/files/files.js'
 import { startTestAgent } from '../../data/backup/test-agent.js'
 import { open } from '../../data/keyspace/sample-history.js'
 import { canMountSmallDisk, mountSmallDisk } from '../../support/disks/small-disk.js'
+import { suiteDir } from '../../support/disks/test-dirs.js'
 import { binary, programArgv } from '../../support/programs/program.js'
 import { needsLinux, needsRoot, skipWhen } from '../../support/runner/skipping.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
@@ -22,11 +22,10 @@ import { type Inputs, type Writer, writers } from './writers.js'
 let server: EmbeddedServer
 /** The server of the commands that change keys, so that the other one still matches its backup. */
 let changedServer: EmbeddedServer
-let root = ''
+const root = suiteDir()
 let inputs: Inputs
 
 beforeAll(async () => {
-  root = fs.mkdtempSync(path.join(tmpdir(), 'written-'))
   server = await startEmbedded({ storage: 'memory' })
   changedServer = await startEmbedded({ storage: 'memory' })
   inputs = { snapshot: path.join(root, 'source.db'), backup: path.join(root, 'backup') }
@@ -46,7 +45,6 @@ beforeAll(async () => {
 afterAll(async () => {
   await server[Symbol.asyncDispose]()
   await changedServer[Symbol.asyncDispose]()
-  fs.rmSync(root, { recursive: true, force: true })
 })
 
 /** Describes each entry below `dir` by its type and content, without following links. */

@@ -4,10 +4,8 @@
 //
 // A group spends most of its time waiting for deadlines, so several groups run concurrently and
 // each test awaits the result of its case.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { suiteDir } from '../../support/disks/test-dirs.js'
 import { binary } from '../../support/programs/program.js'
 import type { SkipOptions } from '../../support/runner/skipping.js'
 import { needsEtcdBefore } from '../../support/servers/etcd-version.js'
@@ -54,11 +52,10 @@ export function describeGolden(
   const groupRuns = selectedGroups.map(createGroup)
 
   describe(pair, options, () => {
-    let cwd: string
+    const cwd = suiteDir()
     let workersDone: Promise<unknown>
     beforeAll(async () => {
       // Commands refer to files in this directory. Only one group creates any.
-      cwd = await mkdtemp(path.join(tmpdir(), 'golden-'))
       const queue = groupRuns.filter(({ scenes }) => !requirementsOf(scenes, client).skip)
       const workers = Array.from({ length: groupsAtOnceMax }, async () => {
         for (let group = queue.shift(); group !== undefined; group = queue.shift()) {
@@ -67,10 +64,7 @@ export function describeGolden(
       })
       workersDone = Promise.all(workers)
     })
-    afterAll(async () => {
-      await workersDone
-      await rm(cwd, { recursive: true, force: true })
-    })
+    afterAll(() => workersDone)
 
     for (const { name: group, scenes, results } of groupRuns) {
       describe(group, requirementsOf(scenes, client), () => {

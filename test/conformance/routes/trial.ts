@@ -1,8 +1,5 @@
 // A trial is one run of a scenario in one setting, on a cluster of its own. It runs commands
 // through the route, and records their results and the state that they leave on the members.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
 import { expect } from 'vitest'
 import { type Connection, connect } from '../../../src/connection/connect.js'
 import { type Clock, systemClock } from '../../../src/platform/time/clock.js'
@@ -10,6 +7,7 @@ import { type LiveRun, liveRun } from '../../cli/framework/live-run.js'
 import { run } from '../../cli/framework/run.js'
 import { type BrowseSession, runOnTerminal } from '../../cli/ui/terminal/terminal.js'
 import { connected } from '../../connection/connecting.js'
+import { temporaryDir } from '../../support/disks/temporary-dir.js'
 import { serverTlsFiles } from '../../support/network/tls-fixture.js'
 import type { Program } from '../../support/servers/cluster.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
@@ -103,8 +101,7 @@ export class Trial implements AsyncDisposable {
     const members = await startMembers({ server, login, isOpen, enablesAuth })
     try {
       const openRoute = await route.open(members.all, usesTls(login) ? serverTlsFiles : undefined)
-      const dir = await mkdtemp(path.join(tmpdir(), 'routes-'))
-      const trial = new Trial(setting, members, openRoute, dir)
+      const trial = new Trial(setting, members, openRoute)
       if (setting.source === 'a context') {
         await trial.#setContext('routed', trial.#flags())
         await trial.#setContext('first', trial.#flags({ hasOneEndpoint: true }))
@@ -116,13 +113,14 @@ export class Trial implements AsyncDisposable {
     }
   }
 
-  private constructor(setting: Setting, members: Members, route: OpenRoute, dir: string) {
+  private constructor(setting: Setting, members: Members, route: OpenRoute) {
+    const { dir, removeDir } = temporaryDir('routes-')
     this.setting = setting
     this.members = members
     this.dir = dir
     this.#route = route
     this.#cleanUps.push(
-      () => rm(dir, { recursive: true, force: true }),
+      removeDir,
       () => members[Symbol.asyncDispose](),
       () => route[Symbol.asyncDispose](),
     )

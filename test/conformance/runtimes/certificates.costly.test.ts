@@ -1,19 +1,18 @@
 // These tests show both runtimes a table of certificates. The executable checks them with BoringSSL
 // instead of OpenSSL, and through a proxy with other sockets than otherwise.
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
+import { readFileSync } from 'node:fs'
 import { afterAll, describe, expect, test } from 'vitest'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { serve } from '../../protocol/grpc/harness.js'
+import { temporaryDir } from '../../support/disks/temporary-dir.js'
 import { startSocksProxy } from '../../support/network/forward-proxies.js'
 import { createIssuer, type Template } from '../../support/network/issue-certificates.js'
 import { needsBash } from '../../support/programs/system-programs.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { onEachRuntime, type Runtime, runScript, runtimes } from './runtimes.js'
 
-const folder = mkdtempSync(path.join(tmpdir(), 'certificates-'))
-afterAll(() => rmSync(folder, { recursive: true }))
+const { dir: folder, removeDir } = temporaryDir()
+afterAll(removeDir)
 
 const { issue, issueAuthority } = createIssuer(folder)
 

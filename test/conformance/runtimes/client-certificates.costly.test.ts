@@ -1,18 +1,16 @@
 // These tests start the server on both runtimes, with certificates that BoringSSL treats otherwise
 // than OpenSSL. test/protocol/grpc/tls/client-chain.costly.test.ts has the chains that must be
 // rejected.
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
 import { run } from '../../cli/framework/run.js'
+import { temporaryDir } from '../../support/disks/temporary-dir.js'
 import { freePorts } from '../../support/network/free-ports.js'
 import { createIssuer, type Template } from '../../support/network/issue-certificates.js'
 import { eventually } from '../../support/servers/cluster.js'
 import { needsExecutable, type Runtime, runtimes, startScript } from './runtimes.js'
 
-const folder = mkdtempSync(path.join(tmpdir(), 'certificates-'))
-afterAll(() => rmSync(folder, { recursive: true }))
+const { dir: folder, removeDir } = temporaryDir()
+afterAll(removeDir)
 const { issue, issueAuthority } = createIssuer(folder)
 
 interface Case {

@@ -1,14 +1,14 @@
 // These tests exchange password hashes between the built program, whose executable uses Bun's
 // bcrypt, and other implementations. Calls are concurrent, so that worker threads take some.
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync } from 'node:fs'
 import path from 'node:path'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { systemRandom } from '../../../src/platform/random.js'
 import { PasswordHasher } from '../../../src/storage/auth/password.js'
 import { run } from '../../cli/framework/run.js'
 import { TokenClient } from '../../server/token-client.js'
 import { etcdVectors, publishedVectors } from '../../storage/auth/bcrypt-vectors.js'
+import { testDir } from '../../support/disks/test-dirs.js'
 import { startServerProcess } from '../../support/servers/server-process.js'
 
 /** This is the lowest cost for which the server uses worker threads. */
@@ -48,8 +48,7 @@ describe('the built program', () => {
   })
 
   test("stores hashes in etcd's form, which tsctl on Node verifies", async () => {
-    const folder = mkdtempSync(path.join(tmpdir(), 'passwords-'))
-    onTestFinished(() => rmSync(folder, { recursive: true }))
+    const folder = testDir()
     await using server = await startServerProcess(serverFlags)
     await using client = new TokenClient(server.port)
     await Promise.all(

@@ -2,10 +2,10 @@
 // single executable too. The two results must be equal.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, symlinkSync } from 'node:fs'
 import path from 'node:path'
 import { expect, onTestFinished } from 'vitest'
+import { testDir } from '../../support/disks/test-dirs.js'
 import { binary, nodeScript } from '../../support/programs/program.js'
 import { needsBash, needsScript } from '../../support/programs/system-programs.js'
 import { needsLinux, skipWhen } from '../../support/runner/skipping.js'
@@ -34,7 +34,7 @@ export async function onEachRuntime<T>(scenario: (runtime: Runtime) => Promise<T
  * PATH. All of its processes are killed after the test.
  */
 export function startScript(runtime: Runtime, script: string, env: Record<string, string> = {}) {
-  const home = mkdtempSync(path.join(tmpdir(), 'runtime-'))
+  const home = testDir()
   const [bin, cwd] = [path.join(home, 'bin'), path.join(home, 'work')]
   for (const folder of [bin, cwd]) mkdirSync(folder)
   const program = runtime === 'node' ? nodeScript : (binary ?? '')
@@ -57,7 +57,6 @@ export function startScript(runtime: Runtime, script: string, env: Record<string
     } catch {
       // Every process has ended already.
     }
-    rmSync(home, { recursive: true, force: true })
   })
   const closed = once(child, 'close')
   return {

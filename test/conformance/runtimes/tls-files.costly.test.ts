@@ -1,19 +1,19 @@
 // These tests give both runtimes damaged TLS files, which the executable checks by other means than
 // Node. Each file is refused before a request is sent, whatever the endpoint.
 import { createPrivateKey } from 'node:crypto'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { decodePemBlock, formatPemBlock } from '../../../src/protocol/grpc/tls/pem.js'
 import { serve } from '../../protocol/grpc/harness.js'
+import { temporaryDir } from '../../support/disks/temporary-dir.js'
 import { createIssuer, type Template } from '../../support/network/issue-certificates.js'
 import { needsBash } from '../../support/programs/system-programs.js'
 import { needsExecutable, onEachRuntime, runScript } from './runtimes.js'
 
-const folder = mkdtempSync(path.join(tmpdir(), 'tls-files-'))
-afterAll(() => rmSync(folder, { recursive: true }))
+const { dir: folder, removeDir } = temporaryDir()
+afterAll(removeDir)
 
 const { issue, issueAuthority } = createIssuer(folder)
 const rootFile = issueAuthority()

@@ -1,12 +1,12 @@
 // Tests which certificate authorities a command trusts: those from --cacert, or those of the
 // system. The bundled server and a real etcd present the same certificate, which an intermediate CA
 // signed.
-import { copyFile, mkdir, mkdtemp, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { copyFile, mkdir, readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { loadSystemAuthorities } from '../../../src/connection/channel/system-authorities.js'
 import { run } from '../../cli/framework/run.js'
+import { suiteDir } from '../../support/disks/test-dirs.js'
 import { usePlatform } from '../../support/programs/other-systems.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
@@ -16,15 +16,13 @@ const fixture = (name: string): string => path.join(chain, name)
 const certFile = fixture('server.crt')
 const keyFile = fixture('server.key')
 
-let dir: string
+const dir = suiteDir()
 let folder: string
 beforeAll(async () => {
-  dir = await mkdtemp(path.join(tmpdir(), 'authorities-'))
   folder = path.join(dir, 'certs')
   await mkdir(folder)
   await copyFile(fixture('intermediate.crt'), path.join(folder, 'any.name'))
 })
-afterAll(() => rm(dir, { recursive: true }))
 
 interface Setting {
   flags?: string[]

@@ -1,12 +1,11 @@
 // This module defines the failure scenarios of the diagnosis tests: how one is described, the
 // loopback resources that it uses, and how the CLI is run in it.
-import { chmod, mkdtemp, readFile, rm } from 'node:fs/promises'
+import { chmod, readFile } from 'node:fs/promises'
 import net from 'node:net'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
 import type { Symptom } from '../../../src/connection/diagnosis/diagnosis.js'
 import { startServer } from '../../../src/sdk/test-server/library.js'
 import { type Run, type RunOptions, run } from '../../cli/framework/run.js'
+import { temporaryDir } from '../../support/disks/temporary-dir.js'
 import { tlsFixture } from '../../support/network/tls-fixture.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import type { SkipOptions } from '../../support/runner/skipping.js'
@@ -88,8 +87,8 @@ export class ScenarioResources implements AsyncDisposable {
   }
 
   async dir(): Promise<string> {
-    const dir = await mkdtemp(path.join(tmpdir(), 'situation-'))
-    this.#cleanups.push(() => rm(dir, { recursive: true }))
+    const { dir, removeDir } = temporaryDir('situation-')
+    this.#cleanups.push(removeDir)
     await chmod(dir, 0o755)
     return dir
   }

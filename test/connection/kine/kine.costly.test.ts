@@ -1,12 +1,10 @@
 // Tests what needs more than one command on a real kine: moving all keys to etcd, following
 // changes, the web UI and the client library. kine-commands.costly.test.ts runs each command.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
-import { beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest'
+import { beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { Etcd, EtcdError } from '../../../src/sdk/client/client.js'
 import { liveRun } from '../../cli/framework/live-run.js'
 import { run } from '../../cli/framework/run.js'
+import { testDir } from '../../support/disks/test-dirs.js'
 import { startDroppingProxy } from '../../support/network/dropping-proxy.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { eventually } from '../../support/servers/cluster.js'
@@ -162,8 +160,7 @@ describeWithKine('kine', () => {
     test.each(repetitions({ always: ['replaced'], all: lostKeys }))(
       'a plan is undone after the response for a key that it %s was lost',
       async (lost) => {
-        const folder = await mkdtemp(path.join(tmpdir(), 'kine-undo-'))
-        onTestFinished(() => rm(folder, { recursive: true }))
+        const folder = testDir()
         for (const key of ['/new/created', '/new/replaced', '/app/replaced', '/app/deleted'])
           await tsctl(kine, ['put', key, key])
         const before = await tsctl(kine, ['get', '/app/', '--prefix'])

@@ -1,9 +1,7 @@
 // A short run of the backup chaos test. `npx tsx scripts/chaos/backup.ts` runs the long version.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
 import { expect, test } from 'vitest'
 import { seededRandom } from '../../support/disks/fake-files.js'
+import { testDir } from '../../support/disks/test-dirs.js'
 import { startProcessCluster } from '../../support/servers/cluster.js'
 import { folderTarget, runBackupChaos } from './chaos.js'
 
@@ -12,18 +10,12 @@ test('a backup matches the cluster while members and the backup agent are being 
     programs: ['tsctl', 'tsctl', 'tsctl'],
     flags: ['--heartbeat-interval=50', '--election-timeout=500', '--log-level=warn'],
   })
-  const folder = await mkdtemp(path.join(tmpdir(), 'proving-'))
-  try {
-    const random = seededRandom(5)
-    const report = await runBackupChaos(cluster, { ...folderTarget(folder), writes: 100, random })
-    expect(report.problems).toEqual([])
-    expect(report.sameStates + report.statesInGaps).toBe(report.states)
-    expect(report.sameHashes + report.hashesInGaps).toBe(report.hashes)
-    expect(report.sameStates).toBeGreaterThan(20)
-    expect(Math.min(report.memberKills, report.followerKills, report.compactions)).toBeGreaterThan(
-      0,
-    )
-  } finally {
-    await rm(folder, { recursive: true })
-  }
+  const folder = testDir()
+  const random = seededRandom(5)
+  const report = await runBackupChaos(cluster, { ...folderTarget(folder), writes: 100, random })
+  expect(report.problems).toEqual([])
+  expect(report.sameStates + report.statesInGaps).toBe(report.states)
+  expect(report.sameHashes + report.hashesInGaps).toBe(report.hashes)
+  expect(report.sameStates).toBeGreaterThan(20)
+  expect(Math.min(report.memberKills, report.followerKills, report.compactions)).toBeGreaterThan(0)
 })

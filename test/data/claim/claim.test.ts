@@ -6,7 +6,7 @@ import { FileClaim } from '../../../src/data/claim/file-claim.js'
 import { FolderClaim } from '../../../src/data/claim/folder-claim.js'
 import { resolveTarget } from '../../../src/data/claim/target.js'
 import { type Files, systemFiles as files } from '../../../src/platform/files/files.js'
-import { temporaryDir } from '../../storage/bbolt/databases.js'
+import { temporaryDir } from '../../support/disks/temporary-dir.js'
 import {
   createMacOsFiles,
   createWindowsFiles,
@@ -28,7 +28,7 @@ describe('a target', () => {
     )
 
   test('is refused if it is empty, a folder, a source or the database of a member', async () => {
-    await using tempDir = await temporaryDir()
+    await using tempDir = temporaryDir()
     const { file } = tempDir
     await fs.mkdir(file('member/snap'), { recursive: true })
     expect(await refusalOf('')).toBe('emptyName')
@@ -41,7 +41,7 @@ describe('a target', () => {
   })
 
   test('is refused if it is a pipe, a descriptor or a loop of links', needsLinux, async () => {
-    await using tempDir = await temporaryDir()
+    await using tempDir = temporaryDir()
     const { file } = tempDir
     execFileSync('mkfifo', [file('pipe')])
     // This is what /dev/stdout leads to when it is redirected to a file.
@@ -54,7 +54,7 @@ describe('a target', () => {
   })
 
   test('is the end of relative links, also below a linked folder', async ({ skip }) => {
-    await using tempDir = await temporaryDir()
+    await using tempDir = temporaryDir()
     const { file } = tempDir
     await fs.mkdir(file('a/b'), { recursive: true })
     await symlinkOrSkip(file('a/b'), file('short'), skip)
@@ -69,7 +69,7 @@ describe('a target', () => {
 describe('on Windows, a claim without a lock', () => {
   test('replaces a temporary file that a stalled run holds open', async () => {
     usePlatform('win32')
-    await using tempDir = await temporaryDir()
+    await using tempDir = temporaryDir()
     // Windows defers the removal of an open file until that file is closed.
     const pendingRemovals: string[] = []
     const remove = async (file: string) => void pendingRemovals.push(file)
@@ -85,7 +85,7 @@ describe('on Windows, a claim without a lock', () => {
 
   test('replaces a temporary file whose name is as long as a name can be', async () => {
     usePlatform('win32')
-    await using tempDir = await temporaryDir()
+    await using tempDir = temporaryDir()
     const name = 'f'.repeat(250)
     await fs.writeFile(tempDir.file(`${name}.part`), 'old')
     await using claim = await FileClaim.acquire(tempDir.file(name), {
@@ -98,7 +98,7 @@ describe('on Windows, a claim without a lock', () => {
 
   test('succeeds if the other run commits its temporary file meanwhile', async () => {
     usePlatform('win32')
-    await using tempDir = await temporaryDir()
+    await using tempDir = temporaryDir()
     const options = { files, unlockedSuffix: '.part' }
     await using earlier = await FileClaim.acquire(tempDir.file('f'), options)
     const rename = (from: string, to: string) => earlier.commit().then(() => files.rename(from, to))
@@ -114,7 +114,7 @@ describe.each<[string, () => Files]>([
   ['Windows', createWindowsFiles],
 ])('the lock on %s', (_name, createFiles) => {
   test('excludes a second claim until it is released', async () => {
-    await using tempDir = await temporaryDir()
+    await using tempDir = temporaryDir()
     const systemFiles = createFiles()
     const first = await FileClaim.acquire(tempDir.file('f'), { files: systemFiles })
     await expect(replace(tempDir.file('f'), systemFiles)).rejects.toThrow('is writing')
@@ -124,7 +124,7 @@ describe.each<[string, () => Files]>([
   })
 
   test('of a dead process blocks nothing, even if its ID is in use again', async () => {
-    await using tempDir = await temporaryDir()
+    await using tempDir = temporaryDir()
     await fs.writeFile(tempDir.file('.f.tsctl-lock'), `${process.ppid} held\n`)
     await fs.writeFile(tempDir.file('.f.tsctl-new'), 'unfinished')
     await replace(tempDir.file('f'), createFiles())
@@ -133,7 +133,7 @@ describe.each<[string, () => Files]>([
 })
 
 test('a run whose lock another container has taken commits and removes nothing', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   const claim = await FolderClaim.acquire(tempDir.file('d'), { files })
   await fs.writeFile(tempDir.file('.d.tsctl-lock'), '1 2 other\n')
   await expect(claim.commit()).rejects.toThrow('another process has replaced')
@@ -142,7 +142,7 @@ test('a run whose lock another container has taken commits and removes nothing',
 })
 
 test('a release removes the folders that the claim created, unless they are in use', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   const claim = await FolderClaim.acquire(tempDir.file('a/b/c'), { files })
   await claim.writeFile('x', Buffer.from('x'))
   await fs.writeFile(tempDir.file('a/other'), '')
@@ -152,7 +152,7 @@ test('a release removes the folders that the claim created, unless they are in u
 })
 
 test('the content is synced before the rename, and the folder after it', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   const calls: string[] = []
   const recording: Files = {
     ...files,
@@ -175,7 +175,7 @@ describe('as root', needsRoot, () => {
   const userId = 65534
 
   test('new folders, the temporary file and the lock belong to the owner of the folder', async () => {
-    await using tempDir = await temporaryDir()
+    await using tempDir = temporaryDir()
     await fs.chown(tempDir.dir, userId, userId)
     await using _claim = await FileClaim.acquire(tempDir.file('a/b/f'), {
       files,
@@ -186,7 +186,7 @@ describe('as root', needsRoot, () => {
   })
 
   test("a file of root stays root's in the folder of a user", async () => {
-    await using tempDir = await temporaryDir()
+    await using tempDir = temporaryDir()
     await fs.writeFile(tempDir.file('f'), 'old')
     await fs.chown(tempDir.dir, userId, userId)
     await replace(tempDir.file('f'))
@@ -194,7 +194,7 @@ describe('as root', needsRoot, () => {
   })
 
   test('a refused change of the owner fails nothing', async () => {
-    await using tempDir = await temporaryDir()
+    await using tempDir = temporaryDir()
     await fs.chown(tempDir.dir, userId, userId)
     await replace(tempDir.file('f'), {
       ...files,

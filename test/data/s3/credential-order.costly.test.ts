@@ -1,8 +1,7 @@
 // Tests that tsctl chooses the same credentials as botocore, and waits and retries as it does.
 import { once } from 'node:events'
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdir, writeFile } from 'node:fs/promises'
 import net from 'node:net'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import {
   afterAll,
@@ -15,6 +14,7 @@ import {
   vi,
 } from 'vitest'
 import { run } from '../../cli/framework/run.js'
+import { suiteDir } from '../../support/disks/test-dirs.js'
 import { type ScriptedS3, startScriptedS3 } from '../../support/s3/scripted-s3.js'
 import { eventually } from '../../support/servers/cluster.js'
 import { type CredentialCase, credentialCases, homeFiles } from './credential-cases.js'
@@ -22,22 +22,18 @@ import { serveLogins, serveMetadata } from './credential-mocks.js'
 import { testSettings } from './test-settings.js'
 
 let mock: ScriptedS3
-let home: string
+const home = suiteDir()
 
 const serveAll: ScriptedS3['script'] = (request) =>
   /^\/(latest|container)/.test(request.url.pathname) ? serveMetadata(request) : serveLogins(request)
 
 beforeAll(async () => {
   mock = await startScriptedS3()
-  home = await mkdtemp(path.join(tmpdir(), 'aws-order-'))
   await mkdir(path.join(home, '.aws/sso/cache'), { recursive: true })
   for (const [name, text] of Object.entries(homeFiles)) await writeFile(path.join(home, name), text)
 })
 
-afterAll(async () => {
-  await mock[Symbol.asyncDispose]()
-  await rm(home, { recursive: true })
-})
+afterAll(() => mock[Symbol.asyncDispose]())
 
 beforeEach(() => {
   mock.script = serveAll

@@ -4,14 +4,14 @@
 import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdir, writeFile } from 'node:fs/promises'
 import http from 'node:http'
 import net, { type AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { openBucket } from '../../../src/data/s3/bucket.js'
 import { revealCredentials } from '../../../src/data/s3/credentials.js'
+import { suiteDir } from '../../support/disks/test-dirs.js'
 import { tlsFixture } from '../../support/network/tls-fixture.js'
 import { programArgv } from '../../support/programs/program.js'
 import { repetitions } from '../../support/runner/repetitions.js'
@@ -27,7 +27,7 @@ import { madeUpKeys, testSettings } from './test-settings.js'
 describe('the built program', () => {
   let aws: ScriptedS3
   let metadata: ScriptedS3
-  let home: string
+  const home = suiteDir()
   let tunnelCount = 0
   /** The proxy connects every tunnel to the mock, whichever host the client names. */
   const proxy = http.createServer().on('connect', (_request, client: net.Socket) => {
@@ -44,7 +44,6 @@ describe('the built program', () => {
     metadata = await startScriptedS3()
     metadata.script = serveMetadata
     await once(proxy.listen(0, '127.0.0.1'), 'listening')
-    home = await mkdtemp(path.join(tmpdir(), 'aws-home-'))
     const cache = path.join(home, '.aws/sso/cache')
     await mkdir(cache, { recursive: true })
     const login = { accessToken: 'old', expiresAt: new Date(0), refreshToken: 'r' }
@@ -71,7 +70,6 @@ describe('the built program', () => {
     proxy.close()
     await aws[Symbol.asyncDispose]()
     await metadata[Symbol.asyncDispose]()
-    await rm(home, { recursive: true })
   })
 
   beforeEach(() => {

@@ -1,24 +1,23 @@
 // Tests that no error about credentials contains a secret, even in the causes that --debug prints.
 // test/cli/secrets/ runs the commands. These cases need mocks of the services of AWS.
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { inspect } from 'node:util'
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest'
 import { openBucket } from '../../../src/data/s3/bucket.js'
 import { parseS3Location } from '../../../src/data/s3/location.js'
 import { findMarkedLines, mark } from '../../cli/secrets/mark.js'
+import { suiteDir } from '../../support/disks/test-dirs.js'
 import { type ScriptedS3, s3Error, startScriptedS3 } from '../../support/s3/scripted-s3.js'
 import { roleArn } from './credential-mocks.js'
 import { madeUpKeys, testSettings } from './test-settings.js'
 
 const token = `${mark}/+=`
 let mock: ScriptedS3
-let dir: string
+const dir = suiteDir()
 
 beforeAll(async () => {
   mock = await startScriptedS3()
-  dir = await mkdtemp(path.join(tmpdir(), 's3-secrets-'))
   await writeFile(path.join(dir, 'token'), `${token}\n`)
   // Each service repeats the token of the request in its error.
   mock.script = ({ url, headers, body }) => {
@@ -35,10 +34,7 @@ beforeAll(async () => {
   }
 })
 afterEach(() => void vi.unstubAllEnvs())
-afterAll(async () => {
-  await mock[Symbol.asyncDispose]()
-  await rm(dir, { recursive: true })
-})
+afterAll(() => mock[Symbol.asyncDispose]())
 
 const keyLines = `aws_access_key_id = key\naws_secret_access_key = ${mark}`
 const indented = `\n  aws_secret_access_key = ${mark}`

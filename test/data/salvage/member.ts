@@ -1,9 +1,7 @@
 // This module writes the data directory that a member has after given requests, so that a test can
 // place the damage exactly. test/simulation/salvage/ uses directories that a real etcd has written.
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { onTestFinished } from 'vitest'
 import { salvage } from '../../../src/data/salvage/salvage.js'
 import {
   applyLoggedRequest,
@@ -23,6 +21,7 @@ import * as schema from '../../../src/storage/schema.js'
 import { RecordWriter } from '../../../src/storage/wal/record.js'
 import { describeSegment } from '../../../src/storage/wal/segment.js'
 import { framesOf } from '../../storage/wal/small-log.js'
+import { testDir } from '../../support/disks/test-dirs.js'
 
 export const pageBytes = 4096
 const bytes = (text: string) => Buffer.from(text)
@@ -63,8 +62,7 @@ interface MemberOptions {
 
 export async function createMember(requests: readonly object[], options: MemberOptions = {}) {
   const { stored = requests.length, committed = requests.length, purged, voters = 1 } = options
-  const parent = await mkdtemp(path.join(tmpdir(), 'salvage-'))
-  onTestFinished(() => rm(parent, { recursive: true, force: true }))
+  const parent = testDir()
   const dir = path.join(parent, 'data')
   for (const name of ['snap', 'wal']) await mkdir(`${dir}/member/${name}`, { recursive: true })
   const members = Array.from({ length: voters }, (_, i) => ({

@@ -9,11 +9,11 @@ import {
   verifySnapshot,
 } from '../../../src/sdk/index.js'
 import { connected } from '../../connection/connecting.js'
-import { temporaryDir } from '../../storage/bbolt/databases.js'
+import { temporaryDir } from '../../support/disks/temporary-dir.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 
 test('a program can save, inspect, verify and restore a snapshot', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   const [file, dataDir] = [tempDir.file('s.db'), tempDir.file('data')]
   const key = Buffer.from('k')
   {

@@ -3,23 +3,22 @@
 // FAILING.
 import { execFileSync } from 'node:child_process'
 import fs from 'node:fs'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { expect, onTestFinished } from 'vitest'
+import { expect } from 'vitest'
 import { manifest } from '../../../packaging/options.mjs'
 import { allTargets } from '../../../packaging/targets.mjs'
 import { describeArchive } from '../../../scripts/release/archives.mjs'
 import { writeChecksums } from '../../../scripts/release/checksums.mjs'
 import { imageArchitectures, imageFile } from '../../../scripts/release/image.mjs'
 import { describeRelease } from '../../../scripts/release/release.mjs'
+import { testDir } from '../../support/disks/test-dirs.js'
 import { startFakeRegistry } from '../fake-registry.js'
 
 export const { name, version } = manifest
 
 /** Creates a complete release of small files, and a registry on which `latest` is published. */
 export async function createRelease({ latest }: { latest?: string } = { latest: '0.0.0' }) {
-  const folder = fs.mkdtempSync(path.join(tmpdir(), 'release-'))
-  onTestFinished(() => fs.rmSync(folder, { recursive: true }))
+  const folder = testDir()
   const write = (file: string, text = '') => {
     fs.mkdirSync(path.resolve(folder, file, '..'), { recursive: true })
     fs.writeFileSync(path.resolve(folder, file), text, { mode: 0o755 })

@@ -5,7 +5,7 @@ import callbackFs from 'node:fs'
 import fs, { lstat, writeFile } from 'node:fs/promises'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { blockingFiles, systemFiles } from '../../../src/platform/files/files.js'
-import { temporaryDir } from '../../storage/bbolt/databases.js'
+import { temporaryDir } from '../../support/disks/temporary-dir.js'
 import { usePlatform } from '../../support/programs/other-systems.js'
 import { needsRoot } from '../../support/runner/skipping.js'
 
@@ -17,7 +17,7 @@ test.each([
 ])(
   'a file that is read %s fills the buffer up to the end of the file, and errors are readable',
   async (_, files) => {
-    await using dir = await temporaryDir()
+    await using dir = temporaryDir()
     await writeFile(dir.file('f'), '0123456789')
     const handle = await files.open(dir.file('f'), 'read')
     const buffer = Buffer.alloc(4)
@@ -41,7 +41,7 @@ test.each([
 )
 
 test('a long run of blocking reads yields to signals and timers', async () => {
-  await using dir = await temporaryDir()
+  await using dir = temporaryDir()
   await writeFile(dir.file('f'), Buffer.alloc(mebibyte))
   const handle = await blockingFiles.open(dir.file('f'), 'read')
   const chunk = Buffer.alloc(mebibyte / 4)
@@ -59,7 +59,7 @@ test('a long run of blocking reads yields to signals and timers', async () => {
 })
 
 test('rename does not replace a device with a file', needsRoot, async () => {
-  await using dir = await temporaryDir()
+  await using dir = temporaryDir()
   const device = dir.file('null')
   execFileSync('mknod', [device, 'c', '1', '3'])
   await writeFile(dir.file('f'), '')
@@ -79,7 +79,7 @@ test.each([
   'on %s, a directory sync that gets %s fails with %s',
   async (platform, code, failure) => {
     usePlatform(platform)
-    await using dir = await temporaryDir()
+    await using dir = temporaryDir()
     const fsync = vi.spyOn(callbackFs, 'fsync')
     fsync.mockImplementationOnce((_, done) => done(systemError(code)))
     const result = await systemFiles.syncDir(dir.file('')).catch((error) => error.code)
@@ -90,7 +90,7 @@ test.each([
 
 test('on Windows, a rename is retried while a scanner has the file open', async () => {
   usePlatform('win32')
-  await using dir = await temporaryDir()
+  await using dir = temporaryDir()
   await writeFile(dir.file('a'), '')
   const rename = vi.spyOn(fs, 'rename').mockRejectedValueOnce(systemError('EPERM'))
   onTestFinished(() => rename.mockRestore())
@@ -99,7 +99,7 @@ test('on Windows, a rename is retried while a scanner has the file open', async 
 })
 
 test('closing a file twice leaves alone the next file with its descriptor', async () => {
-  await using dir = await temporaryDir()
+  await using dir = temporaryDir()
   const first = await systemFiles.open(dir.file('a'), 'create')
   await first.close()
   await using second = await systemFiles.open(dir.file('b'), 'create')

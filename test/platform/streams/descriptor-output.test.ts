@@ -1,16 +1,6 @@
 // Tests output that is written directly to a file descriptor, as in the single executable.
 import { execFileSync, spawnSync } from 'node:child_process'
-import {
-  closeSync,
-  constants,
-  mkdtempSync,
-  openSync,
-  readFileSync,
-  readSync,
-  rmSync,
-  writeSync,
-} from 'node:fs'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { closeSync, constants, openSync, readFileSync, readSync, rmSync, writeSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
@@ -22,11 +12,12 @@ import {
   DescriptorOutput,
   type WriteAsync,
 } from '../../../src/platform/streams/descriptor-output.js'
+import { testDir } from '../../support/disks/test-dirs.js'
 import { programArgv } from '../../support/programs/program.js'
 import { needsLinux } from '../../support/runner/skipping.js'
 
 test('writes everything in order, after the existing content', async () => {
-  const dir = await mkdtemp(path.join(tmpdir(), 'tsctl-output-'))
+  const dir = testDir()
   const file = path.join(dir, 'log')
   const descriptor = openSync(file, 'a')
   writeSync(descriptor, 'before\n')
@@ -36,7 +27,6 @@ test('writes everything in order, after the existing content', async () => {
   await printing.flush()
   closeSync(descriptor)
   expect(readFileSync(file, 'utf8')).toBe(`before\n${chunks.join('')}`)
-  await rm(dir, { recursive: true })
 })
 
 /** Returns an output whose background writes finish only when the test calls `finish`. */
@@ -99,7 +89,7 @@ test('reports an error if the file accepts only part of the output', () => {
 })
 
 test('throws OutputClosed when the reader has closed the pipe', async () => {
-  const dir = await mkdtemp(path.join(tmpdir(), 'tsctl-output-'))
+  const dir = testDir()
   const pipe = path.join(dir, 'pipe')
   execFileSync('mkfifo', [pipe])
   const reader = openSync(pipe, constants.O_RDONLY | constants.O_NONBLOCK)
@@ -107,19 +97,17 @@ test('throws OutputClosed when the reader has closed the pipe', async () => {
   closeSync(reader)
   await printing.write('nobody reads this')
   await expect(printing.write('nor this')).rejects.toThrow(OutputClosed)
-  await rm(dir, { recursive: true })
 })
 
 /** Opens a pipe, and records the writes that would go to a background thread. */
 function openPipe() {
-  const dir = mkdtempSync(path.join(tmpdir(), 'tsctl-output-'))
+  const dir = testDir()
   const pipe = path.join(dir, 'pipe')
   execFileSync('mkfifo', [pipe])
   const reader = openSync(pipe, constants.O_RDONLY | constants.O_NONBLOCK)
   const writer = openSync(pipe, 'w')
   onTestFinished(() => {
     for (const descriptor of [reader, writer]) closeSync(descriptor)
-    rmSync(dir, { recursive: true })
   })
   const backgroundSizes: number[] = []
   const output = new DescriptorOutput(writer, {

@@ -1,19 +1,18 @@
 // These tests compare the offsets of time zones with those of GNU date.
 import { execFileSync } from 'node:child_process'
-import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { afterAll, afterEach, describe, expect, test } from 'vitest'
+import { afterEach, describe, expect, test } from 'vitest'
 import { formatLocalTime, parseTime } from '../../../src/data/keyspace/sources/time-spec.js'
 import { runtimeZone, setLocalZone } from '../../../src/platform/time/local-time.js'
 import { loadTimeZone } from '../../../src/platform/time/time-zone.js'
+import { suiteDir } from '../../support/disks/test-dirs.js'
 import { needsGnuDate } from '../../support/programs/system-programs.js'
 import { skipWhen } from '../../support/runner/skipping.js'
 
 const berlin = '/usr/share/zoneinfo/Europe/Berlin'
 const hasZones = process.platform === 'linux' && existsSync(berlin)
-const folder = mkdtempSync(path.join(tmpdir(), 'zones-'))
-afterAll(() => rmSync(folder, { recursive: true }))
+const folder = suiteDir()
 
 /** Every half hour of the days around the usual changes, in a leap year and after 2038. */
 const times = [1995, 2028, 2041].flatMap((year) =>

@@ -2,10 +2,8 @@
 // peer that matters most.
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { suiteDir } from '../../support/disks/test-dirs.js'
 import { describeWithEtcd } from '../../support/servers/real-etcd.js'
 import { deadPort, failure, open } from './harness.js'
 
@@ -24,11 +22,10 @@ function field(number: number, value: Buffer | string): Buffer {
 
 describeWithEtcd('a real etcd', () => {
   let etcd: ChildProcess | undefined
-  let dir = ''
+  const dir = suiteDir()
   let address = { host: '127.0.0.1', port: 0 }
 
   beforeAll(async () => {
-    dir = await mkdtemp(path.join(tmpdir(), 'grpc-etcd-'))
     address = { host: '127.0.0.1', port: await deadPort() }
     const url = `http://127.0.0.1:${address.port}`
     const peer = `http://127.0.0.1:${await deadPort()}`
@@ -44,7 +41,6 @@ describeWithEtcd('a real etcd', () => {
       etcd.kill('SIGKILL')
       await once(etcd, 'exit')
     }
-    await rm(dir, { recursive: true, force: true })
   })
 
   test('a call made before etcd listens waits for the connection', async () => {

@@ -3,14 +3,14 @@
 // respond.
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { appendFile, mkdir, mkdtemp, readFile, rm, rmdir } from 'node:fs/promises'
+import { appendFile, mkdir, readFile, rmdir } from 'node:fs/promises'
 import net from 'node:net'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { Etcd, TimeoutError } from '../../../src/sdk/client/client.js'
 import { ignoreStalls } from '../../support/clocks/stalls.js'
+import { suiteDir } from '../../support/disks/test-dirs.js'
 import { seededRandom, startCuttingProxy } from '../../support/network/cutting-proxy.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { describeWithEtcd } from '../../support/servers/real-etcd.js'
@@ -23,14 +23,7 @@ const changeCount = repetitions({ always: 2000, all: 6000 })
 const connectionBytesMax = repetitions({ always: 150_000, all: 250_000 })
 
 onBundledServerFirst((on) => {
-  let dir: string
-
-  beforeAll(async () => {
-    dir = await mkdtemp(path.join(tmpdir(), 'faults-'))
-  })
-  afterAll(async () => {
-    await rm(dir, { recursive: true, force: true })
-  })
+  const dir = suiteDir()
 
   const env = () => ({
     PATH: process.env.PATH,

@@ -1,13 +1,13 @@
 // These tests cover the higher-level client features: retried transactions, registered keys,
 // paginated listing, and the report of every call.
-import { copyFile, mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { copyFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { inspect } from 'node:util'
 import { expect, test } from 'vitest'
 import { type CallReport, Etcd, type Transacting } from '../../../src/sdk/client/client.js'
 import { startServer } from '../../../src/sdk/test-server/library.js'
 import { connected } from '../../connection/connecting.js'
+import { testDir } from '../../support/disks/test-dirs.js'
 import { startCuttingProxy } from '../../support/network/cutting-proxy.js'
 import { tlsFixture } from '../../support/network/tls-fixture.js'
 import { repetitions } from '../../support/runner/repetitions.js'
@@ -203,7 +203,7 @@ test('reports misuse: undefined endpoints, a client of another build, conflictin
 })
 
 test('the next connection uses renewed certificate files', async () => {
-  const dir = await mkdtemp(path.join(tmpdir(), 'renewed-'))
+  const dir = testDir()
   const ca = path.join(dir, 'ca.crt')
   await copyFile(tlsFixture('ca.crt'), ca)
   await using server = await startServer({ tls: true })
@@ -211,5 +211,4 @@ test('the next connection uses renewed certificate files', async () => {
   await expect(etcd.get('a', { timeout: '2s' })).rejects.toThrow(/certificate/)
   await writeFile(ca, server.ca ?? '')
   expect(await etcd.get('a')).toBeUndefined()
-  await rm(dir, { recursive: true })
 })

@@ -2,12 +2,11 @@
 // connections are cut, history is compacted while the cache is disconnected, and the cluster is
 // replaced by one that was restored from a backup and has reached the same revision.
 import { createWriteStream } from 'node:fs'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import { restoreSnapshot } from '../../../src/data/snapshot/public-api.js'
 import { type Cache, Etcd } from '../../../src/sdk/client/client.js'
+import { temporaryDir } from '../../support/disks/temporary-dir.js'
 import { startCuttingProxy } from '../../support/network/cutting-proxy.js'
 import type { StartServer } from './on-both-servers.js'
 
@@ -40,7 +39,7 @@ const permanentKey = 'live/always'
 
 export async function verifyCache(options: CacheVerificationOptions): Promise<CacheVerification> {
   const { start, changeCount, perTransaction, random } = options
-  const dir = await mkdtemp(path.join(tmpdir(), 'cache-'))
+  const { dir, removeDir } = temporaryDir('cache-')
   const counts = { changes: 0, cuts: 0, compactions: 0, restores: 0 }
   const findings = { comparisons: 0, wrongKeys: 0, gaps: 0 }
   const first = await start()
@@ -117,7 +116,7 @@ export async function verifyCache(options: CacheVerificationOptions): Promise<Ca
   } finally {
     await etcd.close()
     await server[Symbol.asyncDispose]()
-    await rm(dir, { recursive: true, force: true })
+    await removeDir()
   }
 }
 

@@ -1,9 +1,7 @@
 // These tests cover `startCluster()`, which runs a cluster in the test process: leader changes,
 // killed members and port allocation. cluster.scheduled.test.ts covers partitions.
-import { mkdtemp, readdir, rm } from 'node:fs/promises'
+import { readdir } from 'node:fs/promises'
 import { createServer } from 'node:net'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
 import type { Etcd3 } from 'etcd3'
 import { describe, expect, test, vi } from 'vitest'
 import { openPort } from '../../../src/protocol/grpc/server/listener.js'
@@ -11,6 +9,7 @@ import { startCluster } from '../../../src/sdk/index.js'
 import { startClusterWithPorts } from '../../../src/sdk/test-server/cluster.js'
 import { findFreePorts, isPortTaken } from '../../../src/sdk/test-server/ports.js'
 import { failure } from '../../connection/connecting.js'
+import { testDir } from '../../support/disks/test-dirs.js'
 import { get, otherMembers, put } from './member-calls.js'
 
 describe('a cluster of three', () => {
@@ -69,56 +68,44 @@ describe('ports', () => {
     ['clients', 1],
     ['peers', 4],
   ])('for %s are chosen again if they are taken before a member listens', async (_whose, at) => {
-    const dir = await mkdtemp(path.join(tmpdir(), 'library-cluster-'))
-    try {
-      const portSets = [await findFreePorts(6), await findFreePorts(6)]
-      const [taken = []] = portSets
-      await whileTaken(taken[at] ?? 0, async () => {
-        const portsOf = async () => portSets.shift() ?? []
-        await using cluster = await startClusterWithPorts(portsOf, { dir })
-        const leader = await cluster.leader()
-        await put(leader, 'v')
-        expect(await get(leader)).toBe('v')
-        expect(portSets).toEqual([])
-      })
-    } finally {
-      await rm(dir, { recursive: true, force: true })
-    }
+    const dir = testDir()
+    const portSets = [await findFreePorts(6), await findFreePorts(6)]
+    const [taken = []] = portSets
+    await whileTaken(taken[at] ?? 0, async () => {
+      const portsOf = async () => portSets.shift() ?? []
+      await using cluster = await startClusterWithPorts(portsOf, { dir })
+      const leader = await cluster.leader()
+      await put(leader, 'v')
+      expect(await get(leader)).toBe('v')
+      expect(portSets).toEqual([])
+    })
   })
 
   test('that stay taken cause an error and leave no data behind', async () => {
-    const dir = await mkdtemp(path.join(tmpdir(), 'library-cluster-'))
-    try {
-      const ports = await findFreePorts(6)
-      await whileTaken(ports[0] ?? 0, async () => {
-        const error = await failure(startClusterWithPorts(async () => ports, { dir }))
-        expect(isPortTaken(error)).toBe(true)
-        expect(await readdir(dir)).toEqual([])
-      })
-    } finally {
-      await rm(dir, { recursive: true, force: true })
-    }
+    const dir = testDir()
+    const ports = await findFreePorts(6)
+    await whileTaken(ports[0] ?? 0, async () => {
+      const error = await failure(startClusterWithPorts(async () => ports, { dir }))
+      expect(isPortTaken(error)).toBe(true)
+      expect(await readdir(dir)).toEqual([])
+    })
   })
 })
 
 test('a cluster in a given directory keeps its data across restarts', async () => {
-  const dir = await mkdtemp(path.join(tmpdir(), 'library-cluster-'))
-  try {
-    {
-      await using cluster = await startCluster({ size: 3, dir })
-      await put(await cluster.leader(), 'kept')
-    }
-    {
-      await using cluster = await startCluster({ dir })
-      expect(cluster.members.length).toBe(3)
-      expect(await get(await cluster.leader())).toBe('kept')
-    }
-    expect(await failure(startCluster({ size: 1, dir }))).toEqual(
-      new Error(`${dir} holds a cluster of 3 members, not of 1`),
-    )
-  } finally {
-    await rm(dir, { recursive: true, force: true })
+  const dir = testDir()
+  {
+    await using cluster = await startCluster({ size: 3, dir })
+    await put(await cluster.leader(), 'kept')
   }
+  {
+    await using cluster = await startCluster({ dir })
+    expect(cluster.members.length).toBe(3)
+    expect(await get(await cluster.leader())).toBe('kept')
+  }
+  expect(await failure(startCluster({ size: 1, dir }))).toEqual(
+    new Error(`${dir} holds a cluster of 3 members, not of 1`),
+  )
 })
 
 test('a cluster keeps working under fake timers', async () => {

@@ -2,8 +2,6 @@
 // and fault injection.
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import tls from 'node:tls'
 import { promisify } from 'node:util'
@@ -12,6 +10,7 @@ import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } fro
 import { PutRequest, RangeRequest, RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { type RunningServer, startServer } from '../../../src/sdk/test-server/library.js'
 import { unstoppedServerWarnings } from '../../../src/sdk/test-server/shutdown.js'
+import { testDir } from '../../support/disks/test-dirs.js'
 import { freePorts } from '../../support/network/free-ports.js'
 import { openPlainChannel } from '../../support/network/open-plain-channel.js'
 
@@ -48,20 +47,16 @@ describe('a started server', () => {
   })
 
   test('persists its data in a given directory', async () => {
-    const dir = await mkdtemp(path.join(tmpdir(), 'library-'))
-    try {
-      {
-        await using first = await startServer({ storage: { dir } })
-        await (await first.client()).put('kept').value('yes')
-      }
-      await using second = await startServer({ storage: { dir } })
-      const again = await second.client()
-      expect(await again.get('kept').string()).toBe('yes')
-      await second.reset()
-      expect(await again.get('kept').string()).toBeNull()
-    } finally {
-      await rm(dir, { recursive: true, force: true })
+    const dir = testDir()
+    {
+      await using first = await startServer({ storage: { dir } })
+      await (await first.client()).put('kept').value('yes')
     }
+    await using second = await startServer({ storage: { dir } })
+    const again = await second.client()
+    expect(await again.get('kept').string()).toBe('yes')
+    await second.reset()
+    expect(await again.get('kept').string()).toBeNull()
   })
 
   test('enforces the configured limits', async () => {

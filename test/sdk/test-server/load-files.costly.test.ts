@@ -1,16 +1,16 @@
 // Tests that `startServer()` and `tsctl run` load keys, users and roles before they are ready.
 import { once } from 'node:events'
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { type LoadOptions, startServer } from '../../../src/sdk/test-server/library.js'
 import { run } from '../../cli/framework/run.js'
+import { suiteDir } from '../../support/disks/test-dirs.js'
 import { checkout, programArgv } from '../../support/programs/program.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 
-let dir = ''
+const dir = suiteDir()
 const file = (name: string): string => path.join(dir, name)
 let load: LoadOptions
 
@@ -22,7 +22,6 @@ users:
 `
 
 beforeAll(async () => {
-  dir = await mkdtemp(path.join(tmpdir(), 'load-files-'))
   await mkdir(file('conf'))
   await writeFile(file('conf/mode'), 'test\n')
   await writeFile(file('app.yaml'), 'mode: live\nport: 80\n')
@@ -34,7 +33,6 @@ beforeAll(async () => {
   ]
   load = { keys, access: file('access.yaml') }
 })
-afterAll(() => rm(dir, { recursive: true }))
 
 test('the server has the keys and permissions, also after a reset', async () => {
   await using server = await startServer({ load: { ...load, password: 'test' } })

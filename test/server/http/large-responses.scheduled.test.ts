@@ -1,10 +1,8 @@
 // The gateway must send a response with every key although the keys almost fill the heap.
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { WebSocket } from 'ws'
+import { testDir } from '../../support/disks/test-dirs.js'
 import { binary } from '../../support/programs/program.js'
 import { startServerProcess } from '../../support/servers/server-process.js'
 
@@ -15,8 +13,7 @@ test('a server with a full heap returns all keys in a range, a transaction and a
   skip,
 }) => {
   skip(Boolean(binary), 'only Node has a configurable heap limit')
-  const dir = await mkdtemp(path.join(tmpdir(), 'large-responses-'))
-  onTestFinished(() => rm(dir, { recursive: true, force: true }))
+  const dir = testDir()
   await using server = await startServerProcess([`--data-dir=${dir}`], { heapMb: 40 })
   const post = (route: string, body: unknown) =>
     fetch(`http://${server.endpoint}/v3/${route}`, { method: 'POST', body: JSON.stringify(body) })

@@ -2,12 +2,11 @@
 // directory, and checks after each restart that every acknowledged write is present. Some rounds
 // write so much that the WAL starts a new segment and a checkpoint is in progress when the signal
 // arrives.
-import { mkdtemp, readdir, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { readdir } from 'node:fs/promises'
+import { expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
 import { connected } from '../../connection/connecting.js'
+import { suiteDir } from '../../support/disks/test-dirs.js'
 import { seededRandom } from '../../support/network/cutting-proxy.js'
 import { type ServerProcess, startServerProcess } from '../../support/servers/server-process.js'
 import { isInterruptedCall } from './interrupted-call.js'
@@ -23,11 +22,7 @@ const largeRounds = new Set([7, 9, 10])
 /** The minimum and maximum number of acknowledged writes before the signal is sent. */
 const killAfter = { small: [20, 500], large: [40, 80] } as const
 
-let dir: string
-beforeAll(async () => {
-  dir = await mkdtemp(path.join(tmpdir(), 'crash-'))
-})
-afterAll(() => rm(dir, { recursive: true, force: true }))
+const dir = suiteDir()
 
 /** The newest acknowledged value and the newest attempted value of one key. */
 interface WriteProgress {

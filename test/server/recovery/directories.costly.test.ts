@@ -11,20 +11,16 @@ import {
   symlink,
   writeFile,
 } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { migrateMember } from '../../../src/data/snapshot/member/migrate.js'
 import { systemFiles } from '../../../src/platform/files/files.js'
 import { systemClock } from '../../../src/platform/time/clock.js'
 import { connected } from '../../connection/connecting.js'
+import { suiteDir } from '../../support/disks/test-dirs.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 
-let parent = ''
-beforeAll(async () => {
-  parent = await mkdtemp(path.join(tmpdir(), 'directories-'))
-})
-afterAll(() => rm(parent, { recursive: true, force: true }))
+const parent = suiteDir()
 
 interface Layout {
   /** The entries of the data directory. A name that ends in a slash is a directory. */

@@ -1,17 +1,12 @@
 // Tests --bootstrap-defrag-threshold-megabytes: the server defragments its database at startup if
 // that frees enough disk space.
-import { mkdtemp, rm, stat, truncate } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { stat, truncate } from 'node:fs/promises'
+import { expect, test } from 'vitest'
 import { connected } from '../../connection/connecting.js'
+import { suiteDir } from '../../support/disks/test-dirs.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 
-let dataDir = ''
-beforeAll(async () => {
-  dataDir = await mkdtemp(path.join(tmpdir(), 'defragment-'))
-})
-afterAll(() => rm(dataDir, { recursive: true, force: true }))
+const dataDir = suiteDir()
 
 const megabytes = 1024 * 1024
 const key = Buffer.from('k')

@@ -19,14 +19,14 @@
 // For every seed, the directory must be unchanged, and etcd must start on a copy if `doctor`
 // accepts it, and serve the keys of an exact result. For every fifth seed, etcd must start from the
 // restored result and serve its keys.
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { disputeNotice } from '../../../src/data/salvage/replay/apply-rules.js'
 import { isExact, type SalvageReport } from '../../../src/data/salvage/report.js'
 import { salvage } from '../../../src/data/salvage/salvage.js'
 import { SnapshotError } from '../../../src/data/snapshot/errors.js'
 import { systemFiles } from '../../../src/platform/files/files.js'
+import { temporaryDir } from '../../support/disks/temporary-dir.js'
 import { findUnexplained } from './checks/differences.js'
 import { checkDoctor, checkRestore } from './checks/etcd-checks.js'
 import { doubtsOnlyStart, hasReadableKeys, mustBeExact } from './checks/recoverable.js'
@@ -68,37 +68,34 @@ export async function simulateSalvage(
 ): Promise<SeedResult> {
   const { seed, program } = options
   const scenario = createScenario(recording, seed)
-  const dir = mkdtempSync(path.join(tmpdir(), 'salvage-seed-'))
+  using tempDir = temporaryDir('salvage-seed-')
+  const { dir } = tempDir
   const damagedDir = path.join(dir, 'damaged')
   const file = path.join(dir, 'salvaged.db')
-  try {
-    writeDirectory(damagedDir, scenario.files)
-    const changeTimes = listChangeTimes(damagedDir)
-    const deps = { files: systemFiles, random: new Choices(0) }
-    const verdict = await salvage(file, { path: damagedDir }, deps)
-      .then((report) => judgeResult(scenario, report, readFileSync(file)))
-      .catch((error: Error) => judgeError(scenario, error))
-    const failures = [...verdict.failures]
-    if (options.checksDoctor) {
-      const copy = { program, dataDir: path.join(dir, 'copy') }
-      const exactState = verdict.outcome === 'exact' ? verdict.state : undefined
-      const check = checkDoctor(scenario, { damagedDir, exactState }, copy)
-      failures.push(...(await check.catch((error: Error) => [`doctor: ${error.stack}`])))
-    }
-    if (options.checksRestore && verdict.state !== undefined) {
-      const bumpRevision = seed % 2 === 0 ? 1_000_000_000 : 0
-      const member = { program, dataDir: path.join(dir, 'restored'), bumpRevision }
-      const check = checkRestore(file, verdict.state, member)
-      failures.push(...(await check.catch((error: Error) => [`restore: ${error.message}`])))
-    }
-    if (listChangeTimes(damagedDir) !== changeTimes || !hasContents(damagedDir, scenario.files)) {
-      failures.push('directory: it was changed')
-    }
-    const outcome = failures.length > 0 ? 'failed' : verdict.outcome
-    return { ...verdict, scenario, failures, outcome }
-  } finally {
-    rmSync(dir, { recursive: true })
+  writeDirectory(damagedDir, scenario.files)
+  const changeTimes = listChangeTimes(damagedDir)
+  const deps = { files: systemFiles, random: new Choices(0) }
+  const verdict = await salvage(file, { path: damagedDir }, deps)
+    .then((report) => judgeResult(scenario, report, readFileSync(file)))
+    .catch((error: Error) => judgeError(scenario, error))
+  const failures = [...verdict.failures]
+  if (options.checksDoctor) {
+    const copy = { program, dataDir: path.join(dir, 'copy') }
+    const exactState = verdict.outcome === 'exact' ? verdict.state : undefined
+    const check = checkDoctor(scenario, { damagedDir, exactState }, copy)
+    failures.push(...(await check.catch((error: Error) => [`doctor: ${error.stack}`])))
   }
+  if (options.checksRestore && verdict.state !== undefined) {
+    const bumpRevision = seed % 2 === 0 ? 1_000_000_000 : 0
+    const member = { program, dataDir: path.join(dir, 'restored'), bumpRevision }
+    const check = checkRestore(file, verdict.state, member)
+    failures.push(...(await check.catch((error: Error) => [`restore: ${error.message}`])))
+  }
+  if (listChangeTimes(damagedDir) !== changeTimes || !hasContents(damagedDir, scenario.files)) {
+    failures.push('directory: it was changed')
+  }
+  const outcome = failures.length > 0 ? 'failed' : verdict.outcome
+  return { ...verdict, scenario, failures, outcome }
 }
 
 function judgeResult(scenario: Scenario, report: SalvageReport, image: Buffer): Verdict {

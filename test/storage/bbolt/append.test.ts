@@ -8,8 +8,9 @@ import { checkDatabase } from '../../../src/storage/bbolt/check.js'
 import { openDatabase } from '../../../src/storage/bbolt/reader.js'
 import { type Bucket, createDatabase, type Item } from '../../../src/storage/bbolt/writer.js'
 import { FakeFiles, seededRandom } from '../../support/disks/fake-files.js'
+import { temporaryDir } from '../../support/disks/temporary-dir.js'
 import { repetitions } from '../../support/runner/repetitions.js'
-import { contentsOf, readContents, files as realFiles, temporaryDir } from './databases.js'
+import { contentsOf, readContents, files as realFiles } from './databases.js'
 
 const growing = 'key'
 const pageSizeBytes = 1024
@@ -184,7 +185,7 @@ describe('a power failure', () => {
 })
 
 test('an open reader keeps a consistent view while the file is appended to', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   const file = tempDir.file('db')
   const size = { key: 20, value: 900 }
   const first = uniformItems(size, 50, 0)

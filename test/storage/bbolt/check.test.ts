@@ -7,7 +7,8 @@ import { type Meta, readMeta, writeMeta } from '../../../src/storage/bbolt/meta.
 import { pageFlag, writePageHeader, writePageId } from '../../../src/storage/bbolt/page.js'
 import { openDatabase } from '../../../src/storage/bbolt/reader.js'
 import { planDatabase } from '../../../src/storage/bbolt/writer.js'
-import { files, numberedItems, readContents, temporaryDir } from './databases.js'
+import { temporaryDir } from '../../support/disks/temporary-dir.js'
+import { files, numberedItems, readContents } from './databases.js'
 
 const pageSizeBytes = 1024
 
@@ -187,7 +188,7 @@ const cases: DamageCase[] = [
 
 for (const { what, damage, finding, isReadable } of cases) {
   test(`${what} is detected${isReadable ? ' but can be read' : ' and cannot be read'}`, async () => {
-    await using tempDir = await temporaryDir()
+    await using tempDir = temporaryDir()
     const bytes = await validDatabase()
     const file = tempDir.file('db')
     await writeFile(file, damage(bytes) ?? bytes)
@@ -200,7 +201,7 @@ for (const { what, damage, finding, isReadable } of cases) {
 }
 
 test('the check continues after a defect and reports each one', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   const bytes = await validDatabase()
   writePageId(bytes, 70, pageOffset(3))
   writePageId(bytes, 71, pageOffset(5))
@@ -214,7 +215,7 @@ test('the check continues after a defect and reports each one', async () => {
 })
 
 test('the reader returns the leaves before a defect and then throws', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   const bytes = await validDatabase()
   writePageId(bytes, 70, pageOffset(4))
   await writeFile(tempDir.file('db'), bytes)
@@ -252,7 +253,7 @@ const metaCases: [what: string, change: Partial<Meta>, finding: string][] = [
 
 for (const [what, change, finding] of metaCases) {
   test(`a meta page that specifies ${what} is rejected`, async () => {
-    await using tempDir = await temporaryDir()
+    await using tempDir = temporaryDir()
     await writeFile(tempDir.file('db'), withMeta(await validDatabase(), change))
     await expect(readContents(tempDir.file('db'))).rejects.toThrow(finding)
     await expect(checkDatabase(tempDir.file('db'), { files })).rejects.toThrow(finding)
@@ -260,7 +261,7 @@ for (const [what, change, finding] of metaCases) {
 }
 
 test('tolerates one corrupt meta page, whichever it is, but not two', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   for (const damaged of [[0], [1], [0, 1]]) {
     const bytes = await validDatabase()
     for (const id of damaged) bytes.writeUInt8(0x55, pageOffset(id) + 20)
@@ -272,7 +273,7 @@ test('tolerates one corrupt meta page, whichever it is, but not two', async () =
 })
 
 test('reports a database from a big-endian machine as such', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   const bytes = await validDatabase()
   for (const id of [0, 1]) bytes.subarray(pageOffset(id) + 16, pageOffset(id) + 20).reverse()
   await writeFile(tempDir.file('db'), bytes)
@@ -286,14 +287,14 @@ for (const [what, bytes] of [
   ['a file of ones', Buffer.alloc(100_000, 0xff)],
 ] as const) {
   test(`${what} is rejected as not a database`, async () => {
-    await using tempDir = await temporaryDir()
+    await using tempDir = temporaryDir()
     await writeFile(tempDir.file('db'), bytes)
     await expect(readContents(tempDir.file('db'))).rejects.toThrow('database')
   })
 }
 
 test('if the file has a freelist, every page must be in use or free', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   const file = tempDir.file('db')
   const findingsWith = async (free: number[], isLong = false): Promise<string[]> => {
     await writeFile(file, withFreelist(await validDatabase(), free, isLong))

@@ -1,29 +1,11 @@
 // Test helpers that generate bbolt buckets, provide temporary and in-memory files for them, and
 // read the contents of a database back.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
 import fc from 'fast-check'
 import { type FileHandle, type Files, systemFiles } from '../../../src/platform/files/files.js'
 import { openDatabase } from '../../../src/storage/bbolt/reader.js'
 import type { Bucket, Item } from '../../../src/storage/bbolt/writer.js'
 
 export const files = systemFiles
-
-export interface TemporaryDir {
-  readonly dir: string
-  file(name: string): string
-  [Symbol.asyncDispose](): Promise<void>
-}
-
-export async function temporaryDir(): Promise<TemporaryDir> {
-  const dir = await mkdtemp(path.join(tmpdir(), 'bbolt-'))
-  return {
-    dir,
-    file: (name) => path.join(dir, name),
-    [Symbol.asyncDispose]: () => rm(dir, { recursive: true, force: true }),
-  }
-}
 
 /** The contents of all buckets as Latin-1 strings, for use in comparisons. */
 export type Contents = Record<string, [key: string, value: string][]>

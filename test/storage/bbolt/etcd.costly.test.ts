@@ -8,6 +8,7 @@ import { openDatabase } from '../../../src/storage/bbolt/reader.js'
 import { type Bucket, saveDatabase, type WriteOptions } from '../../../src/storage/bbolt/writer.js'
 import { crc32c } from '../../../src/storage/crc32c.js'
 import { encodeRevision } from '../../../src/storage/schema.js'
+import { temporaryDir } from '../../support/disks/temporary-dir.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import {
   isEtcdSince,
@@ -15,7 +16,7 @@ import {
   runSnapshotTool,
 } from '../../support/servers/etcd-version.js'
 import { describeWithEtcd } from '../../support/servers/real-etcd.js'
-import { bucketsArbitrary, files, numberedItems, temporaryDir } from './databases.js'
+import { bucketsArbitrary, files, numberedItems } from './databases.js'
 
 async function etcdctlStatus(file: string) {
   return JSON.parse(await runSnapshotTool(['status', file, '-w', 'json'])) as {
@@ -56,7 +57,7 @@ describeWithEtcd('etcd and databases written here', () => {
     'etcdctl accepts random databases and computes the expected hash',
     needsSnapshotTool,
     async () => {
-      await using tempDir = await temporaryDir()
+      await using tempDir = temporaryDir()
       await fc.assert(
         fc.asyncProperty(bucketsArbitrary, async (random) => {
           const hasMeta = random.some(({ name }) => name === meta.name)
@@ -76,7 +77,7 @@ describeWithEtcd('etcd and databases written here', () => {
     'etcdctl accepts a database that was appended to many times',
     needsSnapshotTool,
     async () => {
-      await using tempDir = await temporaryDir()
+      await using tempDir = temporaryDir()
       const file = tempDir.file('db')
       const items = numberedItems(3000, 30)
       const marker = { name: 'key', items: [{ key: encodeRevision(7, 0), value: Buffer.alloc(0) }] }
@@ -115,7 +116,7 @@ describeWithEtcd('etcd and databases written here', () => {
 
   for (const [what, count, valueSize, options] of sizes) {
     test(`etcdctl accepts a database with ${what}`, needsSnapshotTool, async () => {
-      await using tempDir = await temporaryDir()
+      await using tempDir = temporaryDir()
       const buckets = [
         { name: 'a', items: numberedItems(count, valueSize) },
         { name: 'key', items: [{ key: encodeRevision(7, 0), value: Buffer.alloc(0) }] },

@@ -15,16 +15,10 @@ import {
   saveDatabase,
   type WriteOptions,
 } from '../../../src/storage/bbolt/writer.js'
+import { temporaryDir } from '../../support/disks/temporary-dir.js'
 import { privateFileMode } from '../../support/programs/other-systems.js'
 import { repetitions } from '../../support/runner/repetitions.js'
-import {
-  bucketsArbitrary,
-  contentsOf,
-  files,
-  numberedItems,
-  readContents,
-  temporaryDir,
-} from './databases.js'
+import { bucketsArbitrary, contentsOf, files, numberedItems, readContents } from './databases.js'
 
 async function planToBytes(buckets: readonly Bucket[], options?: WriteOptions): Promise<Buffer> {
   const plan = await planDatabase(buckets, options)
@@ -56,7 +50,7 @@ async function copyDatabase(source: string, target: string): Promise<Buffer> {
 
 for (const pageSizeBytes of [1024, 4096]) {
   test(`random buckets read back the same with pages of ${pageSizeBytes} bytes`, async () => {
-    await using tempDir = await temporaryDir()
+    await using tempDir = temporaryDir()
     let run = 0
     await fc.assert(
       fc.asyncProperty(bucketsArbitrary, async (buckets) => {
@@ -82,7 +76,7 @@ for (const pageSizeBytes of [1024, 4096]) {
 const smallItemCount = repetitions({ always: 15_000, all: 60_000 })
 
 test('many small items and multi-megabyte values round-trip', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   const buckets = [
     { name: 'key', items: numberedItems(smallItemCount, 20) },
     { name: 'large', items: numberedItems(repetitions({ always: 2, all: 3 }), 2_500_000) },
@@ -93,7 +87,7 @@ test('many small items and multi-megabyte values round-trip', async () => {
 })
 
 test('the file has mode 0600, replaces the previous file and leaves no temporary files', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   await writeFile(tempDir.file('db.tmp.1'), 'left by a crash')
   await saveDatabase(tempDir.file('db'), [{ name: 'a', items: [] }], { files })
   await saveDatabase(tempDir.file('db'), [{ name: 'b', items: numberedItems(1, 1) }], { files })
@@ -108,7 +102,7 @@ test('the file has mode 0600, replaces the previous file and leaves no temporary
 })
 
 test('a full disk leaves the previous database intact', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   await saveDatabase(tempDir.file('db'), [{ name: 'a', items: numberedItems(5, 5) }], { files })
   const before = await readFile(tempDir.file('db'))
   const full = withDiskCapacity(files, 600_000)

@@ -3,10 +3,10 @@ import { rm } from 'node:fs/promises'
 import { expect, onTestFinished, test } from 'vitest'
 import { systemFiles as files } from '../../../src/platform/files/files.js'
 import { findDataEnd } from '../../../src/storage/wal/tail.js'
-import { temporaryDir } from '../bbolt/databases.js'
+import { temporaryDir } from '../../support/disks/temporary-dir.js'
 
 test('finds a byte anywhere, also before it is synced', async () => {
-  const { dir } = await temporaryDir()
+  const { dir } = temporaryDir()
   onTestFinished(() => rm(dir, { recursive: true }))
   const file = `${dir}/segment`
   await using handle = await files.open(file, 'create')

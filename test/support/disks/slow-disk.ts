@@ -1,6 +1,5 @@
 // This module starts servers whose disk is slow.
-import { mkdtempSync, realpathSync, renameSync, rmSync, symlinkSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { realpathSync, renameSync, symlinkSync } from 'node:fs'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { freePorts } from '../network/free-ports.js'
@@ -9,6 +8,7 @@ import { needsInstalled } from '../runner/skipping.js'
 import { type ProcessCluster, type Program, startProcessCluster } from '../servers/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../servers/embedded.js'
 import { FakeFiles, seededRandom } from './fake-files.js'
+import { temporaryDir } from './temporary-dir.js'
 
 export const needsStrace = needsInstalled(findProgram('strace') !== undefined, 'strace')
 
@@ -52,7 +52,8 @@ export interface AgingDisk extends Disposable {
  * syncs, and concurrent clients would only see it time out.
  */
 export function createAgingDisk({ syncMs }: { syncMs: number }): AgingDisk {
-  const dir = realpathSync(mkdtempSync(path.join(tmpdir(), 'slow-disk-')))
+  const tempDir = temporaryDir('slow-disk-')
+  const dir = realpathSync(tempDir.dir)
   const dataDir = path.join(dir, 'fast')
   const slowDir = path.join(dir, 'slow')
   const wal = path.join(slowDir, 'member/wal/0000000000000000-0000000000000000.wal')
@@ -63,7 +64,7 @@ export function createAgingDisk({ syncMs }: { syncMs: number }): AgingDisk {
       renameSync(dataDir, slowDir)
       symlinkSync(slowDir, dataDir)
     },
-    [Symbol.dispose]: () => rmSync(dir, { recursive: true, force: true }),
+    [Symbol.dispose]: tempDir[Symbol.dispose],
   }
 }
 

@@ -3,10 +3,10 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import net from 'node:net'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
+import { temporaryDir } from '../disks/temporary-dir.js'
 import { findProgram } from '../programs/find-program.js'
 import { needsInstalled } from '../runner/skipping.js'
 import { eventually } from '../servers/cluster.js'
@@ -89,7 +89,7 @@ interface BalancerProgram {
 }
 
 async function startBalancer({ program, args, files, config }: BalancerProgram): Promise<Balancer> {
-  const cwd = await mkdtemp(path.join(tmpdir(), `${program}-`))
+  const { dir: cwd, removeDir } = temporaryDir(`${program}-`)
   const [port = 0] = await freePorts(1)
   const endpoint = `127.0.0.1:${port}`
   for (const [name, text] of Object.entries({ ...files, config: `${config(endpoint)}\n` })) {
@@ -106,7 +106,7 @@ async function startBalancer({ program, args, files, config }: BalancerProgram):
   async function stop(): Promise<void> {
     child.kill('SIGKILL')
     await closed
-    await rm(cwd, { recursive: true, force: true })
+    await removeDir()
   }
   try {
     await eventually(`${program} to listen`, async () => child.exitCode ?? (await connect(port)))

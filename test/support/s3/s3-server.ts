@@ -7,7 +7,7 @@
 // it. SeaweedFS 4.18 blocks writers for the first 15 seconds, so CI installs an older version.
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { createInterface } from 'node:readline'
@@ -18,6 +18,7 @@ import {
 } from '@aws-sdk/client-s3'
 import { describe } from 'vitest'
 import { withEnvironmentVariables } from '../../../src/platform/process/environment.js'
+import { temporaryDir } from '../disks/temporary-dir.js'
 import { freePorts } from '../network/free-ports.js'
 import { findProgram } from '../programs/find-program.js'
 import { skipWhen } from '../runner/skipping.js'
@@ -71,7 +72,7 @@ const keys = { accessKey: 'writer', secretKey: 'secret/of+writer' }
 const readerKeys = { accessKey: 'reader', secretKey: 'secret/of+reader' }
 
 export async function startS3Server(program = defaultProgram): Promise<S3Server> {
-  const dir = await mkdtemp(path.join(tmpdir(), 's3-server-'))
+  const { dir, removeDir } = temporaryDir('s3-server-')
   const ports = await freePorts(portFlags.length)
   const endpoint = `http://127.0.0.1:${ports[0]}`
   const args = program === 'minio' ? minioArgs(dir, ports) : await weedArgs(dir, ports)
@@ -121,7 +122,7 @@ export async function startS3Server(program = defaultProgram): Promise<S3Server>
     async [Symbol.asyncDispose]() {
       client.destroy()
       await kill()
-      await rm(dir, { recursive: true, force: true })
+      await removeDir()
       for (const [index, port] of ports.entries()) {
         await rm(`/tmp/seaweedfs-${socketNames[index]}-${port}.sock`, { force: true })
       }

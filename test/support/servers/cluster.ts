@@ -3,14 +3,13 @@
 // and restarted on its data. Its log is kept for failure messages.
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
 import { promisify } from 'node:util'
 import type { Connection } from '../../../src/connection/connection.js'
 import { connected } from '../../connection/connecting.js'
+import { temporaryDir } from '../disks/temporary-dir.js'
 import { freePorts } from '../network/free-ports.js'
 import { programArgv } from '../programs/program.js'
 
@@ -132,7 +131,7 @@ export async function createProcessCluster(options: ClusterOptions): Promise<Pro
     locationOf,
     createBundledMember,
   } = options
-  const dir = await mkdtemp(path.join(tmpdir(), 'cluster-'))
+  const { dir, removeDir } = temporaryDir('cluster-')
   const members: ClusterMember[] = []
   const newMember = async (program: Program): Promise<ClusterMember> => {
     const location = locationOf?.(members.length) ?? (await loopbackLocation(scheme))
@@ -171,7 +170,7 @@ export async function createProcessCluster(options: ClusterOptions): Promise<Pro
     },
     async [Symbol.asyncDispose]() {
       await Promise.all(members.map((member) => member.stop('SIGKILL')))
-      await rm(dir, { recursive: true, force: true })
+      await removeDir()
     },
   }
 }

@@ -1,8 +1,7 @@
 // This module starts the bundled server inside the test process, on a free port and with a
 // temporary data directory. When the server stops, it checks that the database is consistent and
 // that no file or timer was left open.
-import { cp, mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp } from 'node:fs/promises'
 import path from 'node:path'
 import { type FileHandle, type Files, systemFiles } from '../../../src/platform/files/files.js'
 import { createLineLog, type Log } from '../../../src/platform/log.js'
@@ -11,6 +10,7 @@ import { type Clock, systemClock } from '../../../src/platform/time/clock.js'
 import { resolveServerConfig, type ServerConfig } from '../../../src/server/config.js'
 import { type Server, startServer } from '../../../src/server/server.js'
 import { checkDatabase } from '../../../src/storage/bbolt/check.js'
+import { temporaryDir } from '../disks/temporary-dir.js'
 import { freePorts } from '../network/free-ports.js'
 
 export interface EmbeddedOptions {
@@ -49,8 +49,8 @@ export interface EmbeddedServer {
 
 export async function startEmbedded(options: EmbeddedOptions = {}): Promise<EmbeddedServer> {
   const isTemporary = options.dataDir === undefined && options.storage !== 'memory'
-  const parent = isTemporary ? await mkdtemp(path.join(tmpdir(), 'embedded-')) : undefined
-  const dataDir = options.dataDir ?? path.join(parent ?? '/nowhere', 'data')
+  const parent = isTemporary ? temporaryDir('embedded-') : undefined
+  const dataDir = options.dataDir ?? path.join(parent?.dir ?? '/nowhere', 'data')
   const dbFile = path.join(dataDir, 'member/snap/db')
   const log: string[] = []
   const tracker = trackingPlatform(
@@ -86,14 +86,11 @@ export async function startEmbedded(options: EmbeddedOptions = {}): Promise<Embe
     if (server === undefined) throw new Error('the embedded server is stopped')
     return server
   }
-  const remove = async (): Promise<void> => {
-    if (parent !== undefined) await rm(parent, { recursive: true, force: true })
-  }
 
   try {
     await start()
   } catch (error) {
-    await remove()
+    await parent?.removeDir()
     throw error
   }
   return {
@@ -118,7 +115,7 @@ export async function startEmbedded(options: EmbeddedOptions = {}): Promise<Embe
       try {
         await stop()
       } finally {
-        await remove()
+        await parent?.removeDir()
       }
     },
   }

@@ -1,14 +1,12 @@
 // This module runs the members of one cluster inside the test process, on real ports and files.
 // Each member is configured, started and killed individually.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
 import { systemFiles } from '../../../src/platform/files/files.js'
 import { silentLog } from '../../../src/platform/log.js'
 import { systemRandom } from '../../../src/platform/random.js'
 import { systemClock } from '../../../src/platform/time/clock.js'
 import { resolveServerConfig, type ServerConfig } from '../../../src/server/config.js'
 import { type Server, startServer } from '../../../src/server/server.js'
+import { temporaryDir } from '../disks/temporary-dir.js'
 import { freePorts } from '../network/free-ports.js'
 
 export interface InProcessMembers extends AsyncDisposable {
@@ -21,7 +19,7 @@ export interface InProcessMembers extends AsyncDisposable {
 }
 
 export async function createInProcessMembers(count: number): Promise<InProcessMembers> {
-  const dir = await mkdtemp(path.join(tmpdir(), 'members-'))
+  const { dir, removeDir } = temporaryDir('members-')
   const urls = (await freePorts(2 * count)).map((port) => `http://127.0.0.1:${port}`)
   const peerUrls = urls.slice(0, count)
   const initialCluster = peerUrls.map((url, at) => `m${at}=${url}`).join()
@@ -56,7 +54,7 @@ export async function createInProcessMembers(count: number): Promise<InProcessMe
     kill,
     async [Symbol.asyncDispose]() {
       await kill()
-      await rm(dir, { recursive: true, force: true })
+      await removeDir()
     },
   }
 }

@@ -3,12 +3,11 @@
 // INTEROP=required, as in CI, they fail instead.
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
 import { describe } from 'vitest'
+import { temporaryDir } from '../disks/temporary-dir.js'
 import { freePorts } from '../network/free-ports.js'
 import { type ServerTlsFiles, serverTlsFlags } from '../network/tls-fixture.js'
 import { findProgram } from '../programs/find-program.js'
@@ -61,7 +60,7 @@ export const defaultTimingFlags = ['--heartbeat-interval=100', '--election-timeo
 
 export async function startRealEtcd(options: RealEtcdOptions = {}): Promise<RealEtcd> {
   const { flags = [], scheme = 'http' } = options
-  const dir = await mkdtemp(path.join(tmpdir(), 'real-etcd-'))
+  const { dir, removeDir } = temporaryDir('real-etcd-')
   const [port, peerPort] = await freePorts(2)
   const clientUrl = `${scheme}://127.0.0.1:${port}`
   const peerUrl = `http://127.0.0.1:${peerPort}`
@@ -121,7 +120,7 @@ export async function startRealEtcd(options: RealEtcdOptions = {}): Promise<Real
     stop,
     async [Symbol.asyncDispose]() {
       await stop('SIGKILL')
-      await rm(dir, { recursive: true, force: true })
+      await removeDir()
     },
   }
 }
@@ -151,7 +150,7 @@ async function startProxy(
   cluster: string,
   flags: readonly string[] = [],
 ): Promise<EtcdProxy> {
-  const dir = await mkdtemp(path.join(tmpdir(), 'etcd-proxy-'))
+  const { dir, removeDir } = temporaryDir('etcd-proxy-')
   const [port] = await freePorts(1)
   const endpoint = `127.0.0.1:${port}`
   const args = [command, 'start', `--endpoints=${cluster}`, `--listen-addr=${endpoint}`]
@@ -163,7 +162,7 @@ async function startProxy(
     async [Symbol.asyncDispose]() {
       child.kill('SIGKILL')
       await closed
-      await rm(dir, { recursive: true, force: true })
+      await removeDir()
     },
   }
 }

@@ -2,11 +2,10 @@
 // database. If `kine` is not on the PATH, the suites that need it are skipped with that reason.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { createInterface } from 'node:readline'
 import { describe } from 'vitest'
+import { temporaryDir } from '../disks/temporary-dir.js'
 import { freePorts } from '../network/free-ports.js'
 import { findProgram } from '../programs/find-program.js'
 import { skipWhen } from '../runner/skipping.js'
@@ -30,7 +29,7 @@ export interface RealKine extends AsyncDisposable {
 export async function startKine(
   options: { database?: string; minRetain?: number; port?: number } = {},
 ): Promise<RealKine> {
-  const dir = await mkdtemp(path.join(tmpdir(), 'real-kine-'))
+  const { dir, removeDir } = temporaryDir('real-kine-')
   const port = options.port ?? (await freePorts(1))[0] ?? 0
   const endpoint = `127.0.0.1:${port}`
   const { database = `sqlite://${path.join(dir, 'kine.db')}`, minRetain = 0 } = options
@@ -63,7 +62,7 @@ export async function startKine(
     stop,
     async [Symbol.asyncDispose]() {
       await stop()
-      await rm(dir, { recursive: true, force: true })
+      await removeDir()
     },
   }
 }

@@ -1,22 +1,16 @@
 // These scenarios bring a server process with a small heap into states in which V8 would abort it,
 // or in which it would refuse writes forever. Each throws an AssertionError if a check fails.
 import assert from 'node:assert/strict'
-import { cp, mkdir, mkdtemp, readdir, rm, stat, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
+import { cp, mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import { isDiskFullError } from '../../../src/platform/system-error.js'
 import { TokenClient } from '../../server/token-client.js'
 import { mountSmallDisk } from '../disks/small-disk.js'
+import { temporaryDir } from '../disks/temporary-dir.js'
 import { eventually } from '../servers/cluster.js'
 import { copyLiveDataDir } from '../servers/embedded.js'
 import { runTsctl, type ServerProcess, startServerProcess } from '../servers/server-process.js'
 
 const allKeys = { key: Buffer.from([0]), range_end: Buffer.from([0]) }
-
-async function createTemporaryDir(): Promise<{ dir: string } & AsyncDisposable> {
-  const dir = await mkdtemp(path.join(tmpdir(), 'limits-'))
-  return { dir, [Symbol.asyncDispose]: () => rm(dir, { recursive: true, force: true }) }
-}
 
 const start = (dataDir: string, heapMb: number, ...flags: string[]) =>
   startServerProcess([`--data-dir=${dataDir}`, '--unsafe-no-fsync', ...flags], { heapMb })
@@ -49,7 +43,7 @@ async function writeLog(copy: string, heapMb: number, write: (client: TokenClien
 
 /** A member replays a log in which many times as many keys as fit in its heap came and went. */
 export async function replayCompactedRounds(): Promise<void> {
-  await using temporary = await createTemporaryDir()
+  await using temporary = temporaryDir('limits-')
   const dataDir = `${temporary.dir}/data`
   await writeLog(dataDir, 64, async (client) => {
     for (let round = 0; round < 8; round++) {
@@ -65,7 +59,7 @@ export async function replayCompactedRounds(): Promise<void> {
 
 /** A member whose log or database does not fit stops, and starts with the heap that it suggests. */
 export async function startWithTooSmallHeap({ heapMb = 32, keyBytes = 10_000 } = {}) {
-  await using temporary = await createTemporaryDir()
+  await using temporary = temporaryDir('limits-')
   const dataDir = `${temporary.dir}/data`
   const txnCount = Math.ceil((heapMb * 1024 * 1024) / (100 * (keyBytes + 240)))
   await writeLog(dataDir, 4 * heapMb, async (client) => {
@@ -88,7 +82,7 @@ export async function startWithTooSmallHeap({ heapMb = 32, keyBytes = 10_000 } =
 
 /** The printed remedy makes room for most of the keys again, each time and after a restart. */
 export async function followMemoryRemedy(keyBytes: number): Promise<void> {
-  await using temporary = await createTemporaryDir()
+  await using temporary = temporaryDir('limits-')
   const env = { XDG_CONFIG_HOME: temporary.dir, XDG_STATE_HOME: temporary.dir }
   const counts: number[] = []
   for (let round = 0; round < 3; round++) {
@@ -110,7 +104,7 @@ export async function followMemoryRemedy(keyBytes: number): Promise<void> {
 
 /** A member whose WAL is on another disk stops its growth while the database's disk is full. */
 export async function fillDatabaseDisk(): Promise<void> {
-  await using temporary = await createTemporaryDir()
+  await using temporary = temporaryDir('limits-')
   const [disk, walDir] = [`${temporary.dir}/disk`, `${temporary.dir}/wal`]
   await mkdir(disk)
   using _disk = mountSmallDisk(disk, 200e6)
@@ -131,7 +125,7 @@ export async function fillDatabaseDisk(): Promise<void> {
 
 /** Gateway calls that wait, here for a lock, do not keep their JSON on the heap. */
 export async function holdLargeGatewayCalls(): Promise<void> {
-  await using temporary = await createTemporaryDir()
+  await using temporary = temporaryDir('limits-')
   await using server = await start(`${temporary.dir}/data`, 64)
   await using client = new TokenClient(server.port)
   for (let ID = 1; ID <= 100; ID++) {

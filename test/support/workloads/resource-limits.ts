@@ -3,9 +3,8 @@
 // Every acknowledged write must be there at each step, and the messages must name the cause.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
-import { appendFile, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { appendFile, mkdir, rm, writeFile } from 'node:fs/promises'
 import net from 'node:net'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { isDiskFullError } from '../../../src/platform/system-error.js'
 import { RpcError } from '../../../src/protocol/grpc/status.js'
@@ -16,6 +15,7 @@ import {
   TokenClient,
 } from '../../server/token-client.js'
 import { mountSmallDisk } from '../disks/small-disk.js'
+import { temporaryDir } from '../disks/temporary-dir.js'
 import { eventually } from '../servers/cluster.js'
 import {
   type ProcessLimits,
@@ -292,22 +292,19 @@ const openFiles = 256
  */
 export async function runLimitCase(limitCase: LimitCase): Promise<number> {
   const { resource, heapMb = 48 } = limitCase
-  const dir = await mkdtemp(path.join(tmpdir(), 'limits-'))
-  try {
-    await mkdir(path.join(dir, 'disk'))
-    using _disk = resource === 'disk' ? mountSmallDisk(path.join(dir, 'disk'), diskBytes) : null
-    const limits = { heap: { heapMb }, disk: {}, descriptors: { openFiles } }[resource]
-    const exhaust = { heap: exhaustHeap, disk: exhaustDisk, descriptors: exhaustDescriptors }
-    await using subject = new Subject(limitCase, dir, limits)
-    await subject.start()
-    await exhaust[resource](subject, dir)
-    await subject.add()
-    assert.equal(await subject.healthReason(), '')
-    await subject.kill()
-    await subject.start()
-    await subject.checkItems()
-    return subject.acknowledged.size
-  } finally {
-    await rm(dir, { recursive: true, force: true })
-  }
+  await using tempDir = temporaryDir('limits-')
+  const { dir } = tempDir
+  await mkdir(path.join(dir, 'disk'))
+  using _disk = resource === 'disk' ? mountSmallDisk(path.join(dir, 'disk'), diskBytes) : null
+  const limits = { heap: { heapMb }, disk: {}, descriptors: { openFiles } }[resource]
+  const exhaust = { heap: exhaustHeap, disk: exhaustDisk, descriptors: exhaustDescriptors }
+  await using subject = new Subject(limitCase, dir, limits)
+  await subject.start()
+  await exhaust[resource](subject, dir)
+  await subject.add()
+  assert.equal(await subject.healthReason(), '')
+  await subject.kill()
+  await subject.start()
+  await subject.checkItems()
+  return subject.acknowledged.size
 }

@@ -1,6 +1,5 @@
 // Tests `auth import` and `auth export` on the bundled server and on the installed etcd.
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import fc from 'fast-check'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
@@ -8,6 +7,7 @@ import { parse, stringify } from 'yaml'
 import { prefixRange } from '../../../../src/protocol/etcd/key-range.js'
 import { type Connection, connect } from '../../../../src/sdk/client/client.js'
 import { anyCharacter } from '../../../data/documents/generated-text.js'
+import { suiteDir, testDir } from '../../../support/disks/test-dirs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { copyLiveDataDir, startEmbedded } from '../../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
@@ -144,19 +144,15 @@ function declareTests(
   })
 
   test('a read-only context can plan, but not apply', async () => {
-    const home = await mkdtemp(path.join(tmpdir(), 'auth-context-'))
-    try {
-      const env = { XDG_CONFIG_HOME: home }
-      await run(['context', 'set', 'ro', '--endpoints', server.endpoint, '--read-only'], { env })
-      const inContext = async (...flags: string[]) => {
-        const args = ['--context', 'ro', 'auth', 'import', '-', ...flags]
-        return (await run(args, { env, stdin: 'roles: { a: }', connection: 'real' })).shown
-      }
-      expect(await inContext('--dry-run')).toBe('+ role a\n')
-      expect(await inContext()).toContain('is read-only: nothing was written')
-    } finally {
-      await rm(home, { recursive: true })
+    const home = testDir()
+    const env = { XDG_CONFIG_HOME: home }
+    await run(['context', 'set', 'ro', '--endpoints', server.endpoint, '--read-only'], { env })
+    const inContext = async (...flags: string[]) => {
+      const args = ['--context', 'ro', 'auth', 'import', '-', ...flags]
+      return (await run(args, { env, stdin: 'roles: { a: }', connection: 'real' })).shown
     }
+    expect(await inContext('--dry-run')).toBe('+ role a\n')
+    expect(await inContext()).toContain('is read-only: nothing was written')
   })
 
   test.each([
@@ -310,11 +306,7 @@ describeWithEtcd('on etcd', () =>
 )
 
 describe('with files', () => {
-  let dir = ''
-  beforeAll(async () => {
-    dir = await mkdtemp(path.join(tmpdir(), 'auth-import-'))
-  })
-  afterAll(() => rm(dir, { recursive: true }))
+  const dir = suiteDir()
 
   test('every password and the format are checked before the first change', async () => {
     await using server = await startEmbedded({ storage: 'memory' })

@@ -1,9 +1,8 @@
 // Tests the `backup` commands through the command line, on a continuous backup of a running server.
 
-import { cp, mkdtemp, readdir, rm } from 'node:fs/promises'
+import { cp, readdir, rm } from 'node:fs/promises'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
-import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parseFollowOptions } from '../../../../src/cli/commands/backup/follow.js'
 import { formatMetrics } from '../../../../src/cli/commands/backup/metrics.js'
@@ -21,12 +20,13 @@ import { silentLog } from '../../../../src/platform/log.js'
 import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
 import { startTestAgent } from '../../../data/backup/test-agent.js'
 import { open } from '../../../data/keyspace/sample-history.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 let connection: Connection
-let folder: string
+const folder = suiteDir()
 
 const cli = async (...args: string[]) => {
   const env = { ETCDCTL_ENDPOINTS: server.endpoint }
@@ -59,7 +59,6 @@ const fastPollClock: Clock = {
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
   connection = await open(server.endpoint)
-  folder = await mkdtemp(path.join(tmpdir(), 'backup-command-'))
   // Take snapshots back to back, to get the series that would normally build up over days.
   const store = createFolderStore(folder, files)
   const backupAgent = startTestAgent(store, connection, {
@@ -82,7 +81,6 @@ beforeAll(async () => {
 afterAll(async () => {
   await connection.close()
   await server[Symbol.asyncDispose]()
-  await rm(folder, { recursive: true })
 })
 
 test(

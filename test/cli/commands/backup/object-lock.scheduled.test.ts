@@ -1,9 +1,8 @@
 // Tests the backup commands on MinIO, in a bucket that locks and encrypts its objects.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { HeadObjectCommand, ListObjectVersionsCommand } from '@aws-sdk/client-s3'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
+import { testDir } from '../../../support/disks/test-dirs.js'
 import { describeWithS3, minioKmsKey, startS3Server } from '../../../support/s3/s3-server.js'
 import { lastLine, run } from '../../framework/run.js'
 import { url, useBucketAgent } from './bucket-agent.js'
@@ -16,8 +15,7 @@ describeWithS3(
     test('a context encrypts a backup with Object Lock, which is pruned and restored', async () => {
       await using minio = await startS3Server('minio')
       await minio.createBucket('backups', { hasObjectLock: true })
-      const home = await mkdtemp(path.join(tmpdir(), 'locked-'))
-      onTestFinished(() => rm(home, { recursive: true }))
+      const home = testDir()
       const { ETCDCTL_ENDPOINTS: endpoint = '' } = env
       delete env.ETCDCTL_ENDPOINTS
       Object.assign(env, minio.env, { HOME: home, TSCTL_CONTEXT: 'prod' })

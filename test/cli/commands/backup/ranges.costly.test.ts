@@ -1,6 +1,5 @@
 // Tests what the commands say about a backup with a gap, two histories and damaged files.
-import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp, mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { ChainWriter } from '../../../../src/data/backup/agent/chain-writer.js'
@@ -9,6 +8,7 @@ import { createFolderStore } from '../../../../src/data/backup/store/store.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import { addSnapshot, changesFrom } from '../../../data/backup/changes.js'
+import { testDir } from '../../../support/disks/test-dirs.js'
 import { run } from '../../framework/run.js'
 
 const start = Date.parse('2026-12-23T14:00:00Z')
@@ -62,16 +62,15 @@ async function writeBackup(): Promise<void> {
 
 beforeEach(async () => {
   vi.stubEnv('TZ', 'UTC')
-  dir = await mkdtemp(path.join(tmpdir(), 'backup-ranges-'))
+  dir = testDir()
   folder = path.join(dir, 'b')
   now = start
   await mkdir(folder)
   await writeBackup()
 })
 
-afterEach(async () => {
+afterEach(() => {
   vi.unstubAllEnvs()
-  await rm(dir, { recursive: true })
 })
 
 /** Runs a command line in which `B` stands for the backup and `D` for a temporary directory. */

@@ -1,25 +1,21 @@
 // Tests --since with a time before the restore of a cluster.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { ChainWriter } from '../../../../src/data/backup/agent/chain-writer.js'
 import { readChain } from '../../../../src/data/backup/chain/chain.js'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import { addSnapshot, changesFrom } from '../../../data/backup/changes.js'
+import { testDir } from '../../../support/disks/test-dirs.js'
 import { run } from '../../framework/run.js'
 
 let folder: string
 let now: number
 
-beforeEach(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'since-restore-'))
+beforeEach(() => {
+  folder = testDir()
   now = Date.parse('2026-12-23T14:00:00Z')
 })
-
-afterEach(() => rm(folder, { recursive: true }))
 
 const puts = ['/a=1', '/b=1', '/c=1', '/d=1']
 

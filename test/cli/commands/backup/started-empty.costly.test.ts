@@ -1,14 +1,14 @@
 // Tests that every check of a cluster with a backup reports that it has started empty, whether or
 // not the agent has seen that, and that the report ends with a restore.
-import { mkdir, mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir } from 'node:fs/promises'
 import path from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import { connected } from '../../../connection/connecting.js'
 import { startTestAgent } from '../../../data/backup/test-agent.js'
+import { testDir } from '../../../support/disks/test-dirs.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { run } from '../../framework/run.js'
 
@@ -22,8 +22,7 @@ const notReported = (code: number) => ({ code, text: expect.not.stringContaining
  * to the Raft log. With fewer keys, the log would then be too long to show a restore.
  */
 async function backUpCluster() {
-  const dir = await mkdtemp(path.join(tmpdir(), 'started-empty-'))
-  onTestFinished(() => rm(dir, { recursive: true }))
+  const dir = testDir()
   const backup = path.join(dir, 'backup')
   await mkdir(backup)
   const env = { XDG_CONFIG_HOME: path.join(dir, 'config') }

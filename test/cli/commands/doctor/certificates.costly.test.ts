@@ -1,14 +1,14 @@
 // Tests what `doctor` and the hints of errors report about client and peer certificates, and
 // follows their remedies.
 import { execFileSync, spawn } from 'node:child_process'
-import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { copyFileSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { httpGet } from '../../../../src/health/http-get.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import { Etcd } from '../../../../src/sdk/client/etcd.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
+import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { startSocksProxy } from '../../../support/network/forward-proxies.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { createIssuer, type Template } from '../../../support/network/issue-certificates.js'
@@ -19,8 +19,8 @@ import { run } from '../../framework/run.js'
 
 ignoreStalls()
 
-const folder = mkdtempSync(path.join(tmpdir(), 'doctor-certificates-'))
-afterAll(() => rmSync(folder, { recursive: true }))
+const { dir: folder, removeDir } = temporaryDir()
+afterAll(removeDir)
 const { issue, issueAuthority } = createIssuer(folder)
 
 const days = 90

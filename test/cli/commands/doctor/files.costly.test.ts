@@ -1,11 +1,11 @@
 // Tests `doctor --from` on data directories that are healthy, damaged, or taken from real members
 // whose upgrade would fail. The command must not change a single byte.
 import { createHash } from 'node:crypto'
-import { copyFile, cp, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { copyFile, cp, readdir, readFile, truncate, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { connected } from '../../../connection/connecting.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { run } from '../../framework/run.js'
 
@@ -19,11 +19,7 @@ interface Row {
 const fixture = (name: string): string =>
   path.join(import.meta.dirname, '../../../../fixtures/members', name)
 
-let parent = ''
-beforeAll(async () => {
-  parent = await mkdtemp(path.join(tmpdir(), 'doctor-'))
-})
-afterAll(() => rm(parent, { recursive: true, force: true }))
+const parent = suiteDir()
 
 /** Returns a hash of the names and contents of all files at a path. */
 async function digestOf(location: string): Promise<string> {

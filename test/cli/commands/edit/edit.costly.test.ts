@@ -8,24 +8,23 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import type { Connection } from '../../../../src/connection/connect.js'
 import { openEnd } from '../../../../src/protocol/etcd/key-order.js'
 import { connected } from '../../../connection/connecting.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { liveTsctl } from '../../framework/live-tsctl.js'
 import { run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 let connection: Connection
-let folder: string
+const folder = suiteDir("it's edited-")
 const originalTmpdir = process.env.TMPDIR
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
   connection = await connected(server.endpoint)
-  folder = await mkdtemp(path.join(tmpdir(), "it's edited-"))
   process.env.TMPDIR = folder
 })
 afterAll(async () => {
   if (originalTmpdir === undefined) delete process.env.TMPDIR
   else process.env.TMPDIR = originalTmpdir
-  await rm(folder, { recursive: true })
   await connection.close()
   await server[Symbol.asyncDispose]()
 })

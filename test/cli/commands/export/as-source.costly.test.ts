@@ -1,24 +1,23 @@
 // Tests exports as the value of --from. The commands that browse, compare and change keys read an
 // export like a backup, and never treat keys outside its prefix as deleted.
 import { execFileSync } from 'node:child_process'
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { liveTsctl } from '../../framework/live-tsctl.js'
 
 let server: EmbeddedServer
 let etcd: Etcd
-let dir = ''
+const dir = suiteDir()
 /** The paths of the exports of `app`, by format. */
 const files: Record<string, string> = {}
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
   etcd = new Etcd(server.endpoint)
-  dir = await mkdtemp(path.join(tmpdir(), 'as-source-'))
   for (const [key, value] of Object.entries(exportedKeys)) await etcd.put(key, value)
   for (const format of ['jsonl', 'yaml']) {
     const output = await tsctl('export', 'app', '--format', format)
@@ -35,7 +34,6 @@ beforeAll(async () => {
 afterAll(async () => {
   await etcd.close()
   await server[Symbol.asyncDispose]()
-  await rm(dir, { recursive: true, force: true })
 })
 
 const tsctl = liveTsctl(() => server)

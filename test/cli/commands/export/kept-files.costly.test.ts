@@ -1,28 +1,26 @@
 // Tests which files a repeated `export --to-dir` leaves alone, and that they are on disk all the
 // same.
 import fs from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { type Files, systemFiles } from '../../../../src/platform/files/files.js'
 import { Etcd } from '../../../../src/sdk/client/client.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { isWindows } from '../../../support/programs/other-systems.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 let etcd: Etcd
-let dir = ''
+const dir = suiteDir()
 let folder = ''
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
   etcd = new Etcd(server.endpoint)
-  dir = await fs.mkdtemp(path.join(tmpdir(), 'kept-'))
 })
 afterAll(async () => {
   await etcd.close()
   await server[Symbol.asyncDispose]()
-  await fs.rm(dir, { recursive: true, force: true })
 })
 beforeEach(async () => {
   await etcd.deletePrefix('')

@@ -1,21 +1,20 @@
 // Tests `export --manifest`: which Kubernetes objects are exported from a cluster or its backup, in
 // which order, and which are left out.
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { Etcd } from '../../../../src/sdk/client/client.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { run } from '../../framework/run.js'
 
 const snapshotFile = path.join(import.meta.dirname, '../../../../fixtures/kubernetes/cluster.db')
 
-let dir = ''
+const dir = suiteDir()
 let server: EmbeddedServer
 let etcd: Etcd
 beforeAll(async () => {
-  dir = await mkdtemp(path.join(tmpdir(), 'manifest-'))
   server = await startEmbedded({ storage: 'memory' })
   etcd = new Etcd(server.endpoint)
   for (const { key, ...object } of shopObjects) {
@@ -26,7 +25,6 @@ beforeAll(async () => {
 afterAll(async () => {
   await etcd.close()
   await server[Symbol.asyncDispose]()
-  await rm(dir, { recursive: true, force: true })
 })
 
 const metadata = (name: string, uid: string, more = {}) => ({

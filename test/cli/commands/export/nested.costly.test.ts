@@ -1,29 +1,27 @@
 // Tests `export --nested`, and what `import` says about other exports that were edited.
 import { isUtf8 } from 'node:buffer'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { displayText } from '../../../../src/cli/output/text/display-text.js'
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import { anyCharacter } from '../../../data/documents/generated-text.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 let etcd: Etcd
-let dir = ''
+const dir = suiteDir()
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
   etcd = new Etcd(server.endpoint)
-  dir = await mkdtemp(path.join(tmpdir(), 'nested-'))
 })
 afterAll(async () => {
   await etcd.close()
   await server[Symbol.asyncDispose]()
-  await rm(dir, { recursive: true })
 })
 
 async function tsctl(args: string[], stdin = '') {

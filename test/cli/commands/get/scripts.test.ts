@@ -1,16 +1,14 @@
 // These tests cover the flags of `get` that exist for scripts: --exit-code and --raw.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { formatNames } from '../../../../src/cli/output/format-traits.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { type RunOptions, run } from '../../framework/run.js'
 
 const binary = Buffer.from([...Array.from({ length: 256 }, (_, byte) => byte), 0x0a, 0x0a])
 
 let server: EmbeddedServer
-let folder: string
+const folder = suiteDir()
 
 const tsctl = (line: string, { env, ...options }: RunOptions = {}) =>
   run(line.replace('FOLDER', folder).split(' '), {
@@ -21,16 +19,12 @@ const tsctl = (line: string, { env, ...options }: RunOptions = {}) =>
 
 beforeAll(async () => {
   server = await startEmbedded()
-  folder = await mkdtemp(path.join(tmpdir(), 'get-'))
   await tsctl('put a/binary', { stdin: binary }) // revision 2
   await run(['put', 'a/empty', '', '--endpoints', server.endpoint], { connection: 'real' })
   await tsctl('snapshot save FOLDER/saved.db')
   await tsctl('put a/later 1') // revision 4
 })
-afterAll(async () => {
-  await server?.[Symbol.asyncDispose]()
-  await rm(folder, { recursive: true, force: true })
-})
+afterAll(() => server?.[Symbol.asyncDispose]())
 
 describe('get --exit-code', () => {
   test.each([

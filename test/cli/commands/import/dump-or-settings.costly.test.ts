@@ -1,12 +1,12 @@
 // Tests the rule that tells a dump from settings, with every combination of a key-value's fields.
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { InputError } from '../../../../src/data/documents/file-text.js'
 import { openInput } from '../../../../src/data/keyspace/import/open-input.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
 import { prefixRange } from '../../../../src/protocol/etcd/key-range.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 
 const keyValueFields = ['key', 'create_revision', 'mod_revision', 'version', 'value', 'lease']
 const fieldSets = [...keyValueFields, 'owner'].reduce<string[][]>(
@@ -94,11 +94,7 @@ function expectedKeys(cell: Cell): object | 'refused' {
   }
 }
 
-let dir: string
-beforeAll(async () => {
-  dir = await mkdtemp(path.join(tmpdir(), 'dump-or-settings-'))
-})
-afterAll(() => rm(dir, { recursive: true }))
+const dir = suiteDir()
 
 async function readKeys(cell: Cell): Promise<object | 'refused'> {
   const text = `${shapes[cell.shape](createItems(cell))}\n`

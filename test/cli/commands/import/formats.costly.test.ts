@@ -1,12 +1,12 @@
 // Tests how `import` and `diff` choose the format of a file, and which keys they refuse to prune.
 import { mkdirSync, writeFileSync } from 'node:fs'
-import { mkdir, mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir } from 'node:fs/promises'
 import path from 'node:path'
 import fc from 'fast-check'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import { libraryFiles } from '../../../data/documents/library-yaml.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { liveTsctl } from '../../framework/live-tsctl.js'
@@ -14,16 +14,14 @@ import { run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 let etcd: Etcd
-let dir = ''
+const dir = suiteDir()
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
   etcd = new Etcd(server.endpoint)
-  dir = await mkdtemp(path.join(tmpdir(), 'formats-'))
 })
 afterAll(async () => {
   await etcd.close()
   await server[Symbol.asyncDispose]()
-  await rm(dir, { recursive: true })
 })
 beforeEach(() => etcd.deletePrefix(''))
 

@@ -1,25 +1,23 @@
 // Tests `import` and `diff` with hand-written files and ordinary folders, as a pipeline uses them.
-import { mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, mkdtemp, symlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { liveTsctl } from '../../framework/live-tsctl.js'
 import { run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 let etcd: Etcd
-let dir = ''
+const dir = suiteDir()
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
   etcd = new Etcd(server.endpoint)
-  dir = await mkdtemp(path.join(tmpdir(), 'from-git-'))
 })
 afterAll(async () => {
   await etcd.close()
   await server[Symbol.asyncDispose]()
-  await rm(dir, { recursive: true })
 })
 beforeEach(async () => {
   await etcd.deletePrefix('')

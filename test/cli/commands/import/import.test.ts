@@ -1,12 +1,12 @@
 // Tests `export` and `import`: the round trip, common configuration file formats, and files that
 // must be rejected.
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import fc from 'fast-check'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import { anyCharacter } from '../../../data/documents/generated-text.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { liveTsctl } from '../../framework/live-tsctl.js'
@@ -14,16 +14,14 @@ import { run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 let etcd: Etcd
-let dir = ''
+const dir = suiteDir()
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
   etcd = new Etcd(server.endpoint)
-  dir = await mkdtemp(path.join(tmpdir(), 'import-'))
 })
 afterAll(async () => {
   await etcd.close()
   await server[Symbol.asyncDispose]()
-  await rm(dir, { recursive: true, force: true })
 })
 beforeEach(() => etcd.deletePrefix(''))
 

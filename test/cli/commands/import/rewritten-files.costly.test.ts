@@ -1,9 +1,9 @@
 // Tests `import` of exports and of `get -w json` that a program such as jq or yq has saved again.
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import * as yaml from 'yaml'
+import { testDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { run } from '../../framework/run.js'
 
@@ -254,8 +254,7 @@ describe('an object with `key` and a revision field', () => {
     'is a key on one line with all the metadata of %j, and otherwise needs --format',
     async (item) => {
       const { value: _, ...keyOnly } = item
-      const dir = await mkdtemp(path.join(tmpdir(), 'item-'))
-      onTestFinished(() => rm(dir, { recursive: true }))
+      const dir = testDir()
       const file = path.join(dir, 'one.json')
       await writeFile(file, toLines([item]))
       for (const flags of ['', ' --format json']) {

@@ -4,15 +4,14 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
-import { mkdtemp, readdir, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
+import { readdir } from 'node:fs/promises'
 import { Writable } from 'node:stream'
 import { afterEach, expect, test } from 'vitest'
 import type { ConnectOptions } from '../../../../src/connection/connect.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import { RangeResponse, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { skippingClock } from '../../../support/clocks/skipping-clock.js'
+import { testDir } from '../../../support/disks/test-dirs.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { programCommand } from '../../../support/programs/program.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
@@ -29,14 +28,12 @@ import { lastLine, type Run, run } from '../../framework/run.js'
 
 let cluster: ProcessCluster | undefined
 let newMemberProcess: ChildProcess | undefined
-let dir: string | undefined
 afterEach(async () => {
   const ended = newMemberProcess && once(newMemberProcess, 'close')
   newMemberProcess?.kill('SIGKILL')
   await ended
   await cluster?.[Symbol.asyncDispose]()
-  if (dir !== undefined) await rm(dir, { recursive: true })
-  newMemberProcess = cluster = dir = undefined
+  newMemberProcess = cluster = undefined
 })
 
 // Without the strict check, the members need not have been connected for five seconds.
@@ -92,11 +89,10 @@ async function replaceDeadMember(program: Program) {
   expect([repeated.code, repeated.stdout.toString()]).toEqual([0, ''])
   expect(repeated.stderr).toContain(`--name m3 --initial-cluster-state existing`)
   expect(lastLine(repeated)).toContain(promote.slice(promote.indexOf('member promote')))
-  dir = await mkdtemp(path.join(tmpdir(), 'replaced-'))
   const server = program === 'etcd' ? 'etcd' : `${programCommand()} server`
   const env = { PATH: process.env.PATH }
   newMemberProcess = spawn('sh', ['-c', `exec ${server} ${start}`], {
-    cwd: dir,
+    cwd: testDir(),
     env,
     stdio: 'ignore',
   })

@@ -1,17 +1,14 @@
 // Tests that the advice of the `mirror` commands, and their dry runs, hold for the contexts,
 // credentials and guards that the operator has.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { startMirroredServers } from '../../../data/mirror/mirrored-servers.js'
+import { testDir } from '../../../support/disks/test-dirs.js'
 import { run } from '../../framework/run.js'
 
 /** Starts a mirror from the context prod to the context dr. */
 async function startMirror(resetFlags = '') {
   const servers = await startMirroredServers()
-  const env = { XDG_CONFIG_HOME: await mkdtemp(path.join(tmpdir(), 'mirror-advice-')) }
-  onTestFinished(() => rm(env.XDG_CONFIG_HOME, { recursive: true }))
+  const env = { XDG_CONFIG_HOME: testDir() }
   const tsctl = async (line: string, variables = {}): Promise<string> => {
     const options = { connection: 'real', env: { ...env, ...variables } } as const
     const { code, shown } = await run(line.trim().split(' '), options)

@@ -1,10 +1,8 @@
 // Tests that the `mirror` commands protect the only copy of data from an operator's mistake.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { longTimeoutClock } from '../../../connection/timeout-clocks.js'
 import { startMirroredServers } from '../../../data/mirror/mirrored-servers.js'
+import { testDir } from '../../../support/disks/test-dirs.js'
 import { run } from '../../framework/run.js'
 
 async function startMirror(...args: Parameters<typeof startMirroredServers>) {
@@ -122,8 +120,7 @@ test.each(['reset', 'follow', 'promote'])('%s asks for readwrite permission', as
   ]) {
     await run([...line.split(' '), '--endpoints', destination.url], { connection: 'real' })
   }
-  const env = { XDG_CONFIG_HOME: await mkdtemp(path.join(tmpdir(), 'mirror-context-')) }
-  onTestFinished(() => rm(env.XDG_CONFIG_HOME, { recursive: true }))
+  const env = { XDG_CONFIG_HOME: testDir() }
   const save = `context set dr --endpoints ${destination.url} --user m --password p`
   await run(save.split(' '), { env })
   expect(await mirror(`${command} /app --to dr`, { env })).toMatch(/^1 .*readwrite permission/)

@@ -6,7 +6,7 @@ import { type Files, systemFiles } from '../../../../src/platform/files/files.js
 import { prefixRange } from '../../../../src/protocol/etcd/key-range.js'
 import { startTestAgent } from '../../../data/backup/test-agent.js'
 import { open } from '../../../data/keyspace/sample-history.js'
-import { temporaryDir } from '../../../storage/bbolt/databases.js'
+import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { run } from '../../framework/run.js'
 
@@ -14,8 +14,8 @@ const spanCount = 30
 
 test('reverts many compacted revision ranges without opening a snapshot for each', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
-  await using backup = await temporaryDir()
-  await using home = await temporaryDir()
+  await using backup = temporaryDir()
+  await using home = temporaryDir()
   const connection = await open(server.endpoint)
   const { kv } = connection
   const put = async (key: string, value: string): Promise<number> =>

@@ -1,11 +1,9 @@
 // Tests plans behind a proxy that loses a request or a response. The printed undo must restore
 // every key that the plan changed, and nothing that another client wrote.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { TxnRequest } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { openEnd } from '../../../../src/protocol/etcd/key-order.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import {
   type Drop,
   type DroppingProxy,
@@ -18,17 +16,15 @@ import { type Run, run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 let proxy: DroppingProxy
-let folder: string
+const folder = suiteDir()
 
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
   proxy = await startDroppingProxy(server.endpoint)
-  folder = await mkdtemp(path.join(tmpdir(), 'lost-response-'))
 })
 afterAll(async () => {
   await proxy[Symbol.asyncDispose]()
   await server[Symbol.asyncDispose]()
-  await rm(folder, { recursive: true })
 })
 
 async function direct(args: readonly string[], stdin = ''): Promise<string> {

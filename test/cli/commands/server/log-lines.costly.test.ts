@@ -2,11 +2,9 @@
 // message. Standard output and standard error form one stream here, as they do in containers,
 // terminals and journals.
 import { spawn } from 'node:child_process'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
 import { createInterface } from 'node:readline'
 import { expect, test } from 'vitest'
+import { testDir } from '../../../support/disks/test-dirs.js'
 import { programArgv } from '../../../support/programs/program.js'
 import { startServerProcess } from '../../../support/servers/server-process.js'
 
@@ -44,35 +42,31 @@ const expectedMessages = [
 ]
 
 test('every line is JSON, the configuration comes first, and the messages match etcd', async () => {
-  const dir = await mkdtemp(path.join(tmpdir(), 'log-lines-'))
-  try {
-    const flags = [
-      ...freePortFlags,
-      `--data-dir=${dir}/m`,
-      '--snapshot-count=77',
-      '--max-snapshots=3',
-    ]
-    const { lines, code } = await runToEnd(flags)
-    expect(code).toBe(0)
-    expect(lines[0]).toMatchObject({
-      level: 'info',
-      msg: 'starting an etcd server',
-      'etcd-version': '3.7.4',
-      'member-initialized': false,
-      'snapshot-count': 77,
-      'election-timeout': '1s',
-      'data-dir': `${dir}/m`,
-      'listen-client-urls': ['http://127.0.0.1:0'],
-    })
-    for (const line of lines) expect(line.caller).toMatch(/^[\w.]{4,}$/)
-    const positions = expectedMessages.map((msg) =>
-      lines.findIndex((line) => msg.test(String(line.msg))),
-    )
-    expect(positions).toEqual(positions.filter((index) => index >= 0).sort((a, b) => a - b))
-    expect((await runToEnd(flags)).lines[0]).toMatchObject({ 'member-initialized': true })
-  } finally {
-    await rm(dir, { recursive: true, force: true })
-  }
+  const dir = testDir()
+  const flags = [
+    ...freePortFlags,
+    `--data-dir=${dir}/m`,
+    '--snapshot-count=77',
+    '--max-snapshots=3',
+  ]
+  const { lines, code } = await runToEnd(flags)
+  expect(code).toBe(0)
+  expect(lines[0]).toMatchObject({
+    level: 'info',
+    msg: 'starting an etcd server',
+    'etcd-version': '3.7.4',
+    'member-initialized': false,
+    'snapshot-count': 77,
+    'election-timeout': '1s',
+    'data-dir': `${dir}/m`,
+    'listen-client-urls': ['http://127.0.0.1:0'],
+  })
+  for (const line of lines) expect(line.caller).toMatch(/^[\w.]{4,}$/)
+  const positions = expectedMessages.map((msg) =>
+    lines.findIndex((line) => msg.test(String(line.msg))),
+  )
+  expect(positions).toEqual(positions.filter((index) => index >= 0).sort((a, b) => a - b))
+  expect((await runToEnd(flags)).lines[0]).toMatchObject({ 'member-initialized': true })
 })
 
 test('an error that stops the server is logged last, at the fatal level', async () => {

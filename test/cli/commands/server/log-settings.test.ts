@@ -1,13 +1,13 @@
 // Tests where the server log goes: how the flags resolve to outputs, which combinations are
 // rejected with etcd's messages, and logging to a file.
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { expect, test } from 'vitest'
 import { resolveLogConfig } from '../../../../src/cli/framework/log/log-settings.js'
 import { createLineLog } from '../../../../src/platform/log.js'
 import { defaultsOf } from '../../../../src/server/setting.js'
 import { type LogSettings, logSettings } from '../../../../src/server/settings.js'
+import { testDir } from '../../../support/disks/test-dirs.js'
 import { startServerProcess } from '../../../support/servers/server-process.js'
 
 const plan = (settings: Partial<LogSettings>) =>
@@ -71,20 +71,11 @@ test('the console format separates the parts of a line with tabs', () => {
 })
 
 test('a server writes its log to a file, and nothing to standard error', async () => {
-  const dir = await mkdtemp(path.join(tmpdir(), 'log-outputs-'))
-  try {
-    const file = path.join(dir, 'logs', 'etcd.log')
-    const flags = [
-      '--data-dir=',
-      '--log-level=info',
-      '--log-format=console',
-      '--enable-log-rotation',
-    ]
-    await using server = await startServerProcess([...flags, `--log-outputs=${file}`])
-    await server.stop('SIGTERM')
-    expect(server.log).toEqual([])
-    expect(await readFile(file, 'utf8')).toMatch(/Z\tinfo\tready to serve client requests\t\{"/)
-  } finally {
-    await rm(dir, { recursive: true, force: true })
-  }
+  const dir = testDir()
+  const file = path.join(dir, 'logs', 'etcd.log')
+  const flags = ['--data-dir=', '--log-level=info', '--log-format=console', '--enable-log-rotation']
+  await using server = await startServerProcess([...flags, `--log-outputs=${file}`])
+  await server.stop('SIGTERM')
+  expect(server.log).toEqual([])
+  expect(await readFile(file, 'utf8')).toMatch(/Z\tinfo\tready to serve client requests\t\{"/)
 })

@@ -1,16 +1,16 @@
 // Tests the command line of `snapshot save --keep`, and how it treats members.
 // test/simulation/rotation/ checks which files it removes.
 
-import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { ContextError } from '../../../../src/platform/abort/context-error.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
 import { type DeepPartial, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
 import { blobsOf, database, record, snapshotOf } from '../../../data/snapshot/snapshot-files.js'
 import { createManualClock } from '../../../support/clocks/manual-clock.js'
+import { testDir } from '../../../support/disks/test-dirs.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { liveTsctl } from '../../framework/live-tsctl.js'
 import {
@@ -27,10 +27,9 @@ const content = await snapshotOf(database([record(9, 'k', 'v')]))
 
 let dir: string
 beforeEach(async () => {
-  dir = await mkdtemp(path.join(tmpdir(), 'keep-'))
+  dir = testDir()
   await writeFile(path.join(dir, oldName), '')
 })
-afterEach(() => rm(dir, { recursive: true }))
 
 /** Returns a member whose status lags behind the cluster's revision, which is 9. */
 function member(status: DeepPartial<StatusResponse> = {}): ConnectionStub {

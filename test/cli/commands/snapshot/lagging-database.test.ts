@@ -1,22 +1,21 @@
 // Tests the hint and the warning for a restore of a `member/snap/db` that lags behind its WAL.
 import { execFile } from 'node:child_process'
-import { cp, mkdir, mkdtemp, readFile, rename, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp, mkdir, readFile, rename, symlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { promisify } from 'node:util'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { recordedFile } from '../../../data/snapshot/snapshot-files.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { programCommand } from '../../../support/programs/program.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { lastLine, type RunOptions, run } from '../../framework/run.js'
 
-let root: string
+const root = suiteDir()
 let data: string
 let database: string
 let restoreCount = 0
 
 beforeAll(async () => {
-  root = await mkdtemp(path.join(tmpdir(), 'lagging-'))
   data = path.join(root, 'my data')
   database = path.join(data, 'member/snap/db')
   for (const key of ['/first', '/last']) {
@@ -27,7 +26,6 @@ beforeAll(async () => {
   }
   await cp(`${root}/old.db`, database)
 })
-afterAll(() => rm(root, { recursive: true }))
 
 async function restore(file: string, flags: string[] = [], options: RunOptions = {}) {
   const dataDir = path.join(root, `new-${restoreCount++}`)

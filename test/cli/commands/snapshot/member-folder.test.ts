@@ -1,20 +1,19 @@
 // Tests `snapshot restore --replace` with a --data-dir that is, or only looks like, DATA/member.
-import { cp, mkdir, mkdtemp, readdir, realpath, rename, rm, symlink } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { cp, mkdir, readdir, realpath, rename, rm, symlink } from 'node:fs/promises'
 import path from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { recordedFile } from '../../../data/snapshot/snapshot-files.js'
+import { testDir } from '../../../support/disks/test-dirs.js'
 import { lastLine, run } from '../../framework/run.js'
 
 let root: string
 let data: string
 let member: string
 beforeEach(async () => {
-  root = await realpath(await mkdtemp(path.join(tmpdir(), 'member-')))
+  root = await realpath(testDir())
   data = path.join(root, 'data')
   member = path.join(data, 'member')
 })
-afterEach(() => rm(root, { recursive: true }))
 
 const restore = (dataDir: string, ...flags: string[]) =>
   run(['snapshot', 'restore', recordedFile, '--data-dir', dataDir, '--strict=all', ...flags])

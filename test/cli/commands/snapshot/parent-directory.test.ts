@@ -1,20 +1,19 @@
 // Tests `snapshot restore --replace` with a --data-dir that is the parent of a data directory.
-import { mkdir, mkdtemp, readdir, rename, rm, symlink, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, readdir, rename, symlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { recordedFile } from '../../../data/snapshot/snapshot-files.js'
+import { testDir } from '../../../support/disks/test-dirs.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
 import { lastLine, run } from '../../framework/run.js'
 
 let parent: string
 let nested: string
-beforeEach(async () => {
-  parent = await mkdtemp(path.join(tmpdir(), 'parent-'))
+beforeEach(() => {
+  parent = testDir()
   nested = path.join(parent, 'default')
 })
-afterEach(() => rm(parent, { recursive: true }))
 
 const restore = (dataDir: string, ...flags: string[]) =>
   run(['snapshot', 'restore', recordedFile, '--data-dir', dataDir, '--strict=all', ...flags])

@@ -1,8 +1,7 @@
 // Tests that a restore from a continuous backup gives the cluster that was asked for: the same
 // state on every member, the users of the moment, and the keys of one backup.
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { ChainWriter } from '../../../../src/data/backup/agent/chain-writer.js'
@@ -13,6 +12,7 @@ import { systemFiles } from '../../../../src/platform/files/files.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import { addSnapshot, changesFrom } from '../../../data/backup/changes.js'
 import { recordedFile } from '../../../data/snapshot/snapshot-files.js'
+import { testDir } from '../../../support/disks/test-dirs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { type RunOptions, run } from '../../framework/run.js'
 
@@ -20,14 +20,13 @@ const start = Date.parse('2026-12-23T14:00:00Z')
 const minuteMs = 60_000
 let dir: string
 
-beforeEach(async () => {
+beforeEach(() => {
   vi.stubEnv('TZ', 'UTC')
-  dir = await mkdtemp(path.join(tmpdir(), 'restore-backup-'))
+  dir = testDir()
 })
 
-afterEach(async () => {
+afterEach(() => {
   vi.unstubAllEnvs()
-  await rm(dir, { recursive: true })
 })
 
 const noUsers = { isEnabled: false, revision: 0 }

@@ -1,19 +1,18 @@
 // Tests that the backup agent records enough to tell an emptied cluster from a restored one, and
 // that commands which write to a cluster use that.
-import { mkdir, mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir } from 'node:fs/promises'
 import path from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
 import { connected } from '../../../connection/connecting.js'
 import { startTestAgent } from '../../../data/backup/test-agent.js'
+import { testDir } from '../../../support/disks/test-dirs.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { run } from '../../framework/run.js'
 
 test('rollback and copy need a history after a wipe, but not after a restore', async () => {
-  const dir = await mkdtemp(path.join(tmpdir(), 'wiped-'))
-  onTestFinished(() => rm(dir, { recursive: true }))
+  const dir = testDir()
   const backup = path.join(dir, 'backup')
   await mkdir(backup)
   async function backUpCluster(name: string, keyCount: number): Promise<void> {

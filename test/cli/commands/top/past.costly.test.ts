@@ -1,19 +1,16 @@
 // Tests `tsctl top --from` on a backup whose changes have known times.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
+import { suiteDir, testDir } from '../../../support/disks/test-dirs.js'
 import { withMember } from '../../../support/servers/cluster.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { startSyntheticBackup } from '../../../support/synthetic-backup.js'
 import { run } from '../../framework/run.js'
 
-let folder: string
+const folder = suiteDir()
 const at = (second: number): string => new Date(Date.UTC(2020, 0, 1, 2, 0, second)).toISOString()
 
 /** There is one write a second: for 30 s below /day/, and then for 30 s the same below /night/. */
 beforeAll(async () => {
-  folder = await mkdtemp(path.join(tmpdir(), 'top-'))
   await using server = await startEmbedded({ storage: 'memory' })
   const backup = await startSyntheticBackup(folder, server.endpoint)
   await withMember(server, async ({ kv }) => {
@@ -24,7 +21,6 @@ beforeAll(async () => {
   })
   await backup.follow((revision) => Date.parse(at(revision - 1)))
 })
-afterAll(() => rm(folder, { recursive: true }))
 
 const top = (...args: string[]) => run(['top', '-w', 'json', `--from=${folder}`, ...args])
 
@@ -72,8 +68,7 @@ test.each([
   ['a gap', 'first', /lacks the changes of revisions 4 to 4 \(after .*:03 and before .*:05\)/],
   ['a restore', 'second', /restored or replaced; only the writes since .*:04 are counted/],
 ])('%s is named with its time', async (_, laterHistory, pattern) => {
-  const parts = await mkdtemp(path.join(tmpdir(), 'top-'))
-  onTestFinished(() => rm(parts, { recursive: true }))
+  const parts = testDir()
   await using server = await startEmbedded({ storage: 'memory' })
   const put = () => withMember(server, ({ kv }) => kv.put({ key: Buffer.from('k') }))
   for (const history of ['first', laterHistory]) {

@@ -1,10 +1,9 @@
 // Tests `user passwd --data-dir`, which recovers from a lost root password. The member must start
 // with the new password and its other data unchanged. The directory of a running member must not be
 // touched.
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { readFile } from 'node:fs/promises'
+import { expect, test } from 'vitest'
+import { testDir } from '../../../support/disks/test-dirs.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { tlsFixture } from '../../../support/network/tls-fixture.js'
 import { eventually } from '../../../support/servers/cluster.js'
@@ -98,8 +97,7 @@ test('with a context, the printed command sets the password on all members', asy
 
 describeWithEtcd('on a real etcd', () => {
   test('root can log in again, even if the WAL is in a separate directory', async () => {
-    const dir = await mkdtemp(path.join(tmpdir(), 'passwd-'))
-    onTestFinished(() => rm(dir, { recursive: true }))
+    const dir = testDir()
     const walDir = `--wal-dir=${dir}/log`
     await using etcd = await startRealEtcd({ flags: [walDir] })
     await enableUsers(etcd.endpoint)

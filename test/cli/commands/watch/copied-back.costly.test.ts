@@ -3,7 +3,7 @@
 // key reveals the restore.
 import { cp } from 'node:fs/promises'
 import { expect, test } from 'vitest'
-import { temporaryDir } from '../../../storage/bbolt/databases.js'
+import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { liveTsctl } from '../../framework/live-tsctl.js'
 
@@ -11,7 +11,7 @@ test.each([
   ['a watched key', 'w/a', /^1 .*it has other keys at revision 4/s],
   ['another key', 'other', /^0 \| PUT\nw\/next\n/],
 ])('a resumed watch, if the copy has changed %s', async (_name, changedKey, expected) => {
-  await using dir = await temporaryDir()
+  await using dir = temporaryDir()
   async function serve<T>(name: string, use: (tsctl: ReturnType<typeof liveTsctl>) => Promise<T>) {
     await using server = await startEmbedded({ dataDir: dir.file(name) })
     return await use(liveTsctl(() => server))

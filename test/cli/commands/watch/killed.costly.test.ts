@@ -2,11 +2,11 @@
 // change must be handled in order, and only the last response before a kill may be handled twice.
 
 import { spawn } from 'node:child_process'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
+import { testDir } from '../../../support/disks/test-dirs.js'
 import { programArgv } from '../../../support/programs/program.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 
@@ -17,7 +17,7 @@ const [program = '', ...programArgs] = programArgv()
 test('a watch that is killed repeatedly handles every change in order', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
   const etcd = new Etcd(server.endpoint)
-  const dir = await mkdtemp(path.join(tmpdir(), 'killed-'))
+  const dir = testDir()
   const state = path.join(dir, 'state')
   try {
     // Write the state file as an earlier run would leave it. The new server is at revision 1.
@@ -61,7 +61,6 @@ test('a watch that is killed repeatedly handles every change in order', async ()
     expectAllInOrder(runs)
   } finally {
     await etcd.close()
-    await rm(dir, { recursive: true })
   }
 })
 

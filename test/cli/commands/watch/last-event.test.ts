@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs'
 import { readFile, writeFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
 import { hexId } from '../../../../src/protocol/etcd/ids.js'
-import { temporaryDir } from '../../../storage/bbolt/databases.js'
+import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
@@ -72,7 +72,7 @@ const cases: readonly Case[] = [
 ]
 
 async function check(start: StartServer, { before, after, ...expected }: Case): Promise<void> {
-  await using dir = await temporaryDir()
+  await using dir = temporaryDir()
   const state = dir.file('state')
   const originFile = dir.file('.state.tsctl-origin')
   async function watchHistory(history: string, ...flags: string[]) {
@@ -116,7 +116,7 @@ describe('the bundled server', () => {
   )
 
   test('a running watch confirms the event after a reconnect, also with a filter', async () => {
-    await using dir = await temporaryDir()
+    await using dir = temporaryDir()
     await using original = await startBundled()
     await using copy = await startBundled()
     const put = ({ endpoint }: typeof copy, value: string) =>
@@ -136,7 +136,7 @@ describe('the bundled server', () => {
   })
 
   test('a run without events keeps the record, and a compacted one is not checked', async () => {
-    await using dir = await temporaryDir()
+    await using dir = temporaryDir()
     await using server = await startBundled()
     const tsctl = (...args: string[]) =>
       run([`--endpoints=${server.endpoint}`, ...args], { connection: 'real' })

@@ -7,7 +7,7 @@ import { startOfListing } from '../../../../src/connection/watch/live/watch-chec
 import { type Files, systemFiles } from '../../../../src/platform/files/files.js'
 import { prefixRange } from '../../../../src/protocol/etcd/key-range.js'
 import { connected } from '../../../connection/connecting.js'
-import { temporaryDir } from '../../../storage/bbolt/databases.js'
+import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { liveTsctl } from '../../framework/live-tsctl.js'
@@ -31,7 +31,7 @@ async function watchOnce(prefix: string, state: string, files = systemFiles): Pr
 
 /** Leaves the state of a watch of `a/` that has handled revision 2. */
 async function createState() {
-  const tempDir = await temporaryDir()
+  const tempDir = temporaryDir()
   const [state, origin] = [tempDir.file('state'), tempDir.file('.state.tsctl-origin')]
   await writeFile(state, '1\n')
   expect(await watchOnce('a/', state)).toBe('0 a/1')
@@ -75,7 +75,7 @@ test('without --initial, a listing that was saved for another cluster fails', as
 })
 
 test('without an origin, a listing at a revision that no longer exists starts again', async () => {
-  await using files = await temporaryDir()
+  await using files = temporaryDir()
   const state = files.file('state')
   await writeFile(state, `999/0/${btoa('a/2')}\n`)
   const args = ['watch', 'a/', '--prefix', '--count=1', '--state', state]

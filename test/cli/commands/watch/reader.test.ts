@@ -1,17 +1,16 @@
 // Tests a watch whose reader has gone before it starts. It learns that as soon as it observes the
 // reader, so a watch that does that too early exits with 0.
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
+import { readFile, writeFile } from 'node:fs/promises'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ReaderCheck } from '../../../../src/cli/commands/watch/reader.js'
 import { WatchResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { ManualClock } from '../../../protocol/grpc/manual-clock.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { type RunOptions, run } from '../../framework/run.js'
 
 let server: EmbeddedServer
-let dir = ''
+const dir = suiteDir()
 
 const tsctl = (args: readonly string[], options: RunOptions = {}) =>
   run([`--endpoints=${server.endpoint}`, ...args], { connection: 'real', ...options })
@@ -26,17 +25,13 @@ const watch = (args: string, stdin = '') =>
 
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
-  dir = await mkdtemp(path.join(tmpdir(), 'watch-reader-'))
   for (const state of ['new', 'running', 'done'])
     await tsctl(['put', '/app/job', JSON.stringify({ state })])
   await tsctl(['compaction', '4'])
   await writeFile(`${dir}/compacted`, '1\n')
   await writeFile(`${dir}/current`, '4\n')
 })
-afterAll(async () => {
-  await server.stop()
-  await rm(dir, { recursive: true })
-})
+afterAll(() => server.stop())
 
 test.each([
   'idle',

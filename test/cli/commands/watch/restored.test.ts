@@ -1,19 +1,18 @@
 // Tests `watch --state --initial` after the cluster was restored from a snapshot. Keys that
 // returned to older values must be reported, whether or not the revision was bumped, on the bundled
 // server and on etcd.
-import { copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { copyFile, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { hexId } from '../../../../src/protocol/etcd/ids.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
 import { run } from '../../framework/run.js'
 
-let dir = ''
+const dir = suiteDir()
 let state = ''
 beforeAll(async () => {
-  dir = await mkdtemp(path.join(tmpdir(), 'restored-'))
   await using server = await startEmbedded({ storage: 'memory' })
   const { endpoint } = server
   // The log shows a restore only if the snapshot has more revisions than a start has entries.
@@ -24,7 +23,6 @@ beforeAll(async () => {
   expect(await runWatch(endpoint, 'before', '2')).toEqual(['w/a=3', 'w/b=same'])
   state = await readFile(path.join(dir, 'before'), 'utf8')
 })
-afterAll(() => rm(dir, { recursive: true, force: true }))
 
 async function tsctl(endpoint: string, ...args: string[]): Promise<string> {
   const env = { ETCDCTL_ENDPOINTS: endpoint }

@@ -1,29 +1,27 @@
 // Tests the stateful options of `watch`: listing existing keys first (--initial), resuming where an
 // earlier run ended (--state), and exiting by itself (--count, --timeout).
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { type Connection, connect } from '../../../../src/connection/connect.js'
 import type { WatchResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import { createManualClock } from '../../../support/clocks/manual-clock.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { liveTsctl } from '../../framework/live-tsctl.js'
 import { longTimeoutEnv, run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 let etcd: Etcd
-let dir = ''
+const dir = suiteDir()
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
   etcd = new Etcd({ endpoints: server.endpoint, timeout: '60s' })
-  dir = await mkdtemp(path.join(tmpdir(), 'watch-'))
 })
 afterAll(async () => {
   await etcd.close()
   await server[Symbol.asyncDispose]()
-  await rm(dir, { recursive: true, force: true })
 })
 
 const tsctl = liveTsctl(() => server)

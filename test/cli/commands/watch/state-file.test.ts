@@ -1,15 +1,14 @@
 // Tests when the file of `watch --state` is replaced, and when it is overwritten in place.
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { StateFile } from '../../../../src/cli/commands/watch/state-file.js'
 import type { Checkpoint } from '../../../../src/connection/watch/live/watch-checkpoint.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
+import { testDir } from '../../../support/disks/test-dirs.js'
 
 async function openStateFile() {
-  const dir = await mkdtemp(path.join(tmpdir(), 'state-'))
-  onTestFinished(() => rm(dir, { recursive: true }))
+  const dir = testDir()
   const file = path.join(dir, 'state')
   let method = ''
   const files = {

@@ -3,8 +3,8 @@
 import { writeFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
 import { open } from '../../../data/keyspace/sample-history.js'
-import { temporaryDir } from '../../../storage/bbolt/databases.js'
 import { seededRandom } from '../../../support/disks/fake-files.js'
+import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { needsEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
@@ -50,7 +50,7 @@ for (const [name, options, start] of [
       [2, 'put'],
       [3, 'delete'],
     ])('--state resumes after each event (seed %i, --only=%s)', async (seed, only) => {
-      await using dir = await temporaryDir()
+      await using dir = temporaryDir()
       await using server = await start()
       const events = await writeHistory(server.endpoint, seed)
       await writeFile(dir.file('state'), '1\n')

@@ -3,12 +3,12 @@
 import { execFile, execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import net from 'node:net'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { createSelfSignedCertificate } from '../../../../src/server/tls/self-signed.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { findProgram } from '../../../support/programs/find-program.js'
 import { programArgv } from '../../../support/programs/program.js'
@@ -32,7 +32,7 @@ const requirements = {
 const hosts = ['m1.cluster.invalid', 'm2.cluster.invalid', 'm3.cluster.invalid']
 
 const cleanups: (() => unknown)[] = []
-let dir: string
+const dir = suiteDir()
 let cluster: ProcessCluster
 let urls: string[]
 let proxyUrl: string
@@ -130,8 +130,6 @@ function tsctl(...args: string[]): Promise<{ code: unknown; output: string }> {
 
 describe('through ssh -D', requirements, () => {
   beforeAll(async () => {
-    dir = await mkdtemp(path.join(tmpdir(), 'ssh-proxy-'))
-    cleanups.push(() => rm(dir, { recursive: true }))
     proxyUrl = await startBastion()
     await startMembers()
     await eventually('a write', async () => (await tsctl('put', 'k', 'v')).code === 0 || undefined)

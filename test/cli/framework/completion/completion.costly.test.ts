@@ -3,14 +3,14 @@
 // With INTEROP=required a missing shell is a failure, except for PowerShell, which neither Debian
 // nor npm provides.
 import { execFile, spawnSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { registry } from '../../../../src/cli/commands/registry.js'
 import { shellNames } from '../../../../src/cli/framework/completion/typed-line.js'
 import { formatNames } from '../../../../src/cli/output/format-traits.js'
+import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { programFile } from '../../../support/programs/program.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { needsInstalled, skipWhen } from '../../../support/runner/skipping.js'
@@ -28,12 +28,10 @@ test.each([
   expect(got.stdout.toString()).toBe('')
 })
 
-const dir = mkdtempSync(path.join(tmpdir(), 'completion-'))
+const { dir, removeDir } = temporaryDir()
+afterAll(removeDir)
 let server: EmbeddedServer
-afterAll(async () => {
-  rmSync(dir, { recursive: true })
-  await server[Symbol.asyncDispose]()
-})
+afterAll(() => server[Symbol.asyncDispose]())
 
 // The completion scripts run tsctl from this directory, for example to complete a context name.
 const binDir = path.join(dir, 'bin')

@@ -2,11 +2,11 @@
 // The cluster has a password, and is 100 ms away.
 import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { startDelayingProxy } from '../../../support/network/delaying-proxy.js'
 import { programFile } from '../../../support/programs/program.js'
 import { needsInstalled, needsLinux } from '../../../support/runner/skipping.js'
@@ -43,7 +43,7 @@ const commonCases = [
 /** Ctrl-B moves the cursor before the closing quote, where only zsh leaves it. */
 const zshCases = [["get '/app/m'\x02\tx", '/app/modex']]
 
-const dir = mkdtempSync(path.join(tmpdir(), 'typing-'))
+const dir = suiteDir()
 const cwd = path.join(dir, 'files')
 let server: Awaited<ReturnType<typeof startServer>>
 let proxy: Awaited<ReturnType<typeof startDelayingProxy>>
@@ -63,7 +63,6 @@ beforeAll(async () => {
 afterAll(async () => {
   proxy[Symbol.dispose]()
   await server[Symbol.asyncDispose]()
-  rmSync(dir, { recursive: true })
 })
 
 /** Each shell gets a prompt `ready`, and a function `last` that prints its last argument. */

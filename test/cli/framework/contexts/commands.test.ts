@@ -1,18 +1,17 @@
 // Tests commands with a context that names several endpoints or has a misspelt field.
-import { mkdir, mkdtemp, rm, stat, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, stat, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { lastLine, run } from '../run.js'
 
 let server: EmbeddedServer
-let folder: string
+const folder = suiteDir()
 
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
-  folder = await mkdtemp(path.join(tmpdir(), 'context-commands-'))
   const [dead, alsoDead] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`)
   const contexts = [
     `  degraded: { endpoints: ['${dead}', '${server.endpoint}'] }`,
@@ -22,10 +21,7 @@ beforeAll(async () => {
   await mkdir(path.join(folder, 'tsctl'))
   await writeFile(path.join(folder, 'tsctl/config.yaml'), `contexts:\n${contexts.join('\n')}\n`)
 })
-afterAll(async () => {
-  await server[Symbol.asyncDispose]()
-  await rm(folder, { recursive: true })
-})
+afterAll(() => server[Symbol.asyncDispose]())
 
 const tsctl = (...args: string[]) =>
   run(args, { connection: 'real', env: { XDG_CONFIG_HOME: folder } })

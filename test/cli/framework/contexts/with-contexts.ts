@@ -1,11 +1,11 @@
 // This helper runs commands with a contexts file in a temporary directory, which is removed on
 // disposal.
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { mkdir, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import type { ConnectOptions } from '../../../../src/connection/connect.js'
 import { RangeResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
+import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { type Run, type RunOptions, run } from '../run.js'
 
 export interface ContextsFixture {
@@ -19,7 +19,8 @@ export interface ContextsFixture {
 }
 
 export async function withContexts(content?: string | Buffer): Promise<ContextsFixture> {
-  const folder = mkdtempSync(path.join(tmpdir(), 'contexts-'))
+  const tempDir = temporaryDir('contexts-')
+  const folder = tempDir.dir
   const file = path.join(folder, 'tsctl', 'config.yaml')
   const env = { XDG_CONFIG_HOME: folder }
   const write = async (text: string | Buffer): Promise<void> => {
@@ -34,7 +35,7 @@ export async function withContexts(content?: string | Buffer): Promise<ContextsF
     write,
     text: () => readFileSync(file, 'utf8'),
     run: (args, options = {}) => run(args, { ...options, env: { ...env, ...options.env } }),
-    [Symbol.dispose]: () => rmSync(folder, { recursive: true, force: true }),
+    [Symbol.dispose]: tempDir[Symbol.dispose],
   }
 }
 

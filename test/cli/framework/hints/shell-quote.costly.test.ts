@@ -7,7 +7,7 @@ import { expect, type TestContext, test } from 'vitest'
 import { argToBytes } from '../../../../src/cli/framework/arguments/argument.js'
 import { shellQuote } from '../../../../src/cli/framework/hints/shell-quote.js'
 import { formatAssignment } from '../../../../src/data/keyspace/export/env-variables.js'
-import { temporaryDir } from '../../../storage/bbolt/databases.js'
+import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 
 test.each([
@@ -46,7 +46,7 @@ const texts = [...tokens, '-a.b', '-a:b', ...fc.sample(generatedText, { seed: 1,
 
 /** Runs a script in a shell, and returns the parts of its output that end with a NUL. */
 async function runScript({ skip }: TestContext, shell: string, script: string): Promise<string[]> {
-  await using dir = await temporaryDir()
+  await using dir = temporaryDir()
   const file = dir.file('script.ps1') // Only PowerShell cares about the extension.
   await writeFile(file, script)
   const env = { PATH: process.env.PATH, HOME: dir.dir, LC_ALL: 'C.UTF-8' }

@@ -1,10 +1,9 @@
 // These tests cover what `get`, `put`, `watch` and `wait` say in the mishaps that would otherwise
 // leave the screen empty, and what that costs in requests.
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { PassThrough } from 'node:stream'
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Io } from '../../../../src/cli/framework/command-run/io.js'
 import { replaceCalls } from '../../../../src/connection/channel/replace-calls.js'
 import { connect } from '../../../../src/connection/connect.js'
@@ -12,6 +11,7 @@ import { systemClock } from '../../../../src/platform/time/clock.js'
 import { RangeRequest } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { RpcError, Status } from '../../../../src/protocol/grpc/status.js'
 import { createManualClock } from '../../../support/clocks/manual-clock.js'
+import { testDir } from '../../../support/disks/test-dirs.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { expectGolden } from '../../../support/runner/golden.js'
 import { eventually } from '../../../support/servers/cluster.js'
@@ -273,8 +273,7 @@ test.each([
 )
 
 test('`get` looks up no other key if that may wait for a quorum or read a file again', async () => {
-  const dir = mkdtempSync(path.join(tmpdir(), 'tsctl-silence-'))
-  onTestFinished(() => rmSync(dir, { recursive: true }))
+  const dir = testDir()
   const file = path.join(dir, 'keys.jsonl')
   writeFileSync(file, (await tsctl('export /')).stdout)
   const shownWith = async (flag: string) =>

@@ -1,29 +1,25 @@
 // Tests the log of an agent through `backup follow`: its formats, levels and outputs, and how it
 // ends when the agent fails.
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { liveRun } from '../live-run.js'
 
 let server: EmbeddedServer
-let dir: string
+const dir = suiteDir()
 let unrelated: string
 let backupCount = 0
 
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
-  dir = await mkdtemp(path.join(tmpdir(), 'agent-log-'))
   unrelated = path.join(dir, 'unrelated')
   await mkdir(unrelated)
   await writeFile(path.join(unrelated, 'notes.txt'), '')
 })
 
-afterAll(async () => {
-  await server[Symbol.asyncDispose]()
-  await rm(dir, { recursive: true, force: true })
-})
+afterAll(() => server[Symbol.asyncDispose]())
 
 const follow = (location: string, flags: string[], { isTerminal = false } = {}) =>
   liveRun(

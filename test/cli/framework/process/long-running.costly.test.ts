@@ -2,10 +2,9 @@
 // blocking mode. They must also leave that mode alone, because other programs share it.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { programArgv } from '../../../support/programs/program.js'
 import { isBlocking, openStalledOutput } from '../../../support/programs/stalled-output.js'
@@ -18,16 +17,14 @@ import { liveTsctl } from '../live-tsctl.js'
 
 let server: EmbeddedServer
 let destination: EmbeddedServer
-let dir: string
+const dir = suiteDir()
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
   destination = await startEmbedded({ storage: 'memory', config: { initialClusterToken: 'other' } })
-  dir = await mkdtemp(path.join(tmpdir(), 'long-running-'))
 })
 afterAll(async () => {
   await server[Symbol.asyncDispose]()
   await destination[Symbol.asyncDispose]()
-  await rm(dir, { recursive: true })
 })
 
 const tsctl = liveTsctl(() => server)

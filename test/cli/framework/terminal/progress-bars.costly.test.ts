@@ -1,28 +1,23 @@
 // Tests which commands show a progress bar, and that none draws it into its own output.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { Writable } from 'node:stream'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { showDelayMs } from '../../../../src/cli/framework/terminal/progress-line.js'
 import { type Files, systemFiles } from '../../../../src/platform/files/files.js'
 import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { type RunOptions, run } from '../run.js'
 
 let server: EmbeddedServer
-let dir = ''
+const dir = suiteDir()
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
-  dir = await mkdtemp(path.join(tmpdir(), 'progress-'))
   await stderrOf('import - --to-prefix app', { stdin: 'a: 1\nb: 2' })
   await stderrOf('snapshot save DIR/first.db')
   await stderrOf('export app --to-dir DIR/first')
 })
-afterAll(async () => {
-  await server[Symbol.asyncDispose]()
-  await rm(dir, { recursive: true })
-})
+afterAll(() => server[Symbol.asyncDispose]())
 
 /** Returns a clock on which all work is long: a repeating timer fires once, just before its end. */
 function createLongRunClock(): Clock {

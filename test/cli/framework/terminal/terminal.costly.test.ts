@@ -3,10 +3,10 @@
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { access, mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { access } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { programCommand } from '../../../support/programs/program.js'
 import { needsScript } from '../../../support/programs/system-programs.js'
 import { eventually } from '../../../support/servers/cluster.js'
@@ -16,15 +16,11 @@ import { run } from '../run.js'
 const ctrlS = '\x13'
 
 let server: EmbeddedServer
-let dir: string
+const dir = suiteDir()
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
-  dir = await mkdtemp(path.join(tmpdir(), 'terminal-'))
 })
-afterAll(async () => {
-  await server?.[Symbol.asyncDispose]()
-  await rm(dir, { recursive: true })
-})
+afterAll(() => server?.[Symbol.asyncDispose]())
 
 /** Runs a shell command line in a pseudo-terminal. `$T` expands to the tsctl command. */
 function runInTerminal(line: string) {

@@ -1,11 +1,11 @@
 // Tests the fields `encryption` and `encryptionKey`. A command that does not read the values for
 // them would report every key as unencrypted.
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { encryptValue } from '../../../data/kubernetes/encrypted.js'
 import { encodeDataObject } from '../../../data/kubernetes/objects.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { lastLine, type RunOptions, run } from '../../framework/run.js'
 
@@ -22,7 +22,7 @@ const values = {
 }
 
 let server: EmbeddedServer
-let dir = ''
+const dir = suiteDir()
 const tsctl = (line: string, options?: RunOptions) =>
   run(['--endpoints', server.endpoint, ...line.split(' ').map((it) => it.replace('DIR', dir))], {
     connection: 'real',
@@ -30,7 +30,6 @@ const tsctl = (line: string, options?: RunOptions) =>
   })
 
 beforeAll(async () => {
-  dir = await mkdtemp(path.join(tmpdir(), 'encryption-columns-'))
   server = await startEmbedded({ storage: 'memory' })
   for (const [key, stdin] of Object.entries(values)) await tsctl(`put ${key}`, { stdin })
   await tsctl('del /gone/a')
@@ -43,10 +42,7 @@ beforeAll(async () => {
   }
   await writeFile(path.join(dir, 'enc.json'), JSON.stringify(config))
 })
-afterAll(async () => {
-  await server[Symbol.asyncDispose]()
-  await rm(dir, { recursive: true, force: true })
-})
+afterAll(() => server[Symbol.asyncDispose]())
 
 const columns = '--columns key,encryption,encryptionKey'
 const rows = ['/s/a\taescbc\tkey1\n', '/s/b\taesgcm\tkey2\n', '/s/c\t\t\n']

@@ -1,7 +1,6 @@
 // Takes every command with rows through all of its columns, in every format with columns. A command
 // that declares rows fails the first test until it is listed here.
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parse as parseYaml } from 'yaml'
@@ -14,6 +13,7 @@ import { columnTitle } from '../../../../src/cli/output/columns/column.js'
 import { resultColumns } from '../../../../src/cli/output/columns/result-columns.js'
 import { validNames } from '../../../../src/cli/output/selection/select-rows.js'
 import { expectLineForEach, listCommandNames } from '../../../support/command-names.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { startSyntheticBackup } from '../../../support/synthetic-backup.js'
 import { lastLine, run } from '../../framework/run.js'
@@ -71,7 +71,7 @@ const withoutRows = ['wait k', 'backup prune DIR/backup --keep-for 1d --dry-run'
 
 let server: EmbeddedServer
 let lease = ''
-const folder = mkdtempSync(path.join(tmpdir(), 'tsctl-columns-'))
+const folder = suiteDir()
 
 const argsOf = (line: string): string[] =>
   line
@@ -118,10 +118,7 @@ beforeAll(async () => {
   writeFileSync(path.join(folder, 'keys.json'), '{"/app/c":"1"}')
   writeFileSync(path.join(folder, 'access.yaml'), 'roles:\n  reader: []\n')
 })
-afterAll(async () => {
-  await server[Symbol.asyncDispose]()
-  rmSync(folder, { recursive: true })
-})
+afterAll(() => server[Symbol.asyncDispose]())
 
 async function declarationOf(args: readonly string[]) {
   const { node, remainingArgs, flags, declaredFlags } = await resolveCommand(args, registry)

@@ -1,13 +1,13 @@
 // Tests --columns and --where where they change what `get`, `find`, `watch` and `history` request,
 // count or run.
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { PassThrough } from 'node:stream'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { connect } from '../../../../src/connection/connect.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import { encodeDataObject } from '../../../data/kubernetes/objects.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
 import { liveTsctl } from '../../framework/live-tsctl.js'
@@ -15,7 +15,7 @@ import { type RunOptions, run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 let lease = ''
-const folder = mkdtempSync(path.join(tmpdir(), 'tsctl-fields-'))
+const folder = suiteDir()
 const summarize = liveTsctl(() => server)
 const tsctl = (line: string, ...more: string[]) => summarize(...line.split(' '), ...more)
 const runWith = (line: string, options: RunOptions) =>
@@ -33,10 +33,7 @@ beforeAll(async () => {
   await tsctl('put /j/1 {"state":"failed"}')
   await tsctl('snapshot save', path.join(folder, 'now.db'))
 })
-afterAll(async () => {
-  await server[Symbol.asyncDispose]()
-  rmSync(folder, { recursive: true })
-})
+afterAll(() => server[Symbol.asyncDispose]())
 
 const done = '--where value.state=done'
 

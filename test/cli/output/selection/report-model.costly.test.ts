@@ -1,10 +1,10 @@
 // Compares the rows of `get` and `find` with a plain model of --where, --sort-by, --order and
 // --limit, on values of mixed and missing types, in every format with rows and from every source.
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync } from 'node:fs'
 import path from 'node:path'
 import fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { startSyntheticBackup } from '../../../support/synthetic-backup.js'
 import { run } from '../../framework/run.js'
@@ -108,7 +108,7 @@ const argsOf = ({ command, conditions, sortBy, order, limit }: Report): string[]
 ]
 
 let server: EmbeddedServer
-const folder = mkdtempSync(path.join(tmpdir(), 'tsctl-report-'))
+const folder = suiteDir()
 const sources = {
   cluster: [],
   snapshot: ['--from', path.join(folder, 'now.db')],
@@ -131,10 +131,7 @@ beforeAll(async () => {
   await backup.follow((revision) => Date.now() - 600_000 + revision * 1000)
   await outputOf('snapshot', 'save', path.join(folder, 'now.db'))
 })
-afterAll(async () => {
-  await server[Symbol.asyncDispose]()
-  rmSync(folder, { recursive: true })
-})
+afterAll(() => server[Symbol.asyncDispose]())
 
 const formats = ['simple', 'table', 'markdown', 'csv', 'jsonl', 'yaml']
 const layouts = fc.constantFrom([], ['--columns=key'], ['--columns=NAME:key,B:value.b'])

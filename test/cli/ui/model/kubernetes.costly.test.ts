@@ -1,25 +1,24 @@
 // Tests what both UIs show of Kubernetes objects: Secrets, large and encrypted objects, and
 // `managedFields`. The requests go through `tsctl ui`, so that its flags are tested too.
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import { encryptValue } from '../../../data/kubernetes/encrypted.js'
 import { encodeDataObject, jsonObject } from '../../../data/kubernetes/objects.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { startWebUiServer, type WebUiServer } from '../../../support/servers/web-ui-server.js'
 
 const encryptionKey = { provider: 'aesgcm', name: 'one', secret: Buffer.alloc(32, 7) } as const
 
-let dir = ''
+const dir = suiteDir()
 let server: EmbeddedServer
 let etcd: Etcd
 /** A UI without flags, and one that decrypts and shows `managedFields`. */
 let plain: WebUiServer
 let flagged: WebUiServer
 beforeAll(async () => {
-  dir = await mkdtemp(path.join(tmpdir(), 'ui-kubernetes-'))
   server = await startEmbedded({ storage: 'memory' })
   etcd = new Etcd(server.endpoint)
   const config = path.join(dir, 'enc.yaml')
@@ -36,7 +35,6 @@ afterAll(async () => {
   for (const ui of [plain, flagged]) await ui[Symbol.asyncDispose]()
   await etcd.close()
   await server[Symbol.asyncDispose]()
-  await rm(dir, { recursive: true, force: true })
 })
 
 /** Writes two versions of a key, and returns everything that `ui` shows of them. */

@@ -2,12 +2,12 @@
 // server.
 import { existsSync } from 'node:fs'
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import { tsctl } from '../../../conformance/tools.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
 import { realisticValues } from '../../../support/realistic-values.js'
 import { eventually } from '../../../support/servers/cluster.js'
@@ -17,13 +17,12 @@ import { type BrowseSession, browse, type Size } from './terminal.js'
 ignoreStalls()
 
 let server: EmbeddedServer
-let folder: string
+const folder = suiteDir()
 let env: Record<string, string>
 const openSessions = new Set<BrowseSession>()
 
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
-  folder = await mkdtemp(path.join(tmpdir(), 'browse-'))
   env = { ETCDCTL_ENDPOINTS: server.endpoint, XDG_STATE_HOME: folder }
 })
 afterEach(async () => {
@@ -34,10 +33,7 @@ afterEach(async () => {
   openSessions.clear()
   await run('del', '', '--prefix')
 })
-afterAll(async () => {
-  await server[Symbol.asyncDispose]()
-  await rm(folder, { recursive: true })
-})
+afterAll(() => server[Symbol.asyncDispose]())
 
 async function run(...args: string[]): Promise<string> {
   const { code, stdout, lastError } = await tsctl.run(args, env)

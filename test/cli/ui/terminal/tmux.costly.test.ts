@@ -1,11 +1,11 @@
 // These tests drive `tsctl browse` with keystrokes in a real terminal, provided by tmux. They need
 // the build, which `npm test` creates first.
 import { execFileSync } from 'node:child_process'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { tsctl } from '../../../conformance/tools.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { programCommand } from '../../../support/programs/program.js'
 import { needsInstalled } from '../../../support/runner/skipping.js'
 import { eventually } from '../../../support/servers/cluster.js'
@@ -22,7 +22,7 @@ const hasTmux = (process.env.PATH ?? '').split(path.delimiter).some((folder) => 
 
 describe('in a real terminal', needsInstalled(hasTmux, 'tmux'), () => {
   let server: EmbeddedServer
-  let folder: string
+  const folder = suiteDir()
   let env: Record<string, string>
 
   /**
@@ -54,7 +54,6 @@ describe('in a real terminal', needsInstalled(hasTmux, 'tmux'), () => {
 
   beforeAll(async () => {
     server = await startEmbedded({ storage: 'memory' })
-    folder = await mkdtemp(path.join(tmpdir(), 'tmux-'))
     const launcher = path.join(folder, 'launcher')
     await writeFile(launcher, `#!/bin/sh\nexec ${programCommand()} "$@"\n`, { mode: 0o755 })
     env = { ETCDCTL_ENDPOINTS: server.endpoint, TSCTL: launcher }
@@ -65,7 +64,6 @@ describe('in a real terminal', needsInstalled(hasTmux, 'tmux'), () => {
   afterAll(async () => {
     tmux('kill-server')
     await server[Symbol.asyncDispose]()
-    await rm(folder, { recursive: true })
   })
 
   test('finds a key, shows its history, restores the old value, and undoes the restore', async () => {

@@ -1,11 +1,11 @@
 // This module opens the web UI (`tsctl ui`) in a real browser, against a server that holds the
 // settings of a few services.
-import { mkdir, mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir } from 'node:fs/promises'
 import path from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect } from 'vitest'
 import { tsctl } from '../../../conformance/tools.js'
+import { testDir } from '../../../support/disks/test-dirs.js'
 import { newPage, startBrowser } from '../../../support/programs/browser.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { startWebUiServer, type WebUiServer } from '../../../support/servers/web-ui-server.js'
@@ -111,7 +111,7 @@ export function useWebPage({ isPageShared = false } = {}) {
       }
     })
     beforeEach(async () => {
-      const home = await mkdtemp(path.join(tmpdir(), 'page-'))
+      const home = testDir()
       const folder = path.join(home, 'backup')
       await mkdir(folder)
       const backup = await startSyntheticBackup(folder, server.endpoint)
@@ -130,7 +130,6 @@ export function useWebPage({ isPageShared = false } = {}) {
       return async () => {
         await page.goto('about:blank')
         await prodUiServer[Symbol.asyncDispose]()
-        await rm(home, { recursive: true })
       }
     })
   }

@@ -1,19 +1,16 @@
 // Tests that the records of a moment release their files.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { readChain } from '../../../../src/data/backup/chain/chain.js'
 import { newestMoment, openMomentRecords } from '../../../../src/data/backup/read/moment.js'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
+import { testDir } from '../../../support/disks/test-dirs.js'
 import { withMember } from '../../../support/servers/cluster.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { startSyntheticBackup } from '../../../support/synthetic-backup.js'
 
 test('a segment that is pruned during a read fails that read, but not the close', async () => {
-  const folder = await mkdtemp(path.join(tmpdir(), 'moment-'))
-  onTestFinished(() => rm(folder, { recursive: true }))
+  const folder = testDir()
   await using server = await startEmbedded({ storage: 'memory' })
   const backup = await startSyntheticBackup(folder, server.endpoint)
   await withMember(server, ({ kv }) => kv.put({ key: Buffer.from('k') }))

@@ -1,9 +1,9 @@
 // A test helper: an embedded server with a backup whose agent the test starts and stops.
-import { mkdir, mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir } from 'node:fs/promises'
 import path from 'node:path'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
+import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { startTestAgent } from '../../backup/test-agent.js'
 import { open } from '../sample-history.js'
@@ -12,7 +12,7 @@ export type BackedUpCluster = Awaited<ReturnType<typeof startBackedUpCluster>>
 
 export async function startBackedUpCluster() {
   const server = await startEmbedded({ storage: 'memory' })
-  const dir = await mkdtemp(path.join(tmpdir(), 'backed-up-'))
+  const { dir, removeDir } = temporaryDir('backed-up-')
   const folder = path.join(dir, 'backup')
   await mkdir(folder)
   const connection = await open(server.endpoint)
@@ -42,7 +42,7 @@ export async function startBackedUpCluster() {
     async [Symbol.asyncDispose]() {
       await connection.close()
       await server[Symbol.asyncDispose]()
-      await rm(dir, { recursive: true })
+      await removeDir()
     },
   }
 }

@@ -1,10 +1,9 @@
 // Tests reading export files with many keys: a read starts near the requested range, and both
 // formats (JSON lines and YAML) return what was written.
-import { mkdtemp, rm, truncate, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { truncate, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import fc from 'fast-check'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { formatYaml } from '../../../../src/cli/output/formats/yaml.js'
 import {
   createExportSource,
@@ -16,6 +15,7 @@ import {
 } from '../../../../src/data/keyspace/export/open-export.js'
 import { systemFiles as files } from '../../../../src/platform/files/files.js'
 import { openEnd } from '../../../../src/protocol/etcd/key-order.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 
 /** A file must be longer than the chunks of 256 KiB in which it is read. */
@@ -40,11 +40,7 @@ const texts: Readonly<Record<string, string>> = {
   'JSON lines with a BOM and CRLF': `\ufeff${lines.replaceAll('\n', '\r\n')}`,
 }
 
-let dir = ''
-beforeAll(async () => {
-  dir = await mkdtemp(path.join(tmpdir(), 'export-file-'))
-})
-afterAll(() => rm(dir, { recursive: true }))
+const dir = suiteDir()
 
 async function openContent(content: string): Promise<ExportSource> {
   const file = path.join(dir, 'export')

@@ -1,14 +1,13 @@
 // Tests `export --manifest --crd`, which restores a deleted CustomResourceDefinition with its
 // objects and what they owned.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { beforeAll, expect, onTestFinished, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import {
   ownedBy,
   terminating,
   useKubernetesStore,
 } from '../../../cli/commands/export/manifest/kubernetes-store.js'
+import { testDir } from '../../../support/disks/test-dirs.js'
 import { jsonObject } from '../../kubernetes/objects.js'
 
 const { tsctl, exportManifest, currentRevision, put, putValue, remove } = useKubernetesStore()
@@ -106,8 +105,7 @@ test('leaves out what has been created again, and offers to replace what differs
 })
 
 test('warns that nothing is left out if the source is a file', async () => {
-  const dir = await mkdtemp(path.join(tmpdir(), 'definition-'))
-  onTestFinished(() => rm(dir, { recursive: true }))
+  const dir = testDir()
   const file = path.join(dir, 'snapshot.db')
   await tsctl('snapshot', 'save', file)
   const { names, stderr } = await exportManifest('--crd', name, '--deleted', '--from', file)

@@ -2,8 +2,7 @@
 // etcd (at the newest and at older revisions), a backup, a snapshot file saved by etcdctl, the data
 // directory of a member, and exports.
 
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -21,6 +20,7 @@ import { openEnd } from '../../../../src/protocol/etcd/key-order.js'
 import { type KeyRange, prefixRange } from '../../../../src/protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../../../src/protocol/etcd/key-value-view.js'
 import { run } from '../../../cli/framework/run.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { noBucket } from '../../../support/s3/fake-bucket.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
@@ -271,10 +271,9 @@ describe('the bundled server', () => {
 
   describe('backed up by a backup agent', () => {
     let backupFixture: Fixture
+    const folder = suiteDir()
     beforeAll(async () => {
       const server = await startEmbedded({ storage: 'memory' })
-      const folder = await mkdtemp(path.join(tmpdir(), 'backup-'))
-      cleanups.push(() => rm(folder, { recursive: true }))
       const connection = await open(server.endpoint)
       cleanups.push(() => connection.close())
       const agent = startTestAgent(createFolderStore(folder, files), connection)
@@ -292,9 +291,8 @@ describe('the bundled server', () => {
       ['yaml', ['--format', 'yaml']],
       ['folder', ['--to-dir']],
     ]
+    const dir = suiteDir()
     beforeAll(async () => {
-      const dir = await mkdtemp(path.join(tmpdir(), 'exported-'))
-      cleanups.push(() => rm(dir, { recursive: true }))
       const env = { ETCDCTL_ENDPOINTS: fixture.specs.live ?? '' }
       for (const [kind, flags] of formats) {
         const file = path.join(dir, kind)

@@ -1,16 +1,15 @@
 // Tests that an agent runs the password command of a context again after a password was changed.
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { liveRun } from '../../../cli/framework/live-run.js'
 import { run } from '../../../cli/framework/run.js'
+import { testDir } from '../../../support/disks/test-dirs.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
 
 describeWithEtcd('an agent whose passwords are rotated', () => {
   test('continues with the new passwords', async () => {
-    const dir = await mkdtemp(path.join(tmpdir(), 'mirror-password-'))
-    onTestFinished(() => rm(dir, { recursive: true }))
+    const dir = testDir()
     const env = { XDG_CONFIG_HOME: dir, XDG_STATE_HOME: dir }
     const tsctl = async (line: string, ...args: string[]): Promise<void> => {
       const { code, stderr } = await run([...line.split(' '), ...args], { connection: 'real', env })

@@ -1,7 +1,6 @@
 // Tests that a compressed snapshot reads like the plain one everywhere, and that a damaged archive
 // is refused.
-import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { deflateRawSync, gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
@@ -9,6 +8,7 @@ import { unpackSnapshot } from '../../../../src/data/snapshot/file/compressed.js
 import * as library from '../../../../src/data/snapshot/public-api.js'
 import { type FileHandle, type Files, systemFiles } from '../../../../src/platform/files/files.js'
 import { lastLine, run } from '../../../cli/framework/run.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { startScriptedS3 } from '../../../support/s3/scripted-s3.js'
 import { madeUpKeys } from '../../s3/test-settings.js'
@@ -46,7 +46,7 @@ function zipOf(entries: Record<string, Buffer>, { method = 8, flags = 8 } = {}):
   return Buffer.concat([body, directory, end, integers([4, body.length], [2, 0])])
 }
 
-let dir: string
+const dir = suiteDir()
 let snapshot: Buffer
 const openHandles = new Set<FileHandle>()
 
@@ -62,15 +62,13 @@ const files: Files = {
 }
 
 beforeAll(async () => {
-  dir = await mkdtemp(path.join(tmpdir(), 'compressed-'))
   await mkdir(path.join(dir, 'tmp'))
   snapshot = await snapshotOf(database([record(2, '/a', 'old'), record(3, '/a', 'new')]))
   vi.stubEnv('TMPDIR', path.join(dir, 'tmp'))
 })
 
-afterAll(async () => {
+afterAll(() => {
   vi.unstubAllEnvs()
-  await rm(dir, { recursive: true })
 })
 
 async function store(content: Buffer): Promise<string> {

@@ -1,21 +1,19 @@
 // Tests the errors for files that are not valid snapshots: the message says what the file is and
 // what to do. Each suggested remedy is applied as written, after which the file can be restored.
-import { copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { copyFile, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { systemFiles } from '../../../../src/platform/files/files.js'
 import { createDatabase } from '../../../../src/storage/bbolt/writer.js'
 import { run } from '../../../cli/framework/run.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { recordedFile } from '../snapshot-files.js'
 
-let dir: string
+const dir = suiteDir()
 let snapshotBytes: Buffer
 beforeAll(async () => {
-  dir = await mkdtemp(path.join(tmpdir(), 'unfit-'))
   snapshotBytes = await readFile(recordedFile)
 })
-afterAll(() => rm(dir, { recursive: true }))
 
 const restore = (file: string, ...extraArgs: readonly string[]) =>
   run([

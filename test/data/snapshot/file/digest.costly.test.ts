@@ -6,7 +6,8 @@ import { expect, test } from 'vitest'
 import { readDigest } from '../../../../src/data/snapshot/file/digest.js'
 import { hashOnThread } from '../../../../src/data/snapshot/file/hash-thread.js'
 import type { FileHandle } from '../../../../src/platform/files/files.js'
-import { files, inMemoryFiles, temporaryDir } from '../../../storage/bbolt/databases.js'
+import { files, inMemoryFiles } from '../../../storage/bbolt/databases.js'
+import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { withDigest } from '../snapshot-files.js'
 
@@ -17,7 +18,7 @@ async function withFile(
   bytes: Uint8Array,
   use: (handle: FileHandle & { descriptor: number }) => Promise<void>,
 ): Promise<void> {
-  await using dir = await temporaryDir()
+  await using dir = temporaryDir()
   await writeFile(dir.file('s'), bytes)
   const { descriptor, ...handle } = await files.open(dir.file('s'), 'read')
   if (descriptor === undefined) throw new Error('a file of the system has a descriptor')
@@ -68,7 +69,7 @@ test('an abort stops the worker, both before it starts and while it runs', async
     const aborted = AbortSignal.abort(new Error('given up'))
     await expect(hashOnThread(descriptor, noise.length, aborted)).rejects.toThrow('given up')
   })
-  await using dir = await temporaryDir()
+  await using dir = temporaryDir()
   await writeFile(dir.file('huge'), '')
   // Hashing this much would take an hour. The file is sparse and uses no disk space.
   const size = 2 ** 42

@@ -9,7 +9,7 @@ import {
   saveSnapshot,
 } from '../../../../src/data/snapshot/file/save.js'
 import { type FileHandle, type Files, systemFiles } from '../../../../src/platform/files/files.js'
-import { temporaryDir } from '../../../storage/bbolt/databases.js'
+import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { privateFileMode, symlinkOrSkip } from '../../../support/programs/other-systems.js'
 import { blobsOf, withDigest } from '../snapshot-files.js'
 
@@ -18,7 +18,7 @@ const files = systemFiles
 const snapshot = withDigest(Buffer.alloc(3_000_832, 'abcdefghijk'))
 
 test('saves the stream to a file with mode 0600 that replaces the previous one', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   const file = tempDir.file('s.db')
   await writeFile(file, 'older')
   const saved = await saveSnapshot(withReusedBuffers(blobsOf(snapshot)), file, { files })
@@ -43,7 +43,7 @@ async function* withReusedBuffers(
 }
 
 test('overwrites a .part file left by an interrupted run', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   await writeFile(tempDir.file('s.db.part'), Buffer.alloc(9_000_000, 'y'))
   await saveSnapshot(blobsOf(snapshot), tempDir.file('s.db'), { files })
   expect((await readFile(tempDir.file('s.db'))).equals(snapshot)).toBe(true)
@@ -51,7 +51,7 @@ test('overwrites a .part file left by an interrupted run', async () => {
 })
 
 test('of two overlapping runs, the earlier one leaves the file of the later one alone', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   const file = tempDir.file('s.db')
   await writeFile(file, 'older')
   const startPaused = async () => {
@@ -80,7 +80,7 @@ test('of two overlapping runs, the earlier one leaves the file of the later one 
 })
 
 test('does not write through a .part file that is a link', async ({ skip }) => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   await writeFile(tempDir.file('precious'), 'kept')
   await symlinkOrSkip(tempDir.file('precious'), tempDir.file('s.db.part'), skip)
   await saveSnapshot(blobsOf(snapshot), tempDir.file('s.db'), { files })
@@ -89,7 +89,7 @@ test('does not write through a .part file that is a link', async ({ skip }) => {
 })
 
 test('reports the received and remaining bytes as progress', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   const reports: SaveProgress[] = []
   const progress = (done: SaveProgress): void => void reports.push(done)
   await saveSnapshot(blobsOf(snapshot, 1_000_000), tempDir.file('s.db'), { files, progress })
@@ -110,7 +110,7 @@ test('a target that is not a file receives every byte in order', async () => {
 })
 
 test('the result does not depend on the blob size', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   const file = tempDir.file('s.db')
   const intact = withDigest(Buffer.alloc(2048, 'abcdefghijk'))
   const damaged = Buffer.from(intact).fill(0, 77, 78)
@@ -164,7 +164,7 @@ const failureCases: [what: string, blobs: () => AsyncIterable<SnapshotBlob>, mes
 
 for (const [what, blobs, message] of failureCases) {
   test(`${what} keeps the previous file and leaves nothing else behind`, async () => {
-    await using tempDir = await temporaryDir()
+    await using tempDir = temporaryDir()
     await writeFile(tempDir.file('s.db'), 'older')
     await expect(saveSnapshot(blobs(), tempDir.file('s.db'), { files })).rejects.toThrow(message)
     expect(await readdir(tempDir.dir)).toEqual(['s.db'])
@@ -181,7 +181,7 @@ test('reports a digest mismatch in the same format as etcd', async () => {
 })
 
 test('a target in a missing directory fails with an open error', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   const file = tempDir.file('no/s.db')
   await expect(saveSnapshot(blobsOf(snapshot), file, { files })).rejects.toThrow(
     `could not open ${file}.part (open ${file}.part: no such file or directory)`,
@@ -189,7 +189,7 @@ test('a target in a missing directory fails with an open error', async () => {
 })
 
 test('a directory at the path of the .part file is left unchanged', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   await mkdir(tempDir.file('s.db.part'))
   await writeFile(tempDir.file('s.db.part/precious'), '')
   await expect(saveSnapshot(blobsOf(snapshot), tempDir.file('s.db'), { files })).rejects.toThrow(
@@ -199,7 +199,7 @@ test('a directory at the path of the .part file is left unchanged', async () => 
 })
 
 test('a directory at the target path fails with a rename error', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   const file = tempDir.file('s.db')
   await mkdir(file)
   await expect(saveSnapshot(blobsOf(snapshot), file, { files })).rejects.toThrow(
@@ -213,7 +213,7 @@ for (const [call, message] of [
   ['sync', 'could not fsync snapshot: sync FILE.part: no space left on device'],
 ] as const) {
   test(`a disk that is full at ${call} leaves nothing`, async () => {
-    await using tempDir = await temporaryDir()
+    await using tempDir = temporaryDir()
     const file = tempDir.file('s.db')
     const full = filesFullAt(call)
     await expect(saveSnapshot(blobsOf(snapshot), file, { files: full })).rejects.toThrow(

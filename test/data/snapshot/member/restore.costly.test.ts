@@ -22,13 +22,9 @@ import {
 } from '../../../../src/storage/schema.js'
 import { readNewestSnapFile } from '../../../../src/storage/snap-file.js'
 import { readWalSnapshots } from '../../../../src/storage/wal/reader.js'
-import {
-  type Contents,
-  numberedItems,
-  readContents,
-  temporaryDir,
-} from '../../../storage/bbolt/databases.js'
+import { type Contents, numberedItems, readContents } from '../../../storage/bbolt/databases.js'
 import { reopenWal } from '../../../storage/wal/small-log.js'
+import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { recordedFile, snapshotOf } from '../snapshot-files.js'
 
@@ -39,7 +35,7 @@ async function restoreRecorded(dataDir: string, change: Partial<RestoreOptions> 
 }
 
 test('creates the files that etcd expects, with the right modes', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   const dataDir = tempDir.file('data')
   const member = await restoreRecorded(dataDir)
   expect(member.memberId.toString(16)).toBe('8e9e05c52164694d')
@@ -70,7 +66,7 @@ const recordedLog = [
 ].join('')
 
 test('the WAL is byte for byte the one that etcdutl writes', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   const { walDir } = await restoreRecorded(tempDir.file('data'))
   const log = await readFile(`${walDir}/0000000000000000-0000000000000000.wal`)
   expect(log.subarray(0, 288).toString('hex')).toBe(recordedLog)
@@ -78,7 +74,7 @@ test('the WAL is byte for byte the one that etcdutl writes', async () => {
 })
 
 test('keeps all buckets except for the members and the Raft index and term', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   await restoreRecorded(tempDir.file('data'))
   const before = await readContents(recordedFile)
   const after = await readContents(tempDir.file('data/member/snap/db'))
@@ -100,7 +96,7 @@ test('keeps all buckets except for the members and the Raft index and term', asy
 })
 
 test('drops the members and removed members of the old cluster', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   const buckets = bucketNames.map((name) => ({
     name,
     items: name.startsWith('members') ? [{ key: Buffer.from('1'), value: Buffer.from('old') }] : [],
@@ -117,7 +113,7 @@ test('drops the members and removed members of the old cluster', async () => {
 })
 
 test('creates buckets that the snapshot lacks, because etcd crashes without them', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   await writeFile(
     tempDir.file('s'),
     await snapshotOf([{ name: 'other', items: numberedItems(2, 2) }]),
@@ -133,7 +129,7 @@ test('creates buckets that the snapshot lacks, because etcd crashes without them
 })
 
 test('members restored from one file have the same cluster and db, but their own WALs', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   const names = ['a', 'b', 'c']
   const initialCluster = names.map((name, at) => `${name}=http://10.0.0.${at}:2380`).join(',')
   const dbs: Buffer[] = []
@@ -167,7 +163,7 @@ test('members restored from one file have the same cluster and db, but their own
 })
 
 test('a bumped revision is above all others and marks them as compacted', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   await restoreRecorded(tempDir.file('data'), { bumpRevision: 1_000_000_000, markCompacted: true })
   const db = tempDir.file('data/member/snap/db')
   const { revision, totalKey } = await snapshotStatus(db, deps)
@@ -183,7 +179,7 @@ test('a bumped revision is above all others and marks them as compacted', async 
 })
 
 test('accepts an existing empty directory and a separate WAL directory', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   await mkdir(tempDir.file('data'))
   const member = await restoreRecorded(tempDir.file('data'), { walDir: tempDir.file('logs/wal') })
   expect(await readdir(tempDir.file('logs/wal'))).toEqual(['0000000000000000-0000000000000000.wal'])
@@ -191,7 +187,7 @@ test('accepts an existing empty directory and a separate WAL directory', async (
 })
 
 test('restores a copy of a database if the hash check is skipped', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   const copy = tempDir.file('copy.db')
   await writeFile(copy, (await readFile(recordedFile)).subarray(0, -32))
   const options = { ...restoreDefaults, dataDir: tempDir.file('data') }
@@ -227,14 +223,14 @@ const rejectedCases: [what: string, change: Partial<RestoreOptions>, message: st
 
 for (const [what, change, message] of rejectedCases) {
   test(`${what} is rejected and leaves nothing behind`, async () => {
-    await using tempDir = await temporaryDir()
+    await using tempDir = temporaryDir()
     await expect(restoreRecorded(tempDir.file('data'), change)).rejects.toThrow(message)
     expect(await readdir(tempDir.dir)).toEqual([])
   })
 }
 
 test('rejects a non-empty data directory or an existing WAL directory, and leaves them unchanged', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   await mkdir(tempDir.file('data'))
   await writeFile(tempDir.file('data/precious'), '')
   await expect(restoreRecorded(tempDir.file('data'))).rejects.toThrow(
@@ -253,7 +249,7 @@ test('rejects a non-empty data directory or an existing WAL directory, and leave
 })
 
 test('a missing or too short file gives a readable error', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   const options = { ...restoreDefaults, dataDir: tempDir.file('data') }
   await expect(restoreSnapshot(tempDir.file('no.db'), options, deps)).rejects.toThrow(
     `open ${tempDir.file('no.db')}: no such file or directory`,
@@ -265,7 +261,7 @@ test('a missing or too short file gives a readable error', async () => {
 })
 
 test('rejects a corrupt file and leaves nothing behind', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   const bytes = await readFile(recordedFile)
   const stride = repetitions({ always: 10 * 1009, all: 1009 })
   const offsets = Array.from({ length: Math.ceil(bytes.length / stride) }, (_, at) => at * stride)
@@ -281,7 +277,7 @@ test('rejects a corrupt file and leaves nothing behind', async () => {
 })
 
 test('a restore that is killed before the file is verified leaves no usable database', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   const bytes = await readFile(recordedFile)
   // Corrupt only the digest, so that every page is still valid.
   bytes.writeUInt8(bytes.readUInt8(bytes.length - 1) ^ 1, bytes.length - 1)
@@ -295,7 +291,7 @@ test('a restore that is killed before the file is verified leaves no usable data
 })
 
 test('leaves nothing behind, whichever file operation fails', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   let calls = 0
   await restoreSnapshot(
     recordedFile,
@@ -319,7 +315,7 @@ test('leaves nothing behind, whichever file operation fails', async () => {
 test.each(['data/member/wal', 'data/log', 'elsewhere/wal'])(
   'the WAL is in %s if --wal-dir names that, and no temporary folder stays',
   async (name) => {
-    await using tempDir = await temporaryDir()
+    await using tempDir = temporaryDir()
     await restoreRecorded(tempDir.file('data'), { walDir: tempDir.file(name) })
     expect(await readdir(tempDir.file(name))).toContain('0000000000000000-0000000000000000.wal')
     expect(`${await readdir(tempDir.dir, { recursive: true })}`).not.toContain('.tsctl-')
@@ -327,7 +323,7 @@ test.each(['data/member/wal', 'data/log', 'elsewhere/wal'])(
 )
 
 test('a restore whose directory another program has filled removes only its own files', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   const [dataDir, walDir] = [tempDir.file('data'), tempDir.file('wal')]
   const progress = (): void => void mkdirSync(`${dataDir}/member`, { recursive: true })
   const options = { ...restoreDefaults, dataDir, walDir }
@@ -338,7 +334,7 @@ test('a restore whose directory another program has filled removes only its own 
 })
 
 test('an aborted restore leaves nothing behind', async () => {
-  await using tempDir = await temporaryDir()
+  await using tempDir = temporaryDir()
   const options = { ...restoreDefaults, dataDir: tempDir.file('data') }
   for (const callsBefore of [0, 1, 5]) {
     const controller = new AbortController()

@@ -2,21 +2,20 @@
 // reports the same error for most of these chains, whatever else is wrong with them.
 import { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import net from 'node:net'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
 import tls from 'node:tls'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import type { ServerTls } from '../../../../src/protocol/grpc/address.js'
 import { findChainProblem } from '../../../../src/protocol/grpc/tls/client-chain.js'
 import { TlsAcceptor } from '../../../../src/protocol/grpc/tls/tls-acceptor.js'
+import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { createIssuer, type Template } from '../../../support/network/issue-certificates.js'
 import { tlsFixture } from '../../../support/network/tls-fixture.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 
-const folder = mkdtempSync(path.join(tmpdir(), 'client-chain-'))
-afterAll(() => rmSync(folder, { recursive: true }))
+const { dir: folder, removeDir } = temporaryDir()
+afterAll(removeDir)
 const { issue, issueAuthority } = createIssuer(folder)
 
 const read = (...files: string[]): string => files.map((it) => readFileSync(it, 'latin1')).join('')

@@ -1,14 +1,13 @@
 // Tests which lists of authorities count as having only root CAs.
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
+import { readFileSync } from 'node:fs'
 import { afterAll, expect, test } from 'vitest'
 import { formatPemBlock } from '../../../../src/protocol/grpc/tls/pem.js'
 import { hasOnlyRoots } from '../../../../src/protocol/grpc/tls/root-certificates.js'
+import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { createIssuer } from '../../../support/network/issue-certificates.js'
 
-const folder = mkdtempSync(path.join(tmpdir(), 'roots-'))
-afterAll(() => rmSync(folder, { recursive: true }))
+const { dir: folder, removeDir } = temporaryDir()
+afterAll(removeDir)
 
 const { issue, issueAuthority } = createIssuer(folder)
 const root = issueAuthority({ name: 'CA' })

@@ -1,10 +1,8 @@
 // This module runs programs that use the client, and the commands `watch --state` and `lock`,
 // against a cluster. Each round injects one fault while keys change. It then requires that all of
 // them recover by themselves, and checks what they have reported against the records in `records/`.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
 import { EtcdError } from '../../../../src/sdk/client/client.js'
+import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { seededRandom } from '../../../support/network/cutting-proxy.js'
 import { ChaosCluster, type ChaosClusterOptions } from './cluster.js'
 import { certificate, password, permission } from './faults/access.js'
@@ -69,8 +67,8 @@ type Participants = Pick<FaultContext, 'scene' | 'programs' | 'watchCommand'>
  */
 export async function runClientChaos(options: ClientChaosOptions): Promise<Record<string, number>> {
   const { rounds, seed, log } = options
-  const dir = await mkdtemp(path.join(tmpdir(), 'client-chaos-'))
-  await using _dir = { [Symbol.asyncDispose]: () => rm(dir, { recursive: true }) }
+  await using tempDir = temporaryDir('client-chaos-')
+  const { dir } = tempDir
   await using cluster = await ChaosCluster.create(options, dir)
   const scene = new Scene(cluster, dir)
   const { journal } = scene

@@ -4,10 +4,9 @@
 // A workload has puts, deletions, transactions, leases, compactions, users and roles. Some also
 // include authentication, a restart, a defragmentation or a restore.
 import assert from 'node:assert'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import path from 'node:path'
 import type { Record as WalRecord } from '../../../../src/protocol/etcd/gen/wal.js'
+import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { Choices } from '../choices.js'
 import { type Directory, readDirectory } from '../directory.js'
 import type { Step } from '../model.js'
@@ -48,24 +47,21 @@ const defragment: Request = { send: ({ maintenance }) => maintenance.defragment(
 export async function recordWorkload(seed: number, program: string): Promise<Recording> {
   const choices = new Choices(-seed)
   const plan = planWorkload(choices)
-  const dir = mkdtempSync(path.join(tmpdir(), 'salvage-workload-'))
+  using tempDir = temporaryDir('salvage-workload-')
+  const { dir } = tempDir
   const dataDir = path.join(dir, 'data')
   // Without periodic commits, the seed decides which requests the database contains.
   const flags = ['--backend-batch-interval=1h', `--snapshot-count=${plan.snapshotCount}`]
-  try {
-    await using member = new ObservedMember({ program, dataDir, flags })
-    await runWorkload(member, plan, choices)
-    const { steps } = member
-    const earlierDatabases = member.copies.sample()
-    const database = earlierDatabases.pop()
-    const walRecords = [...readDirectory(dataDir, /\.wal$/).values()].flatMap(readWalRecords)
-    assert(database !== undefined)
-    assert(entryIndexes(walRecords).includes(steps.at(-1)?.index ?? 0), 'etcd lost a request')
-    const snapFiles = readDirectory(dataDir, /\.snap$/)
-    return { plan, steps, database, earlierDatabases, snapFiles, walRecords }
-  } finally {
-    rmSync(dir, { recursive: true })
-  }
+  await using member = new ObservedMember({ program, dataDir, flags })
+  await runWorkload(member, plan, choices)
+  const { steps } = member
+  const earlierDatabases = member.copies.sample()
+  const database = earlierDatabases.pop()
+  const walRecords = [...readDirectory(dataDir, /\.wal$/).values()].flatMap(readWalRecords)
+  assert(database !== undefined)
+  assert(entryIndexes(walRecords).includes(steps.at(-1)?.index ?? 0), 'etcd lost a request')
+  const snapFiles = readDirectory(dataDir, /\.snap$/)
+  return { plan, steps, database, earlierDatabases, snapFiles, walRecords }
 }
 
 async function runWorkload(member: ObservedMember, plan: WorkloadPlan, choices: Choices) {

@@ -8,8 +8,8 @@ import {
 import { TimelineLoader } from '../../../../../src/cli/ui/model/history/timeline-loader.js'
 import { createFolderStore } from '../../../../../src/data/backup/store/store.js'
 import { systemFiles } from '../../../../../src/platform/files/files.js'
-import { temporaryDir } from '../../../../storage/bbolt/databases.js'
 import { writeAgedBackup } from '../../../../support/aged-backup.js'
+import { temporaryDir } from '../../../../support/disks/temporary-dir.js'
 
 /** Returns a loader for which opening a file takes 20 seconds. */
 async function createLoader(folder, { isBusy }) {
@@ -34,7 +34,7 @@ test.each([
   { isBusy: false, count: 2, last: { revision: 4, from: 701_000, to: 1e6 } },
   { isBusy: true, count: 301, last: { revision: 303, from: 1e6, to: 1e6 } },
 ])('a second timeline reads only the open segment (busy: $isBusy)', async (it) => {
-  await using dir = await temporaryDir()
+  await using dir = temporaryDir()
   const { state, load, segments } = await createLoader(dir.file('backup'), it)
   const first = await load()
   expect([first.observations.length, first.observations.at(-1)]).toEqual([it.count, it.last])
@@ -47,7 +47,7 @@ test.each([
 })
 
 test('a finished segment that is truncated later appears as a loss', async () => {
-  await using dir = await temporaryDir()
+  await using dir = temporaryDir()
   const { state, load, segments } = await createLoader(dir.file('backup'), { isBusy: true })
   expect((await load()).backupLosses).toEqual([])
   await using handle = await systemFiles.open(segments[0], 'write')

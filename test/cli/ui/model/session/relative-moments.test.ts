@@ -3,11 +3,11 @@ import { expect, test } from 'vitest'
 import { SourceCache } from '../../../../../src/cli/ui/model/session/source-cache.js'
 import { createFolderStore } from '../../../../../src/data/backup/store/store.js'
 import { systemFiles as files } from '../../../../../src/platform/files/files.js'
-import { temporaryDir } from '../../../../storage/bbolt/databases.js'
 import { writeAgedBackup } from '../../../../support/aged-backup.js'
+import { temporaryDir } from '../../../../support/disks/temporary-dir.js'
 
 test('the same text gives a later revision after some time', async () => {
-  await using dir = await temporaryDir()
+  await using dir = temporaryDir()
   const path = dir.file('backup')
   await files.makeDir(path)
   let now = 1.8e12

@@ -1,8 +1,7 @@
 // These tests check the results of the methods that both UIs call, against a running server and
 // against a backup.
 import { execFileSync } from 'node:child_process'
-import { mkdir, mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import {
@@ -18,6 +17,7 @@ import { openEnd } from '../../../../../src/protocol/etcd/key-order.js'
 import { tsctl } from '../../../../conformance/tools.js'
 import { connected } from '../../../../connection/connecting.js'
 import { put } from '../../../../data/backup/random-writes.js'
+import { suiteDir, testDir } from '../../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../../support/servers/embedded.js'
 import { startWebUiServer, type WebUiServer } from '../../../../support/servers/web-ui-server.js'
 import { startSyntheticBackup } from '../../../../support/synthetic-backup.js'
@@ -328,7 +328,7 @@ test('the command for deleting a directory ends with the separator', async () =>
 })
 
 test('enforces protected prefixes and read-only contexts as the CLI does', async () => {
-  const home = await mkdtemp(path.join(tmpdir(), 'screen-'))
+  const home = testDir()
   const contexts = { XDG_CONFIG_HOME: home }
   const set = async (name: string, ...flags: string[]): Promise<void> => {
     const args = ['context', 'set', name, '--endpoints', server.endpoint, ...flags]
@@ -358,11 +358,10 @@ test('enforces protected prefixes and read-only contexts as the CLI does', async
     await expect(reading.call('plan', { what: 'delete', key: 'x' })).rejects.toThrow('is read-only')
   }
   expect(await run('get', '/orders/1')).toBe('/orders/1\nx\n')
-  await rm(home, { recursive: true })
 })
 
 test('browses a snapshot file like a cluster, at each of its revisions', async () => {
-  const dir = await mkdtemp(path.join(tmpdir(), 'screen-'))
+  const dir = testDir()
   await write('/app/mode', 'live')
   const at = String(await revision())
   await write('/app/mode', 'test')
@@ -375,11 +374,10 @@ test('browses a snapshot file like a cluster, at each of its revisions', async (
   expect([(await value())?.stored, (await value(at))?.stored]).toEqual(['test', 'live'])
   await expect(backup.call('cluster', {})).rejects.toThrow('a file has no members')
   expect((await backup.call('timeline', {})).problem).toBeUndefined()
-  await rm(dir, { recursive: true })
 })
 
 describe('a cluster and its backup', () => {
-  let home: string
+  const home = suiteDir()
   let page: WebUiServer
   let contexts: Record<string, string>
   const minute = 60_000
@@ -388,7 +386,6 @@ describe('a cluster and its backup', () => {
   /** The revision of the snapshot. The following revisions are one minute apart. */
   let first: number
   beforeAll(async () => {
-    home = await mkdtemp(path.join(tmpdir(), 'screen-'))
     contexts = { XDG_CONFIG_HOME: home }
     const folder = path.join(home, 'backup')
     await mkdir(folder)
@@ -403,10 +400,7 @@ describe('a cluster and its backup', () => {
     expect((await tsctl.run(set, contexts)).code).toBe(0)
     page = await startWebUiServer(['--context', 'prod', 'ui', '--from', `prod@${first}`], contexts)
   })
-  afterAll(async () => {
-    await page[Symbol.asyncDispose]()
-    await rm(home, { recursive: true })
-  })
+  afterAll(() => page[Symbol.asyncDispose]())
 
   test('form one timeline, with timestamps where they are known', async () => {
     const { gaps, snapshots, ...line } = await page.call('timeline', {})
@@ -603,7 +597,7 @@ test('treats keys that differ only in slashes as distinct', async () => {
 })
 
 test('follows a backup that grows and is pruned while it is open', async () => {
-  const folder = await mkdtemp(path.join(tmpdir(), 'screen-'))
+  const folder = testDir()
   const since = Date.now() - 3_600_000
   await write('followed', '1')
   const firstBackup = await startSyntheticBackup(folder, server.endpoint)
@@ -631,5 +625,4 @@ test('follows a backup that grows and is pruned while it is open', async () => {
   expect((await tsctl.run(['backup', 'prune', folder, '--keep-for', '0s'], env)).code).toBe(0)
   expect(await changeSummaries()).toEqual(['3 → 4', '3'])
   await expect(value(old)).rejects.toThrow('the oldest available revision is')
-  await rm(folder, { recursive: true })
 })

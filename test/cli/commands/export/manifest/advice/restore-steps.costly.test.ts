@@ -1,19 +1,15 @@
 // Tests what `export --manifest` gives an operator besides the objects: the command for each one,
 // the list of what is left out, the field managers, and an order that admission rules accept.
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdtemp, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
+import { suiteDir } from '../../../../../support/disks/test-dirs.js'
 import { startSyntheticBackup } from '../../../../../support/synthetic-backup.js'
 import { run } from '../../../../framework/run.js'
 import { ownedBy, terminating, useKubernetesStore } from '../kubernetes-store.js'
 
 const { tsctl, exportManifest, currentRevision, put, remove, endpoint } = useKubernetesStore()
-let dir = ''
-beforeAll(async () => {
-  dir = await mkdtemp(path.join(tmpdir(), 'restore-steps-'))
-})
-afterAll(() => rm(dir, { recursive: true, force: true }))
+const dir = suiteDir()
 
 const apply = 'kubectl apply --server-side --field-manager restore -f -'
 

@@ -1,21 +1,15 @@
 // Tests how `export --manifest` brings back a namespace with state: what it keeps and leaves out,
 // what it says about volumes, and which moment --deleted chooses.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { encodeDataObject, protobufField } from '../../../../../data/kubernetes/objects.js'
+import { suiteDir } from '../../../../../support/disks/test-dirs.js'
 import { startSyntheticBackup } from '../../../../../support/synthetic-backup.js'
 import { run } from '../../../../framework/run.js'
 import { ownedBy, terminating, useKubernetesStore } from '../kubernetes-store.js'
 
 const { tsctl, exportManifest, currentRevision, put, putValue, remove, endpoint } =
   useKubernetesStore()
-let dir = ''
-beforeAll(async () => {
-  dir = await mkdtemp(path.join(tmpdir(), 'namespace-'))
-})
-afterAll(() => rm(dir, { recursive: true, force: true }))
+const dir = suiteDir()
 
 const condition = (type: string, status = 'True') => ({
   status: { conditions: [{ type, status }] },

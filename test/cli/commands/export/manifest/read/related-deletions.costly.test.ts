@@ -1,9 +1,7 @@
 // Tests what `export --manifest --deleted` does about objects that were deleted with or just before
 // the selected ones.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
+import { testDir } from '../../../../../support/disks/test-dirs.js'
 import { startSyntheticBackup } from '../../../../../support/synthetic-backup.js'
 import { ownedBy, terminating, useKubernetesStore } from '../kubernetes-store.js'
 
@@ -62,8 +60,7 @@ test.each([
   [30, /lacks 2 objects/],
   [90, /lacks 1 object .*\(ConfigMap late\)/],
 ])('a backup shows whether a deletion %i minutes earlier counts', async (minutes, warning) => {
-  const dir = await mkdtemp(path.join(tmpdir(), 'related-'))
-  onTestFinished(() => rm(dir, { recursive: true }))
+  const dir = testDir()
   const name = `n${minutes}`
   await put(`namespaces/${name}`, 'v1 Namespace')
   await put(`configmaps/${name}/early`, 'v1 ConfigMap')
@@ -78,8 +75,7 @@ test.each([
 })
 
 test('a deletion shortly before a restore of the cluster counts', async () => {
-  const dir = await mkdtemp(path.join(tmpdir(), 'related-'))
-  onTestFinished(() => rm(dir, { recursive: true }))
+  const dir = testDir()
   const start = Date.UTC(2026, 0, 2)
   await put('namespaces/restored', 'v1 Namespace')
   await put('configmaps/restored/early', 'v1 ConfigMap')
