@@ -1,7 +1,7 @@
 // Tests interoperability with @grpc/grpc-js, both as a client of tsctl's server and as a server for
 // tsctl's client.
 import * as grpc from '@grpc/grpc-js'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import type { Handler, ServerStream } from '../../../src/protocol/grpc/server/server.js'
 import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
 import {
@@ -11,7 +11,6 @@ import {
   echoStream,
   failure,
   gate,
-  onTestEnd,
   open,
   serve,
   serverTls,
@@ -22,7 +21,7 @@ const identity = (bytes: Buffer): Buffer => bytes
 
 function client(port: number, credentials = grpc.credentials.createInsecure()): grpc.Client {
   const grpcClient = new grpc.Client(`localhost:${port}`, credentials)
-  onTestEnd(() => grpcClient.close())
+  onTestFinished(() => grpcClient.close())
   return grpcClient
 }
 
@@ -232,7 +231,7 @@ describe('grpc-js as server', () => {
         error === null ? resolve(boundPort) : reject(error),
       ),
     )
-    onTestEnd(() => server.forceShutdown())
+    onTestFinished(() => server.forceShutdown())
     return { port, server, cancelled, address: { host: 'localhost', port } }
   }
 

@@ -3,12 +3,12 @@
 import http2 from 'node:http2'
 import zlib from 'node:zlib'
 import * as grpc from '@grpc/grpc-js'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import {
   messagePrefixBytes,
   writeMessagePrefix,
 } from '../../../src/protocol/grpc/message-framing.js'
-import { collect, echo, echoStream, gate, onTestEnd, serve } from './harness.js'
+import { collect, echo, echoStream, gate, serve } from './harness.js'
 
 const maxBytes = 100_000
 
@@ -31,7 +31,7 @@ async function rawCall(
   head: http2.OutgoingHttpHeaders = {},
 ) {
   const session = http2.connect(`http://127.0.0.1:${port}`)
-  onTestEnd(() => session.destroy())
+  onTestFinished(() => session.destroy())
   const stream = session.request({
     ':method': 'POST',
     ':path': path,
@@ -62,7 +62,7 @@ test('serves unary and streaming calls of a grpc-js client that uses gzip', asyn
   const client = new grpc.Client(`localhost:${port}`, grpc.credentials.createInsecure(), {
     'grpc.default_compression_algorithm': grpc.compressionAlgorithms.gzip,
   })
-  onTestEnd(() => client.close())
+  onTestFinished(() => client.close())
   const identity = (bytes: Buffer): Buffer => bytes
   for (const size of [0, 1, 70_000, 1_000_000]) {
     const request = Buffer.alloc(size, 'etcd')

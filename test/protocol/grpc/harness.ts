@@ -1,11 +1,8 @@
 // This module starts gRPC servers and client channels on free ports for a test, and closes them
 // when the test ends.
 import { readFileSync } from 'node:fs'
-import { mkdtemp, rm } from 'node:fs/promises'
 import net from 'node:net'
-import { tmpdir } from 'node:os'
-import path from 'node:path'
-import { afterEach } from 'vitest'
+import { onTestFinished } from 'vitest'
 import { silentLog } from '../../../src/platform/log.js'
 import { systemClock } from '../../../src/platform/time/clock.js'
 import type { ChannelOptions, DialingChannel } from '../../../src/protocol/grpc/client/channel.js'
@@ -18,16 +15,6 @@ import {
 import { RpcError } from '../../../src/protocol/grpc/status.js'
 import { freePorts } from '../../support/network/free-ports.js'
 import { openPlainChannel } from '../../support/network/open-plain-channel.js'
-
-const cleanups: (() => Promise<unknown> | unknown)[] = []
-
-afterEach(async () => {
-  for (const cleanup of cleanups.splice(0).reverse()) await cleanup()
-})
-
-export function onTestEnd(cleanup: () => Promise<unknown> | unknown): void {
-  cleanups.push(cleanup)
-}
 
 const fixture = (name: string): string =>
   readFileSync(new URL(`../../../fixtures/tls/${name}`, import.meta.url), 'utf8')
@@ -70,7 +57,7 @@ export async function serve(
   const listener = await Listener.open(at, { clock, log, servesHttp2: true })
   server.serve(listener)
   const { port } = listener
-  onTestEnd(() => server.close(0))
+  onTestFinished(() => server.close(0))
   return { server, port, address: { host: '127.0.0.1', port } }
 }
 
@@ -80,14 +67,8 @@ export function open(
   options: Partial<ChannelOptions> = {},
 ): DialingChannel {
   const channel = openPlainChannel(address, options)
-  onTestEnd(() => channel.close())
+  onTestFinished(() => channel.close())
   return channel
-}
-
-export async function tempDir(): Promise<string> {
-  const dir = await mkdtemp(path.join(tmpdir(), 'grpc-'))
-  onTestEnd(() => rm(dir, { recursive: true, force: true }))
-  return dir
 }
 
 /**
@@ -108,7 +89,7 @@ export async function rawServer(onSocket: (socket: net.Socket) => void): Promise
     onSocket(socket)
   })
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-  onTestEnd(() => {
+  onTestFinished(() => {
     for (const socket of sockets) socket.destroy()
     return new Promise((resolve) => server.close(resolve))
   })

@@ -1,12 +1,14 @@
 // This module provides a bare HTTP/2 server for tests that need responses which a correct gRPC
 // server never sends.
+
 import http2, {
   type IncomingHttpHeaders,
   type ServerHttp2Session,
   type ServerHttp2Stream,
 } from 'node:http2'
+import { onTestFinished } from 'vitest'
 import { frameMessage } from '../../../src/protocol/grpc/message-framing.js'
-import { onTestEnd, portOf } from './harness.js'
+import { portOf } from './harness.js'
 
 export interface BareServer {
   readonly port: number
@@ -27,7 +29,7 @@ export async function bareServer(
     onStream(stream, count++, headers)
   })
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-  onTestEnd(() => {
+  onTestFinished(() => {
     for (const session of sessions) session.destroy()
     server.close()
   })

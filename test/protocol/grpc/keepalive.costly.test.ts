@@ -3,21 +3,11 @@
 import { once } from 'node:events'
 import http2 from 'node:http2'
 import net from 'node:net'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { afterPendingInput } from '../../../src/platform/time/pending-input.js'
 import { KeepAlive } from '../../../src/protocol/grpc/keepalive.js'
 import { frameBytes, settingsBytes } from './h2/raw-peer.js'
-import {
-  echo,
-  echoStream,
-  failure,
-  gate,
-  keepalive,
-  onTestEnd,
-  open,
-  rawServer,
-  serve,
-} from './harness.js'
+import { echo, echoStream, failure, gate, keepalive, open, rawServer, serve } from './harness.js'
 import { bareServer, sendResponse } from './http2-server.js'
 import { ManualClock } from './manual-clock.js'
 
@@ -37,7 +27,7 @@ async function startFreezableProxy(port: number) {
     sockets.push(clientSocket, serverSocket)
   })
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-  onTestEnd(() => {
+  onTestFinished(() => {
     for (const socket of sockets) socket.destroy()
     server.close()
   })
@@ -52,7 +42,7 @@ async function startFreezableProxy(port: number) {
 async function client(port: number): Promise<http2.ClientHttp2Session> {
   const session = http2.connect(`http://127.0.0.1:${port}`)
   session.on('error', () => {})
-  onTestEnd(() => session.destroy())
+  onTestFinished(() => session.destroy())
   await once(session, 'remoteSettings')
   return session
 }

@@ -3,18 +3,18 @@
 import { once } from 'node:events'
 import { link, readFile, writeFile } from 'node:fs/promises'
 import net from 'node:net'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { openPort } from '../../../src/protocol/grpc/server/listener.js'
-import { onTestEnd, tempDir } from './harness.js'
+import { testDir } from '../../support/disks/test-dirs.js'
 
 function createServer(): net.Server {
   const server = net.createServer((socket) => socket.destroy())
-  onTestEnd(() => void server.close())
+  onTestFinished(() => void server.close())
   return server
 }
 
 test('replaces the stale socket file of a killed server', async () => {
-  const path = `${await tempDir()}/etcd.sock`
+  const path = `${testDir()}/etcd.sock`
   const killed = createServer()
   await openPort(killed, { path: `${path}.first` })
   // Closing removes only the original path, so the hard link remains as if the server had been
@@ -27,7 +27,7 @@ test('replaces the stale socket file of a killed server', async () => {
 })
 
 test('does not replace a socket in use or a regular file', async () => {
-  const path = `${await tempDir()}/etcd.sock`
+  const path = `${testDir()}/etcd.sock`
   await openPort(createServer(), { path })
   await expect(openPort(createServer(), { path })).rejects.toThrow('EADDRINUSE')
   await once(net.connect(path), 'connect')

@@ -1,9 +1,9 @@
 // Tests that the server limits the memory of the responses that it builds for a client that sends
 // many requests and reads nothing.
 import http2 from 'node:http2'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import type { Handler } from '../../../src/protocol/grpc/server/server.js'
-import { onTestEnd, serve } from './harness.js'
+import { serve } from './harness.js'
 
 const responseBytes = 1_000_000
 const limit = 3_500_000
@@ -22,7 +22,7 @@ async function startNonReadingClient(callCount: number) {
   const handlers = { '/t.S/Large': large, '/t.S/Small': small }
   const { server, port } = await serve(handlers, { unreadMaxBytes: limit })
   const session = http2.connect(`http://127.0.0.1:${port}`)
-  onTestEnd(() => session.destroy())
+  onTestFinished(() => session.destroy())
   let rejectedCount = 0
   const call = (path: string) => {
     const head = { ':method': 'POST', ':path': path, 'content-type': 'application/grpc' }
@@ -84,7 +84,7 @@ test('small responses that flow control blocks count toward the same limit', asy
   const { server, port } = await serve({ '/t.S/Small': small }, { unreadMaxBytes: limit })
   const settings = { initialWindowSize: 0 }
   const session = http2.connect(`http://127.0.0.1:${port}`, { settings })
-  onTestEnd(() => session.destroy())
+  onTestFinished(() => session.destroy())
   const startCall = () => {
     const head = { ':method': 'POST', ':path': '/t.S/Small', 'content-type': 'application/grpc' }
     const stream = session.request({ ...head, te: 'trailers' })

@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import http from 'node:http'
 import net, { type LookupFunction } from 'node:net'
-import { afterEach, expect, test, vi } from 'vitest'
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { startHttpRequest } from '../../../../src/connection/diagnosis/http-request.js'
 import { ProxyUrl, parseProxyUrl } from '../../../../src/connection/proxy/proxy-url.js'
 import { routeThrough } from '../../../../src/connection/proxy/tunnel.js'
@@ -11,17 +11,7 @@ import { dial } from '../../../../src/protocol/grpc/client/dial.js'
 import { toDialError } from '../../../../src/protocol/grpc/client/dial-error.js'
 import { createManualClock } from '../../../support/clocks/manual-clock.js'
 import { startSocksProxy } from '../../../support/network/forward-proxies.js'
-import {
-  clientTls,
-  deadPort,
-  echo,
-  onTestEnd,
-  open,
-  portOf,
-  rawServer,
-  serve,
-  serverTls,
-} from '../harness.js'
+import { clientTls, deadPort, echo, open, portOf, rawServer, serve, serverTls } from '../harness.js'
 
 const addresses = [
   { address: '::1', family: 6 },
@@ -115,7 +105,7 @@ test('a tunnel uses the later address of its proxy', async () => {
 test('an HTTP probe uses the later address', async () => {
   const server = http.createServer((_request, response) => response.end())
   await once(server.listen(0, '127.0.0.1'), 'listening')
-  onTestEnd(() => void server.close())
+  onTestFinished(() => void server.close())
   holdFirstAttempt(portOf(server))
   const address = { host: 'far.test', port: portOf(server) }
   const request = startHttpRequest(address, { path: '/', route: { lookup }, tlsOptions: undefined })

@@ -6,6 +6,7 @@ import net from 'node:net'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { afterPendingInput } from '../../../../src/platform/time/pending-input.js'
+import { testDir } from '../../../support/disks/test-dirs.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { settingsBytes } from '../h2/raw-peer.js'
 import {
@@ -20,7 +21,6 @@ import {
   rawServer,
   serve,
   serverTls,
-  tempDir,
 } from '../harness.js'
 import { bareServer, sendResponse } from '../http2-server.js'
 import { ManualClock } from '../manual-clock.js'
@@ -431,7 +431,7 @@ describe('TLS', () => {
 describe('unix sockets', () => {
   for (const secure of [false, true]) {
     test(secure ? 'with TLS' : 'plain', async () => {
-      const file = path.join(await tempDir(), 'grpc.sock')
+      const file = path.join(testDir(), 'grpc.sock')
       const at = { path: file, ...(secure ? { tls: serverTls } : {}) }
       const { port } = await serve({ '/t.S/Chat': echoStream }, { at })
       expect(port).toBe(0)
@@ -445,7 +445,7 @@ describe('unix sockets', () => {
   }
 
   test('the socket file name is sent as :authority, as Go clients do', async () => {
-    const file = path.join(await tempDir(), 'etcd.sock:0')
+    const file = path.join(testDir(), 'etcd.sock:0')
     const seen: unknown[] = []
     const server = http2.createServer()
     server.on('stream', (stream, headers) => {

@@ -3,15 +3,15 @@
 import { once } from 'node:events'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import http2 from 'node:http2'
-import { expect, test } from 'vitest'
-import { gate, onTestEnd, serve } from '../harness.js'
+import { expect, onTestFinished, test } from 'vitest'
+import { gate, serve } from '../harness.js'
 
 async function connectToServer(
   http1: (request: IncomingMessage, response: ServerResponse) => void,
 ) {
   const { port, server } = await serve({}, { http1 })
   const session = http2.connect(`http://127.0.0.1:${port}`)
-  onTestEnd(() => session.destroy())
+  onTestFinished(() => session.destroy())
   return { session, server, port }
 }
 

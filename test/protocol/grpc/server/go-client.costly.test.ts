@@ -6,11 +6,12 @@ import { once } from 'node:events'
 import http2 from 'node:http2'
 import net from 'node:net'
 import path from 'node:path'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import type { ServerStream } from '../../../../src/protocol/grpc/server/server.js'
+import { testDir } from '../../../support/disks/test-dirs.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { describeWithEtcd } from '../../../support/servers/real-etcd.js'
-import { echo, gate, onTestEnd, serve, tempDir } from '../harness.js'
+import { echo, gate, serve } from '../harness.js'
 import { ManualClock } from '../manual-clock.js'
 
 const host = '127.0.0.1'
@@ -43,7 +44,7 @@ describeWithEtcd('etcdctl', () => {
   })
 
   test('works over a unix socket', async () => {
-    const url = `unix://${path.join(await tempDir(), 'etcd')}`
+    const url = `unix://${path.join(testDir(), 'etcd')}`
     await using _server = await startEmbedded({
       storage: 'memory',
       config: { listenClientUrls: [url], advertiseClientUrls: ['http://127.0.0.1:1'] },
@@ -147,7 +148,7 @@ describe('a connection whose :authority is a URL', () => {
   function connect(port: number) {
     const session = http2.connect(`http://${host}:${port}`)
     session.on('error', () => {})
-    onTestEnd(() => session.destroy())
+    onTestFinished(() => session.destroy())
     const startCall = (path: string, more = {}) => {
       const stream = session.request({
         ':method': 'POST',

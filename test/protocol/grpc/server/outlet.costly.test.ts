@@ -1,13 +1,13 @@
 // Tests that the server closes connections whose output is stalled, and keeps those that are merely
 // idle.
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import {
   callHeadersFrame,
   frameBytes,
   frameType,
   RawHttp2,
 } from '../../../support/network/raw-http2.js'
-import { gate, onTestEnd, serve, keepalive as usual } from '../harness.js'
+import { gate, serve, keepalive as usual } from '../harness.js'
 import { ManualClock } from '../manual-clock.js'
 
 const { ping, goaway } = frameType
@@ -24,7 +24,7 @@ async function connectRawClient() {
     { clock, keepalive },
   )
   const client = await RawHttp2.connect(port)
-  onTestEnd(() => client.socket.destroy())
+  onTestFinished(() => client.socket.destroy())
   await client.settled()
   return { clock, server, client }
 }

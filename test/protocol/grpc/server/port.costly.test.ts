@@ -6,7 +6,7 @@ import http2 from 'node:http2'
 import https from 'node:https'
 import net from 'node:net'
 import tls from 'node:tls'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import type { Log } from '../../../../src/platform/log.js'
 import type { ServerStream } from '../../../../src/protocol/grpc/server/server.js'
 import { callHeadersFrame, frameBytes, frameType } from '../../../support/network/raw-http2.js'
@@ -19,7 +19,6 @@ import {
   echoStream,
   failure,
   gate,
-  onTestEnd,
   open,
   serve,
   serverTls,
@@ -65,7 +64,7 @@ function recordingLog() {
 async function dial(port: number): Promise<net.Socket> {
   const socket = net.connect(port, host)
   socket.on('error', () => {})
-  onTestEnd(() => socket.destroy())
+  onTestFinished(() => socket.destroy())
   await once(socket, 'connect')
   return socket
 }
@@ -115,7 +114,7 @@ describe('plaintext', () => {
       clientSocket.on('close', () => serverSocket.destroy())
     })
     await new Promise<void>((resolve) => relay.listen(0, host, resolve))
-    onTestEnd(() => relay.close())
+    onTestFinished(() => relay.close())
     const address = relay.address()
     if (address === null || typeof address === 'string') throw new Error('no port')
     const channel = open({ host, port: address.port })
@@ -143,7 +142,7 @@ describe('TLS', () => {
   test('non-gRPC requests over h2, which curl negotiates with TLS, reach the HTTP handler', async () => {
     const { port } = await serve({ '/t.S/Echo': echo }, { http1, at })
     const session = http2.connect(`https://localhost:${port}`, { ca })
-    onTestEnd(() => session.destroy())
+    onTestFinished(() => session.destroy())
     const stream = session.request({ ':path': '/health' })
     stream.setEncoding('utf8')
     let text = ''
@@ -155,7 +154,7 @@ describe('TLS', () => {
     const { port } = await serve({ '/t.S/Echo': echo }, { http1, at })
     const socket = tls.connect({ host, port, ca })
     const session = http2.connect('http://localhost', { createConnection: () => socket })
-    onTestEnd(() => session.destroy())
+    onTestFinished(() => session.destroy())
     const stream = session.request({
       ':method': 'POST',
       ':path': '/t.S/Echo',
@@ -272,7 +271,7 @@ describe('invalid input is rejected without affecting other clients', () => {
   test('an HTTP/2 request that is not gRPC gets status 415', async () => {
     const { port } = await serve({ '/t.S/Echo': echo })
     const session = http2.connect(`http://${host}:${port}`)
-    onTestEnd(() => session.destroy())
+    onTestFinished(() => session.destroy())
     const stream = session.request({ ':path': '/t.S/Echo' })
     const [headers] = await once(stream, 'response')
     expect(headers[':status']).toBe(415)
@@ -281,7 +280,7 @@ describe('invalid input is rejected without affecting other clients', () => {
   test('a request without a message or with a malformed timeout is rejected', async () => {
     const { port } = await serve({ '/t.S/Echo': echo })
     const session = http2.connect(`http://${host}:${port}`)
-    onTestEnd(() => session.destroy())
+    onTestFinished(() => session.destroy())
     const base = { ':method': 'POST', ':path': '/t.S/Echo', 'content-type': 'application/grpc' }
     const empty = session.request(base)
     empty.end()
@@ -299,7 +298,7 @@ describe('invalid input is rejected without affecting other clients', () => {
   test('a request with an unsupported compression fails with Unimplemented', async () => {
     const { port } = await serve({ '/t.S/Echo': echo })
     const session = http2.connect(`http://${host}:${port}`)
-    onTestEnd(() => session.destroy())
+    onTestFinished(() => session.destroy())
     const stream = session.request({
       ':method': 'POST',
       ':path': '/t.S/Echo',
@@ -382,7 +381,7 @@ describe('close()', () => {
   test('does not wait for keep-alive or idle connections', async () => {
     const { address, port, server } = await serve({ '/t.S/Chat': echoStream }, { http1 })
     const agent = new http.Agent({ keepAlive: true })
-    onTestEnd(() => agent.destroy())
+    onTestFinished(() => agent.destroy())
     await fetchText(http.request({ host, port, path: '/', agent }))
     const stream = open(address).stream('/t.S/Chat')
     stream.end()
