@@ -1,8 +1,6 @@
 // Tests `reachMember`, and the commands that address members, through a tunnel, a TCP balancer and
 // an HTTP/2 proxy.
-import { once } from 'node:events'
 import http2 from 'node:http2'
-import net from 'node:net'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { connect } from '../../src/connection/connect.js'
 import { type MemberTarget, reachMember } from '../../src/connection/reach-member.js'
@@ -11,6 +9,7 @@ import { systemClock } from '../../src/platform/time/clock.js'
 import type { Member } from '../../src/protocol/etcd/gen/rpc.js'
 import { run } from '../cli/framework/run.js'
 import { ignoreStalls } from '../support/clocks/stalls.js'
+import { listen, startTcpBalancer } from '../support/network/balancers.js'
 import { freePorts } from '../support/network/free-ports.js'
 import {
   eventually,
@@ -51,30 +50,11 @@ const endpointOf = (at: number): string => cluster.endpoints[at % 3] ?? ''
 const idOf = (at: number): string => members[at]?.ID ?? ''
 const ignore = (): void => {}
 
-async function listen(server: net.Server, port = 0) {
-  const sockets = new Set<net.Socket>()
-  server.on('connection', (socket) => sockets.add(socket.setNoDelay().on('error', ignore)))
-  await once(server.listen(port, '127.0.0.1'), 'listening')
-  const disconnect = (): void => {
-    for (const socket of sockets) socket.destroy()
-  }
-  onTestFinished(async () => {
-    disconnect()
-    await new Promise((resolve) => server.close(resolve))
-  })
-  return { endpoint: `127.0.0.1:${(server.address() as net.AddressInfo).port}`, disconnect }
-}
-
 /** Sends each connection to the next of the members `positions`. */
-function startBalancer(positions = [0, 1, 2], port = 0) {
-  let count = 0
-  const server = net.createServer((socket) => {
-    const target = endpointOf(positions[count++ % positions.length] ?? 0)
-    const upstream = net.connect(Number(target.split(':')[1]), '127.0.0.1').setNoDelay()
-    socket.on('close', () => upstream.destroy())
-    socket.pipe(upstream.on('error', ignore)).pipe(socket)
-  })
-  return listen(server, port)
+async function startBalancer(positions = [0, 1, 2], port = 0) {
+  const balancer = await startTcpBalancer(positions.map(endpointOf), { port })
+  onTestFinished(() => balancer[Symbol.asyncDispose]())
+  return balancer
 }
 
 /** Sends each call to the next member, and records the methods. */
@@ -98,7 +78,10 @@ async function startProxy() {
       if (!endStream) call.pipe(stream)
     })
   })
-  return { ...(await listen(server)), methods }
+  server.on('connection', (socket) => socket.setNoDelay().on('error', ignore))
+  const listener = await listen(server)
+  onTestFinished(() => listener[Symbol.asyncDispose]())
+  return { ...listener, methods }
 }
 
 /** Makes the advertised URLs lead to their members. */

@@ -100,12 +100,16 @@ export const basicRoutes: readonly Route[] = [
     reach: 'one member',
     open: through((targets) => startTcpBalancer(targets.slice(1, 2))),
   },
-  { name: 'a TCP balancer', reach: 'every member', open: through(startTcpBalancer) },
+  {
+    name: 'a TCP balancer',
+    reach: 'every member',
+    open: through((targets) => startTcpBalancer(targets)),
+  },
   {
     name: 'a TCP balancer beside open members',
     reach: 'every member',
     hasOpenMembers: true,
-    open: through(startTcpBalancer),
+    open: through((targets) => startTcpBalancer(targets)),
   },
   {
     name: 'an HTTP/2 proxy',

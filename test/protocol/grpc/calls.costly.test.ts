@@ -4,8 +4,8 @@ import { describe, expect, test } from 'vitest'
 import { frameMessages } from '../../../src/protocol/grpc/message-framing.js'
 import type { ServerCall, ServerStream } from '../../../src/protocol/grpc/server/server.js'
 import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
 import { collect, echo, echoStream, failure, gate, open, serve } from './harness.js'
-import { ManualClock } from './manual-clock.js'
 
 const hello = Buffer.from('hello')
 
@@ -346,7 +346,7 @@ describe('back-pressure', () => {
 
 describe('deadlines and cancellation', () => {
   test('the deadline ends a hanging call on both the client and the server', async () => {
-    const clock = new ManualClock()
+    const clock = createManualClock()
     const arrived = gate<ServerCall>()
     const aborted = gate<unknown>()
     const handle = (_request: Buffer, call: ServerCall) => {
@@ -368,7 +368,7 @@ describe('deadlines and cancellation', () => {
   })
 
   test('a response that arrived by the deadline is returned even if it was not read yet', async () => {
-    const clock = new ManualClock()
+    const clock = createManualClock()
     const handle = (request: Buffer) => {
       // This simulates a process that was busy until the deadline, in which timers run before I/O.
       setImmediate(() => clock.advance(5000))
@@ -380,7 +380,7 @@ describe('deadlines and cancellation', () => {
   })
 
   test('an unread response is returned also if immediates run before the next read', async () => {
-    const clock = new ManualClock()
+    const clock = createManualClock()
     const handle = (request: Buffer) => {
       // Bun runs the immediates of a timer before it reads the sockets. Node has the same order if
       // the timer fires within an I/O callback, such as this handler.
@@ -393,7 +393,7 @@ describe('deadlines and cancellation', () => {
   })
 
   test('the server enforces the deadline from the grpc-timeout header', async () => {
-    const clock = new ManualClock()
+    const clock = createManualClock()
     const arrived = gate()
     const reason = gate<unknown>()
     const handle = (_request: Buffer, call: ServerCall) => {
@@ -403,7 +403,7 @@ describe('deadlines and cancellation', () => {
     }
     const { address } = await serve({ '/t.S/Hang': { kind: 'unary', handle } }, { clock })
     // This clock never advances, so the client's own deadline never expires.
-    const slowClock = new ManualClock()
+    const slowClock = createManualClock()
     const channel = open(address, { clock: slowClock })
     const call = failure(channel.unary('/t.S/Hang', hello, { deadlineMs: 5000 }))
     await arrived.opened
@@ -461,8 +461,8 @@ describe('deadlines and cancellation', () => {
   })
 
   test('a completed call leaves no timer behind', async () => {
-    const clock = new ManualClock()
-    const serverClock = new ManualClock()
+    const clock = createManualClock()
+    const serverClock = createManualClock()
     const { address, server } = await serve({ '/t.S/Echo': echo }, { clock: serverClock })
     const channel = open(address, { clock, keepaliveTimeMs: 30_000, keepaliveTimeoutMs: 6000 })
     await channel.unary('/t.S/Echo', hello, { deadlineMs: 5000 })

@@ -6,10 +6,10 @@ import net from 'node:net'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { afterPendingInput } from '../../../src/platform/time/pending-input.js'
 import { KeepAlive } from '../../../src/protocol/grpc/keepalive.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
 import { frameBytes, settingsBytes } from './h2/raw-peer.js'
 import { echo, echoStream, failure, gate, keepalive, open, rawServer, serve } from './harness.js'
 import { bareServer, sendResponse } from './http2-server.js'
-import { ManualClock } from './manual-clock.js'
 
 const hello = Buffer.from('hello')
 const windowUpdate = 8
@@ -54,7 +54,7 @@ const sendPing = (session: http2.ClientHttp2Session): Promise<void> =>
 
 describe('the client', () => {
   test('closes a connection whose ping is not acknowledged, and fails its calls', async () => {
-    const clock = new ManualClock()
+    const clock = createManualClock()
     const arrived = gate()
     const server = await bareServer(() => arrived.open())
     const { address, freeze } = await startFreezableProxy(server.port)
@@ -71,7 +71,7 @@ describe('the client', () => {
   })
 
   test('keeps a connection whose pings are acknowledged', async () => {
-    const clock = new ManualClock()
+    const clock = createManualClock()
     const server = await bareServer((stream, index) => {
       if (index > 0) sendResponse(stream, 'x')
     })
@@ -98,7 +98,7 @@ describe('the client', () => {
   })
 
   test('disconnects from a server that does not read, even with no call in flight', async () => {
-    const clock = new ManualClock()
+    const clock = createManualClock()
     let connections = 0
     const backend = await serve({ '/t.S/Echo': echo })
     const port = await rawServer((socket) => {
@@ -131,7 +131,7 @@ describe('the client', () => {
   })
 
   test('does not time out while the acknowledgment is still unread in the socket', async () => {
-    const clock = new ManualClock()
+    const clock = createManualClock()
     let [bytes, isDead] = [0, false]
     const options = { clock, timeMs: 10_000, timeoutMs: 3000, bytesRead: () => bytes }
     const onDead = () => {
@@ -153,7 +153,7 @@ describe('the client', () => {
   })
 
   test('does not ping while no call is in flight', async () => {
-    const clock = new ManualClock()
+    const clock = createManualClock()
     const server = await bareServer((stream) => sendResponse(stream, 'x'))
     const channel = open(server.address, {
       clock,
@@ -179,7 +179,7 @@ function startCall(session: http2.ClientHttp2Session, path: string): http2.Clien
 
 describe('the server', () => {
   test('disconnects a client that pings too often', async () => {
-    const clock = new ManualClock()
+    const clock = createManualClock()
     const { port } = await serve({ '/t.S/Hang': hang }, { clock })
     const session = await client(port)
     const goaway = gate<[number, string]>()
@@ -196,7 +196,7 @@ describe('the server', () => {
   })
 
   test('accepts pings at the minimum interval', async () => {
-    const clock = new ManualClock()
+    const clock = createManualClock()
     const { port } = await serve({ '/t.S/Hang': hang }, { clock })
     const session = await client(port)
     const stream = startCall(session, '/t.S/Hang')
@@ -210,7 +210,7 @@ describe('the server', () => {
 
   test('disconnects a client that pings with no call in flight, unless that is permitted', async () => {
     for (const permitWithoutStream of [false, true]) {
-      const clock = new ManualClock()
+      const clock = createManualClock()
       const policy = { ...keepalive, permitWithoutStream }
       const { port } = await serve({ '/t.S/Echo': echo }, { clock, keepalive: policy })
       const session = await client(port)
@@ -227,7 +227,7 @@ describe('the server', () => {
   })
 
   test('resets the ping strikes when it sends data', async () => {
-    const clock = new ManualClock()
+    const clock = createManualClock()
     const { port } = await serve({ '/t.S/Chat': echoStream }, { clock })
     const session = await client(port)
     const stream = startCall(session, '/t.S/Chat')
@@ -240,7 +240,7 @@ describe('the server', () => {
   })
 
   test('disconnects a client that does not acknowledge pings', async () => {
-    const clock = new ManualClock()
+    const clock = createManualClock()
     const arrived = gate()
     const aborted = gate()
     const { port } = await serve(

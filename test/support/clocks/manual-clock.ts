@@ -8,6 +8,8 @@ export interface ManualClock extends Clock {
   waitForTimer(): Promise<void>
   /** Returns the remaining delays of the pending timers. */
   pending(): number[]
+  /** The number of pending timers, which must be 0 once everything is closed. */
+  readonly pendingCount: number
 }
 
 interface PendingTimer {
@@ -47,5 +49,8 @@ export function createManualClock(): ManualClock {
       if (calls.size === 0) await new Promise<void>((resolve) => waiters.push(resolve))
     },
     pending: () => [...calls].map(({ at }) => at - now),
+    get pendingCount() {
+      return calls.size
+    },
   }
 }

@@ -3,6 +3,7 @@
 // then returns the same keys, including the written ones.
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { startTcpBalancer } from '../network/balancers.js'
 import { seededRandom } from '../network/cutting-proxy.js'
 import {
   type ClusterMember,
@@ -10,7 +11,6 @@ import {
   waitForSameHash,
   withMember,
 } from '../servers/cluster.js'
-import { startBalancer } from './balancer.js'
 import { type Fault, initialKeys } from './faults.js'
 import { callOptions, PartitionableCluster } from './partitionable-cluster.js'
 import { runDoctor, runStatus, runTop } from './verdicts.js'
@@ -41,7 +41,7 @@ export async function checkFault(fault: Fault, options: CheckOptions): Promise<s
   const [follower, bystander] = random(2) === 0 ? followers : followers.toReversed()
   assert(follower && bystander)
   const hasAllEndpoints = random(2) === 0
-  using balancer = fault.isBalanced && (await startBalancer(cluster.members))
+  await using balancer = fault.isBalanced && (await startTcpBalancer(cluster.endpoints))
   const given = balancer ? [balancer] : hasAllEndpoints ? cluster.members : [bystander]
   await fault.create({ cluster, leader, follower, bystander })
 

@@ -11,6 +11,11 @@ export interface Balancer extends AsyncDisposable {
   readonly endpoint: string
 }
 
+export interface TcpBalancer extends Balancer {
+  /** Breaks the open connections, and keeps listening. */
+  disconnect(): void
+}
+
 /** Either side may break a connection at any time, and its `close` event then ends the other. */
 const ignore = (): void => {}
 
@@ -23,17 +28,20 @@ function inTurn<T>(items: readonly T[]): () => T {
   }
 }
 
-/** Forwards bytes. With a single target, this is a tunnel. */
-export function startTcpBalancer(targets: readonly string[]): Promise<Balancer> {
+/** Forwards bytes. With a single target, this is a tunnel. The default port is a free one. */
+export function startTcpBalancer(
+  targets: readonly string[],
+  { port = 0 } = {},
+): Promise<TcpBalancer> {
   const nextTarget = inTurn(targets.map((endpoint) => new URL(`http://${endpoint}`)))
   const server = net.createServer({ noDelay: true }, (client) => {
-    const { hostname, port } = nextTarget()
-    const member = net.connect({ host: hostname, port: Number(port), noDelay: true })
+    const target = nextTarget()
+    const member = net.connect({ host: target.hostname, port: Number(target.port), noDelay: true })
     client.on('error', ignore).on('close', () => member.destroy())
     member.on('error', () => client.destroy())
     client.pipe(member).pipe(client)
   })
-  return listen(server)
+  return listen(server, port)
 }
 
 /** Forwards each call of a connection to the next member, as nginx's `grpc_pass` does. */
@@ -88,19 +96,24 @@ function forwardCall(call: http2.ServerHttp2Stream, upstream: http2.ClientHttp2S
   call.pipe(upstream)
 }
 
-async function listen(server: net.Server): Promise<Balancer> {
+/** Starts `server` on loopback. Disposal also breaks its connections. */
+export async function listen(server: net.Server, port = 0): Promise<TcpBalancer> {
   const clients = new Set<net.Socket>()
   server.on('connection', (client) => {
     clients.add(client)
     client.on('close', () => clients.delete(client))
   })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
+  await once(server.listen(port, '127.0.0.1'), 'listening')
   // A server that listens on a port has an address of this type.
-  const { port } = server.address() as net.AddressInfo
+  const address = server.address() as net.AddressInfo
+  const disconnect = (): void => {
+    for (const client of clients) client.destroy()
+  }
   return {
-    endpoint: `127.0.0.1:${port}`,
+    endpoint: `127.0.0.1:${address.port}`,
+    disconnect,
     async [Symbol.asyncDispose]() {
-      for (const client of clients) client.destroy()
+      disconnect()
       await new Promise((resolve) => server.close(resolve))
     },
   }

@@ -4,7 +4,7 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ReaderCheck } from '../../../../src/cli/commands/watch/reader.js'
 import { WatchResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
-import { ManualClock } from '../../../protocol/grpc/manual-clock.js'
+import { createManualClock } from '../../../support/clocks/manual-clock.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { type RunOptions, run } from '../../framework/run.js'
@@ -95,7 +95,7 @@ test.each([
   ['accepted at a revision that may be compacted', 'created gone 500 canceled 5000', false],
   ['accepted at a past revision', 'created gone 1000', true],
 ])('the reader leaves a watch that is %s', async (_state, steps, isClosed) => {
-  const clock = new ManualClock()
+  const clock = createManualClock()
   const seen = { isClosed: false, leave() {} }
   const observeReader = (listener: (close: () => void) => void): void => {
     seen.leave = () => listener(() => (seen.isClosed = true))

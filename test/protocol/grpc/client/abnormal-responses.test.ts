@@ -2,9 +2,9 @@
 import { constants, type ServerHttp2Stream } from 'node:http2'
 import { describe, expect, test } from 'vitest'
 import { frameMessage } from '../../../../src/protocol/grpc/message-framing.js'
+import { createManualClock } from '../../../support/clocks/manual-clock.js'
 import { collect, failure, gate, open } from '../harness.js'
 import { bareServer, sendResponse } from '../http2-server.js'
-import { ManualClock } from '../manual-clock.js'
 
 const hello = Buffer.from('hello')
 const ok = { ':status': 200, 'content-type': 'application/grpc' }
@@ -125,7 +125,7 @@ test.each([
   async (_why, passedMs) => {
     const arrived = gate<ServerHttp2Stream>()
     const { address } = await bareServer(arrived.open)
-    const clock = new ManualClock()
+    const clock = createManualClock()
     const call = failure(open(address, { clock }).unary('/t.S/M', hello, { deadlineMs: 5000 }))
     const stream = await arrived.opened
     clock.advance(passedMs)
@@ -251,7 +251,7 @@ describe('calls that the server did not process', () => {
   })
 
   test('a call that times out while waiting for a stream slot counts as unprocessed', async () => {
-    const clock = new ManualClock()
+    const clock = createManualClock()
     const held = gate<ServerHttp2Stream>()
     const seen: number[] = []
     const { address } = await bareServer(

@@ -6,6 +6,7 @@ import net from 'node:net'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { afterPendingInput } from '../../../../src/platform/time/pending-input.js'
+import { createManualClock } from '../../../support/clocks/manual-clock.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { settingsBytes } from '../h2/raw-peer.js'
@@ -23,7 +24,6 @@ import {
   serverTls,
 } from '../harness.js'
 import { bareServer, sendResponse } from '../http2-server.js'
-import { ManualClock } from '../manual-clock.js'
 
 const hello = Buffer.from('hello')
 const host = '127.0.0.1'
@@ -38,7 +38,7 @@ async function until(condition: () => boolean): Promise<void> {
 describe('several addresses', () => {
   test('an address that refuses the connection is skipped immediately', async () => {
     // The clock never advances, so the timer for staggered attempts cannot start the second one.
-    const clock = new ManualClock()
+    const clock = createManualClock()
     const { port } = await serve({ '/t.S/Echo': echo })
     const channel = open(
       [
@@ -53,7 +53,7 @@ describe('several addresses', () => {
   })
 
   test('an unresponsive address delays the next attempt only briefly', async () => {
-    const clock = new ManualClock()
+    const clock = createManualClock()
     const arrived = gate()
     const silent = await rawServer(() => arrived.open())
     const { port } = await serve({ '/t.S/Echo': echo })
@@ -146,7 +146,7 @@ describe('several addresses', () => {
 
   test('the error lists the failure of each address when none is reachable', async () => {
     const [one, two] = [await deadPort(), await deadPort()]
-    const clock = new ManualClock()
+    const clock = createManualClock()
     const channel = open(
       [
         { host, port: one },
@@ -168,7 +168,7 @@ describe('several addresses', () => {
 
 describe('waiting for a server', () => {
   test('connection attempts repeat with growing backoff', async () => {
-    const clock = new ManualClock()
+    const clock = createManualClock()
     let count = 0
     const port = await rawServer((socket) => {
       count++
@@ -191,7 +191,7 @@ describe('waiting for a server', () => {
   })
 
   test('backoff also applies to a server that sends SETTINGS, accepts no call and disconnects', async () => {
-    const clock = new ManualClock()
+    const clock = createManualClock()
     let [count, closed] = [0, 0]
     const port = await rawServer((socket) => {
       count++
@@ -214,7 +214,7 @@ describe('waiting for a server', () => {
   })
 
   test('the backoff timer is canceled when the last waiting call times out', async () => {
-    const clock = new ManualClock()
+    const clock = createManualClock()
     const channel = open({ host, port: await deadPort() }, { clock, random: fixedRandom })
     const call = failure(channel.unary('/t.S/Echo', hello, { deadlineMs: 50 }))
     await until(() => channel.lastConnectError !== undefined)
@@ -233,7 +233,7 @@ describe('waiting for a server', () => {
   })
 
   test('an address that never responds fails after the connect timeout', async () => {
-    const clock = new ManualClock()
+    const clock = createManualClock()
     const arrived = gate()
     const port = await rawServer(() => arrived.open())
     const channel = open({ host, port }, { clock })
@@ -275,7 +275,7 @@ describe('sending before the HTTP/2 handshake completes', () => {
   })
 
   test('other calls wait for the handshake', async () => {
-    const clock = new ManualClock()
+    const clock = createManualClock()
     let all = ''
     const closed = gate()
     const port = await rawServer((socket) => {
@@ -337,7 +337,7 @@ describe('a protocol mismatch is a connect error, and calls keep waiting', () =>
   }
   for (const [name, [onSocket, usesTls, reason]] of Object.entries(cases)) {
     test(name, async () => {
-      const clock = new ManualClock()
+      const clock = createManualClock()
       const port = await rawServer(onSocket)
       const channel = open({ host, port }, { clock, ...(usesTls ? { tls: clientTls } : {}) })
       const call = failure(channel.unary('/t.S/M', hello, { deadlineMs: 5000 }))
@@ -350,7 +350,7 @@ describe('a protocol mismatch is a connect error, and calls keep waiting', () =>
 })
 
 test('a call that times out during the lookup of its address names the DNS', async () => {
-  const clock = new ManualClock()
+  const clock = createManualClock()
   const channel = open({ host: 'silent.test', port: 2379 }, { clock, lookup() {} })
   const call = failure(channel.unary('/t.S/M', hello, { deadlineMs: 100 }))
   clock.advance(100)
@@ -358,7 +358,7 @@ test('a call that times out during the lookup of its address names the DNS', asy
 })
 
 test('a stall while an attempt is opened does not postpone the next attempt', () => {
-  const clock = new ManualClock()
+  const clock = createManualClock()
   const names: string[] = []
   const lookup = (name: string) => {
     if (names.push(name) === 1) clock.advance(80)

@@ -6,14 +6,14 @@ import {
   type ServerConnectionOptions,
 } from '../../../../src/protocol/grpc/h2/server-connection.js'
 import type { Stream } from '../../../../src/protocol/grpc/h2/stream.js'
+import { createManualClock } from '../../../support/clocks/manual-clock.js'
 import { frameBytes, frameType, headerBlock } from '../../../support/network/raw-http2.js'
-import { ManualClock } from '../manual-clock.js'
 import { emptySettings, preface, Wire } from './wire.js'
 
 export type ServerInMemory = ReturnType<typeof serverInMemory>
 
 export function serverInMemory(options: Partial<ServerConnectionOptions> = {}) {
-  const clock = new ManualClock()
+  const clock = createManualClock()
   const streams: Stream[] = []
   const faults: Http2ConnectionError[] = []
   const wire = new Wire((transport) => {

@@ -8,11 +8,11 @@ import net from 'node:net'
 import path from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import type { ServerStream } from '../../../../src/protocol/grpc/server/server.js'
+import { createManualClock } from '../../../support/clocks/manual-clock.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { describeWithEtcd } from '../../../support/servers/real-etcd.js'
 import { echo, gate, serve } from '../harness.js'
-import { ManualClock } from '../manual-clock.js'
 
 const host = '127.0.0.1'
 const opening = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0', 'latin1')
@@ -123,7 +123,7 @@ describe('a hand-written grpc-go handshake', () => {
   }
 
   test('a client that is idle after its preface stays connected, but an incomplete preface times out', async () => {
-    const clock = new ManualClock()
+    const clock = createManualClock()
     const { port } = await serve({ '/t.S/Echo': echo }, { clock })
     const good = await dial(port)
     const bad = await dial(port)

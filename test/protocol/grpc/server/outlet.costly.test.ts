@@ -1,6 +1,7 @@
 // Tests that the server closes connections whose output is stalled, and keeps those that are merely
 // idle.
 import { expect, onTestFinished, test } from 'vitest'
+import { createManualClock } from '../../../support/clocks/manual-clock.js'
 import {
   callHeadersFrame,
   frameBytes,
@@ -8,7 +9,6 @@ import {
   RawHttp2,
 } from '../../../support/network/raw-http2.js'
 import { gate, serve, keepalive as usual } from '../harness.js'
-import { ManualClock } from '../manual-clock.js'
 
 const { ping, goaway } = frameType
 
@@ -16,7 +16,7 @@ const { ping, goaway } = frameType
 const keepalive = { ...usual, minTimeMs: 0, permitWithoutStream: true }
 
 async function connectRawClient() {
-  const clock = new ManualClock()
+  const clock = createManualClock()
   const held = gate<Buffer>()
   const handle = () => held.opened
   const { server, port } = await serve(

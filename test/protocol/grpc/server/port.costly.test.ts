@@ -9,6 +9,7 @@ import tls from 'node:tls'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import type { Log } from '../../../../src/platform/log.js'
 import type { ServerStream } from '../../../../src/protocol/grpc/server/server.js'
+import { createManualClock } from '../../../support/clocks/manual-clock.js'
 import { callHeadersFrame, frameBytes, frameType } from '../../../support/network/raw-http2.js'
 import {
   ca,
@@ -23,7 +24,6 @@ import {
   serve,
   serverTls,
 } from '../harness.js'
-import { ManualClock } from '../manual-clock.js'
 
 const hello = Buffer.from('hello')
 const host = '127.0.0.1'
@@ -236,7 +236,7 @@ describe('invalid input is rejected without affecting other clients', () => {
   })
 
   test('a client that connects and then closes or half-closes leaves no timer behind', async () => {
-    const clock = new ManualClock()
+    const clock = createManualClock()
     const { port } = await serve({ '/t.S/Echo': echo }, { clock })
     const one = await dial(port)
     one.destroy()
@@ -250,7 +250,7 @@ describe('invalid input is rejected without affecting other clients', () => {
   })
 
   test('a client that connects and sends nothing is closed after a timeout', async () => {
-    const clock = new ManualClock()
+    const clock = createManualClock()
     const { port } = await serve({ '/t.S/Echo': echo }, { clock })
     const socket = await dial(port)
     while (clock.pendingCount === 0) await new Promise((resolve) => setImmediate(resolve))
@@ -259,7 +259,7 @@ describe('invalid input is rejected without affecting other clients', () => {
   })
 
   test('a client that sends only the HTTP/2 preface is closed after a timeout', async () => {
-    const clock = new ManualClock()
+    const clock = createManualClock()
     const { port } = await serve({ '/t.S/Echo': echo }, { clock })
     const socket = await dial(port)
     socket.write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n')
@@ -359,7 +359,7 @@ describe('close()', () => {
   })
 
   test('aborts calls that are still running after the grace period', async () => {
-    const clock = new ManualClock()
+    const clock = createManualClock()
     const aborted = gate()
     const handle = async (stream: ServerStream) => {
       await stream.write(hello)
