@@ -30,6 +30,10 @@ export async function connected(
   return Object.assign(connection, { [Symbol.asyncDispose]: () => connection.close() })
 }
 
+/** Opens a connection without keepalive pings, which the caller closes. */
+export const open = (endpoint: string): Promise<Connection> =>
+  connected(endpoint, { keepaliveTimeMs: 0, keepaliveTimeoutMs: 0 })
+
 /** Opens a connection that uses a manual clock, and returns both. */
 export async function onManualClock(
   endpoint: string,

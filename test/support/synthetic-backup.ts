@@ -10,7 +10,7 @@ import { createClusterSource } from '../../src/data/keyspace/sources/cluster-sou
 import { systemFiles } from '../../src/platform/files/files.js'
 import { systemClock } from '../../src/platform/time/clock.js'
 import { openEnd } from '../../src/protocol/etcd/key-order.js'
-import { open } from '../data/keyspace/sample-history.js'
+import { open } from '../connection/connecting.js'
 
 export interface SyntheticBackup {
   /**

@@ -3,7 +3,7 @@
 // may read only the listed prefix.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
-import { open } from '../../data/keyspace/sample-history.js'
+import { open } from '../../connection/connecting.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'

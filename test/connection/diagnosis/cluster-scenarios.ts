@@ -17,14 +17,10 @@ import { fillingFiles } from '../../support/disks/filling-files.js'
 import { eventually, startProcessCluster, withMember } from '../../support/servers/cluster.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 import { needsEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
+import type { ScenarioResources } from '../../support/situations/scenario-resources.js'
 import { connected } from '../connecting.js'
 import { startFakeServer } from '../fake-server.js'
-import {
-  endpointFlags,
-  type Scenario,
-  type ScenarioResources,
-  type ScenarioSetup,
-} from './scenario.js'
+import { endpointFlags, type Scenario, type ScenarioSetup } from './scenario.js'
 
 interface RunningServer {
   readonly endpoint: string

@@ -13,14 +13,9 @@ import { startConnectProxy, startSocksProxy } from '../../support/network/forwar
 import { freePorts } from '../../support/network/free-ports.js'
 import { tlsFixture } from '../../support/network/tls-fixture.js'
 import { needsOpenssl } from '../../support/programs/system-programs.js'
+import type { ScenarioResources } from '../../support/situations/scenario-resources.js'
 import { startFakeServer } from '../fake-server.js'
-import {
-  endpointFlags,
-  pem,
-  type Scenario,
-  type ScenarioResources,
-  type ScenarioSetup,
-} from './scenario.js'
+import { endpointFlags, pem, type Scenario, type ScenarioSetup } from './scenario.js'
 
 /** Returns a setup for a remedy that needs the correct endpoint, which only the user knows. */
 const withCorrectEndpoint = async (

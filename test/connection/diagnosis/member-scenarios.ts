@@ -10,13 +10,8 @@ import { eventually, waitForLeader, withMember } from '../../support/servers/clu
 import { startEmbedded } from '../../support/servers/embedded.js'
 import { createInProcessMembers } from '../../support/servers/in-process-members.js'
 import { needsEtcd, startGrpcProxy, startRealEtcd } from '../../support/servers/real-etcd.js'
-import {
-  endpointFlags,
-  pem,
-  type Scenario,
-  type ScenarioResources,
-  type ScenarioSetup,
-} from './scenario.js'
+import type { ScenarioResources } from '../../support/situations/scenario-resources.js'
+import { endpointFlags, pem, type Scenario, type ScenarioSetup } from './scenario.js'
 
 /**
  * Sets up three members, of which one has an expired certificate. The endpoint is that of another

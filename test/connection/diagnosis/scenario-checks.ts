@@ -5,9 +5,10 @@ import { describe, expect, test } from 'vitest'
 import type { Symptom } from '../../../src/connection/diagnosis/diagnosis.js'
 import type { Run } from '../../cli/framework/run.js'
 import { needsRoot } from '../../support/runner/skipping.js'
+import { ScenarioResources } from '../../support/situations/scenario-resources.js'
 import { applyRemedy } from './apply-remedy.js'
 import { explanationPattern } from './explanation-patterns.js'
-import { runIn, type Scenario, ScenarioResources, type ScenarioSetup } from './scenario.js'
+import { runIn, type Scenario, type ScenarioSetup } from './scenario.js'
 
 interface Finding {
   readonly result: string

@@ -1,14 +1,12 @@
-// This module defines the failure scenarios of the diagnosis tests: how one is described, the
-// loopback resources that it uses, and how the CLI is run in it.
-import { chmod, readFile } from 'node:fs/promises'
-import net from 'node:net'
+// This module defines the failure scenarios of the diagnosis tests: how one is described, and how
+// the CLI is run in it.
+import { readFile } from 'node:fs/promises'
 import type { Symptom } from '../../../src/connection/diagnosis/diagnosis.js'
-import { startServer } from '../../../src/sdk/test-server/library.js'
 import { type Run, type RunOptions, run } from '../../cli/framework/run.js'
-import { temporaryDir } from '../../support/disks/temporary-dir.js'
 import { tlsFixture } from '../../support/network/tls-fixture.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import type { SkipOptions } from '../../support/runner/skipping.js'
+import type { ScenarioResources } from '../../support/situations/scenario-resources.js'
 
 export interface Scenario {
   readonly name: string
@@ -63,61 +61,6 @@ export interface ScenarioSetup extends RunOptions {
   readonly fixManually?: () => Promise<Partial<ScenarioSetup> | undefined>
   /** The reason why the test does not apply the remedy, or a note that there is none. */
   readonly skipRemedyReason?: string
-}
-
-/**
- * The servers and directories of one scenario, which are released in reverse order when the test
- * ends.
- */
-export class ScenarioResources implements AsyncDisposable {
-  readonly #cleanups: (() => unknown)[] = []
-
-  /** Registers `resource` for disposal at the end of the test, and returns it. */
-  own<T extends AsyncDisposable>(resource: T): T {
-    this.#cleanups.push(() => resource[Symbol.asyncDispose]())
-    return resource
-  }
-
-  /**
-   * Starts a healthy server, which stands for the one that the user meant to reach, and returns its
-   * endpoint.
-   */
-  async startHealthyServer(): Promise<string> {
-    return this.own(await startServer()).endpoint
-  }
-
-  async dir(): Promise<string> {
-    const { dir, removeDir } = temporaryDir('situation-')
-    this.#cleanups.push(removeDir)
-    await chmod(dir, 0o755)
-    return dir
-  }
-
-  /** Listens on a free port, passes each connection to `onSocket`, and returns the endpoint. */
-  async port(onSocket: (socket: net.Socket) => void): Promise<string> {
-    return this.listening(net.createServer(onSocket))
-  }
-
-  async listening(server: net.Server, pathOrPort: string | number = 0): Promise<string> {
-    const sockets = new Set<net.Socket>()
-    server.on('connection', (socket: net.Socket) => {
-      sockets.add(socket.on('error', () => {}))
-    })
-    await new Promise<void>((resolve) => {
-      if (typeof pathOrPort === 'string') server.listen(pathOrPort, resolve)
-      else server.listen(pathOrPort, '127.0.0.1', resolve)
-    })
-    this.#cleanups.push(() => {
-      for (const socket of sockets) socket.destroy()
-      return new Promise((resolve) => server.close(resolve))
-    })
-    const address = server.address()
-    return address === null || typeof address === 'string' ? '' : `127.0.0.1:${address.port}`
-  }
-
-  async [Symbol.asyncDispose](): Promise<void> {
-    for (const cleanup of this.#cleanups.reverse()) await cleanup()
-  }
 }
 
 export const endpointFlags = (...endpoints: string[]): readonly string[] => [

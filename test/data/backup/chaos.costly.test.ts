@@ -1,6 +1,6 @@
 // A short run of the backup chaos test. `npx tsx scripts/chaos/backup.ts` runs the long version.
 import { expect, test } from 'vitest'
-import { seededRandom } from '../../support/disks/fake-files.js'
+import { seededRandom } from '../../server/raft/seeded-random.js'
 import { testDir } from '../../support/disks/test-dirs.js'
 import { startProcessCluster } from '../../support/servers/cluster.js'
 import { folderTarget, runBackupChaos } from './chaos.js'

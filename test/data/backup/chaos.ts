@@ -26,7 +26,7 @@ import { systemRandom } from '../../../src/platform/random.js'
 import { systemClock } from '../../../src/platform/time/clock.js'
 import { openEnd } from '../../../src/protocol/etcd/key-order.js'
 import { connected } from '../../connection/connecting.js'
-import { seededRandom } from '../../support/disks/fake-files.js'
+import { seededRandom } from '../../server/raft/seeded-random.js'
 import { programArgv } from '../../support/programs/program.js'
 import { eventually, type ProcessCluster } from '../../support/servers/cluster.js'
 

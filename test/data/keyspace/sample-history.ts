@@ -1,9 +1,6 @@
 // Writes a fixed history of keys to a server and records the expected state at each revision. Every
 // kind of source is tested against this same history.
 import type { Connection } from '../../../src/connection/connect.js'
-import { connect } from '../../../src/connection/connect.js'
-import { systemRandom as random } from '../../../src/platform/random.js'
-import { systemClock as clock } from '../../../src/platform/time/clock.js'
 
 /** The state of a key at a revision. The key and value are Latin-1 strings. */
 export interface KeyState {
@@ -29,14 +26,6 @@ export interface KeyChange {
   revision: number
   key: string
   value: string | undefined
-}
-
-/** Connects to a test server without TLS. */
-export function open(endpoint: string): Promise<Connection> {
-  const timeouts = { dialTimeoutMs: 60_000, keepaliveTimeMs: 0, keepaliveTimeoutMs: 0 }
-  const options = { ...timeouts, endpoints: [endpoint], maxSendBytes: 0, maxReceiveBytes: 0 }
-  const tls = { insecureSkipVerify: false, insecureTransport: true }
-  return connect({ ...options, tls }, { clock, random })
 }
 
 /** The writes of one transaction, by key. A value of undefined deletes the key. */

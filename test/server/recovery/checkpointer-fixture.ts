@@ -14,7 +14,8 @@ import { checkDatabase } from '../../../src/storage/bbolt/check.js'
 import { createDatabase } from '../../../src/storage/bbolt/writer.js'
 import type { Wal } from '../../../src/storage/wal/open.js'
 import { createManualClock } from '../../support/clocks/manual-clock.js'
-import { FakeFiles, seededRandom } from '../../support/disks/fake-files.js'
+import { FakeFiles } from '../../support/disks/fake-files.js'
+import { seededRandom } from '../raft/seeded-random.js'
 
 export const db = '/snap/db'
 export const megabyte = 1024 * 1024

@@ -10,8 +10,9 @@ import { resolveServerConfig } from '../../../src/server/config.js'
 import { type Server, startServer } from '../../../src/server/server.js'
 import { connected, failure } from '../../connection/connecting.js'
 import { sweepOffsets } from '../../storage/sweep.js'
-import { FakeFiles, seededRandom } from '../../support/disks/fake-files.js'
+import { FakeFiles } from '../../support/disks/fake-files.js'
 import { firstSeeds, repetitions } from '../../support/runner/repetitions.js'
+import { seededRandom } from '../raft/seeded-random.js'
 import { isInterruptedCall } from './interrupted-call.js'
 
 const writerCount = 6

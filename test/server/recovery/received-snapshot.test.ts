@@ -2,7 +2,8 @@
 import { expect, test } from 'vitest'
 import { Message, MessageType } from '../../../src/protocol/etcd/gen/raft.js'
 import { createDatabaseReceiver } from '../../../src/server/recovery/received-snapshot.js'
-import { FakeFiles, seededRandom } from '../../support/disks/fake-files.js'
+import { FakeFiles } from '../../support/disks/fake-files.js'
+import { seededRandom } from '../raft/seeded-random.js'
 
 const snapshot = Message.fromPartial({
   type: MessageType.MsgSnap,

@@ -15,7 +15,8 @@ import { createDatabase } from '../../../src/storage/bbolt/writer.js'
 import { WatchHub } from '../../../src/storage/mvcc/watch-hub.js'
 import type { MemberRecord } from '../../../src/storage/schema.js'
 import { createManualClock, type ManualClock } from '../../support/clocks/manual-clock.js'
-import { FakeFiles, seededRandom } from '../../support/disks/fake-files.js'
+import { FakeFiles } from '../../support/disks/fake-files.js'
+import { seededRandom } from '../raft/seeded-random.js'
 
 type State = MemberState & { clock: ManualClock }
 

@@ -1,7 +1,6 @@
-// Test helpers that generate bbolt buckets, provide temporary and in-memory files for them, and
-// read the contents of a database back.
+// This module generates bbolt buckets, and reads the contents of a database back.
 import fc from 'fast-check'
-import { type FileHandle, type Files, systemFiles } from '../../../src/platform/files/files.js'
+import { type Files, systemFiles } from '../../../src/platform/files/files.js'
 import { openDatabase } from '../../../src/storage/bbolt/reader.js'
 import type { Bucket, Item } from '../../../src/storage/bbolt/writer.js'
 
@@ -78,30 +77,3 @@ export const bucketsArbitrary = fc
       ...names.sort().map((name) => items.map((bucketItems) => ({ name, items: bucketItems }))),
     ),
   )
-
-/** Returns a read-only file system in which every path has the contents `bytes`. */
-export function inMemoryFiles(bytes: Uint8Array): Files {
-  const handle: FileHandle = {
-    async read(buffer, position) {
-      const part = bytes.subarray(position, position + buffer.length)
-      buffer.set(part)
-      return part.length
-    },
-    size: async () => bytes.length,
-    close: async () => {},
-    [Symbol.asyncDispose]: async () => {},
-    write: rejectWrite,
-    sync: rejectWrite,
-    truncate: rejectWrite,
-  }
-  return {
-    ...systemFiles,
-    open: async (_, mode) => (mode === 'read' ? handle : rejectWrite()),
-    exists: async () => true,
-    stat: async () => undefined,
-  }
-}
-
-async function rejectWrite(): Promise<never> {
-  throw new Error('this file can only be read')
-}

@@ -19,17 +19,6 @@ export interface FakeFilesOptions {
   random: (limit: number) => number
 }
 
-/** Returns a deterministic generator (mulberry32) of integers in [0, limit). */
-export function seededRandom(seed: number): (limit: number) => number {
-  let state = seed | 0
-  return (limit) => {
-    state = (state + 0x6d2b79f5) | 0
-    let mixed = Math.imul(state ^ (state >>> 15), 1 | state)
-    mixed = (mixed + Math.imul(mixed ^ (mixed >>> 7), 61 | mixed)) ^ mixed
-    return Math.floor((((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32) * limit)
-  }
-}
-
 /** Thrown by every operation from the failure scheduled by `powerFailsAfter()` until `crash()`. */
 export class PowerFailure extends Error {
   override readonly name = 'PowerFailure'

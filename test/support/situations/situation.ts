@@ -2,7 +2,6 @@
 // `doctor` must give for it. `checkSituation` runs one, and all-situations.ts lists them.
 import type { Connection } from '../../../src/connection/connection.js'
 import { connected } from '../../connection/connecting.js'
-import { ScenarioResources } from '../../connection/diagnosis/scenario.js'
 import {
   type ClusterOptions,
   type ProcessCluster,
@@ -10,6 +9,7 @@ import {
   startProcessCluster,
   waitForLeader,
 } from '../servers/cluster.js'
+import { ScenarioResources } from './scenario-resources.js'
 
 export interface Situation {
   readonly name: string

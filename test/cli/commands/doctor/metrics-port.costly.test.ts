@@ -5,9 +5,9 @@ import https from 'node:https'
 import net from 'node:net'
 import tls from 'node:tls'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { ScenarioResources } from '../../../connection/diagnosis/scenario.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import { tlsFixture } from '../../../support/network/tls-fixture.js'
+import { ScenarioResources } from '../../../support/situations/scenario-resources.js'
 import { run } from '../../framework/run.js'
 
 ignoreStalls()

@@ -10,8 +10,9 @@ import {
   recordedFile,
   snapshotOf,
 } from '../../../data/snapshot/snapshot-files.js'
-import { inMemoryFiles } from '../../../storage/bbolt/databases.js'
-import { FakeFiles, seededRandom } from '../../../support/disks/fake-files.js'
+import { seededRandom } from '../../../server/raft/seeded-random.js'
+import { FakeFiles } from '../../../support/disks/fake-files.js'
+import { inMemoryFiles } from '../../../support/disks/in-memory-files.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { lastLine, type Run, run } from '../../framework/run.js'

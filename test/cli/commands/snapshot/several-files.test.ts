@@ -1,7 +1,8 @@
 // Tests `snapshot status` and `snapshot verify` with several files, and their column `file`.
 import { beforeAll, describe, expect, test } from 'vitest'
 import { database, record, snapshotOf } from '../../../data/snapshot/snapshot-files.js'
-import { FakeFiles, seededRandom } from '../../../support/disks/fake-files.js'
+import { seededRandom } from '../../../server/raft/seeded-random.js'
+import { FakeFiles } from '../../../support/disks/fake-files.js'
 import { lastLine, run } from '../../framework/run.js'
 
 const files = new FakeFiles({ random: seededRandom(1) })

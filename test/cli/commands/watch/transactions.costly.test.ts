@@ -2,8 +2,8 @@
 // do not show such events, and that must not be taken for a restore.
 import { writeFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
-import { open } from '../../../data/keyspace/sample-history.js'
-import { seededRandom } from '../../../support/disks/fake-files.js'
+import { open } from '../../../connection/connecting.js'
+import { seededRandom } from '../../../server/raft/seeded-random.js'
 import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'

@@ -4,7 +4,8 @@ import { ChainWriter } from '../../../../src/data/backup/agent/chain-writer.js'
 import { readChain } from '../../../../src/data/backup/chain/chain.js'
 import { findWipedHistories } from '../../../../src/data/backup/chain/wiped-histories.js'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
-import { FakeFiles, seededRandom } from '../../../support/disks/fake-files.js'
+import { seededRandom } from '../../../server/raft/seeded-random.js'
+import { FakeFiles } from '../../../support/disks/fake-files.js'
 import { addSnapshot } from '../changes.js'
 
 /** What the agent saw when it began a history. */

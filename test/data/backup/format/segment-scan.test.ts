@@ -6,7 +6,8 @@ import { encodeRecord } from '../../../../src/data/backup/format/records.js'
 import { encodeSample } from '../../../../src/data/backup/format/samples.js'
 import { scanSegment } from '../../../../src/data/backup/format/segment-scan.js'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
-import { FakeFiles, seededRandom } from '../../../support/disks/fake-files.js'
+import { seededRandom } from '../../../server/raft/seeded-random.js'
+import { FakeFiles } from '../../../support/disks/fake-files.js'
 import { change } from '../changes.js'
 
 const sample = (time, revision) =>

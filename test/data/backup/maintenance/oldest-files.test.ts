@@ -6,7 +6,8 @@ import { writeIndex } from '../../../../src/data/backup/format/key-index.js'
 import { planPrune, removePrunedFiles } from '../../../../src/data/backup/maintenance/prune.js'
 import { verifyBackup } from '../../../../src/data/backup/maintenance/verify.js'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
-import { FakeFiles, seededRandom } from '../../../support/disks/fake-files.js'
+import { seededRandom } from '../../../server/raft/seeded-random.js'
+import { FakeFiles } from '../../../support/disks/fake-files.js'
 import { addSnapshot, changesFrom } from '../changes.js'
 
 const ids = { history: 'h', clusterId: 'c' }

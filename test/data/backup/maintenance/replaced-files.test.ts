@@ -17,7 +17,8 @@ import { createFolderStore, type Store } from '../../../../src/data/backup/store
 import { openMoment } from '../../../../src/data/keyspace/backups/backup-moment.js'
 import { KeyReader } from '../../../../src/data/snapshot/keys/key-reader.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
-import { FakeFiles, seededRandom } from '../../../support/disks/fake-files.js'
+import { seededRandom } from '../../../server/raft/seeded-random.js'
+import { FakeFiles } from '../../../support/disks/fake-files.js'
 import { addSnapshot, changesFrom } from '../changes.js'
 
 const [oldSnapshot, oldSegment, newSnapshot, newSegment] = [

@@ -10,7 +10,8 @@ import {
   segmentsBetween,
 } from '../../../../src/data/backup/read/changed-keys.js'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
-import { FakeFiles, seededRandom } from '../../../support/disks/fake-files.js'
+import { seededRandom } from '../../../server/raft/seeded-random.js'
+import { FakeFiles } from '../../../support/disks/fake-files.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { changesFrom } from '../changes.js'
 

@@ -17,9 +17,9 @@ import {
 } from '../../../../src/data/backup/store/store.js'
 import { silentLog } from '../../../../src/platform/log.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
+import { seededRandom } from '../../../server/raft/seeded-random.js'
 import { captureLog } from '../../../support/capture-log.js'
 import { createManualClock } from '../../../support/clocks/manual-clock.js'
-import { seededRandom } from '../../../support/disks/fake-files.js'
 import { FakeBucket } from '../../../support/s3/fake-bucket.js'
 import { changesFrom } from '../changes.js'
 

@@ -15,11 +15,12 @@ import type { ComparableSource, Source } from '../../../../src/data/keyspace/sou
 import { systemClock as clock } from '../../../../src/platform/time/clock.js'
 import { openEnd } from '../../../../src/protocol/etcd/key-order.js'
 import { prefixRange } from '../../../../src/protocol/etcd/key-range.js'
-import { FakeFiles, seededRandom } from '../../../support/disks/fake-files.js'
+import { open } from '../../../connection/connecting.js'
+import { seededRandom } from '../../../server/raft/seeded-random.js'
+import { FakeFiles } from '../../../support/disks/fake-files.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { writeRandom } from '../../backup/random-writes.js'
 import { countingConnection } from '../counting-connection.js'
-import { open } from '../sample-history.js'
 
 const all = { key: openEnd, range_end: openEnd }
 const { signal } = new AbortController()

@@ -3,10 +3,10 @@ import { mkdir } from 'node:fs/promises'
 import path from 'node:path'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
+import { open } from '../../../connection/connecting.js'
 import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { startTestAgent } from '../../backup/test-agent.js'
-import { open } from '../sample-history.js'
 
 export type BackedUpCluster = Awaited<ReturnType<typeof startBackedUpCluster>>
 

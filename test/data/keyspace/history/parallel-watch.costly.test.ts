@@ -9,10 +9,10 @@ import {
 import { createKeyValue } from '../../../../src/data/keyspace/key-values.js'
 import { createClusterSource } from '../../../../src/data/keyspace/sources/cluster-source.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
+import { open } from '../../../connection/connecting.js'
 import { createManualClock } from '../../../support/clocks/manual-clock.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
-import { open } from '../sample-history.js'
 
 const range = { key: Buffer.from('hot'), range_end: Buffer.alloc(0) }
 

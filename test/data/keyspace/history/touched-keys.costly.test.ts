@@ -12,10 +12,10 @@ import { prefixRange } from '../../../../src/protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../../../src/protocol/etcd/key-value-view.js'
 import { requestField } from '../../../../src/server/proposer.js'
 import { run } from '../../../cli/framework/run.js'
+import { open } from '../../../connection/connecting.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { countingConnection } from '../counting-connection.js'
-import { open } from '../sample-history.js'
 
 test.each([[[]], [['app/']]])(
   'rollback %j --changes reads only the keys that were deleted',

@@ -8,9 +8,9 @@ import { withUnknownOutcome } from '../../../../src/connection/errors.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../../../../src/protocol/grpc/status.js'
 import { run } from '../../../cli/framework/run.js'
+import { open } from '../../../connection/connecting.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { open } from '../sample-history.js'
 
 /** This limit is so small that a plan for a handful of keys needs several transactions. */
 const operationsMax = 2

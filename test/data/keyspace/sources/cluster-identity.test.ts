@@ -1,14 +1,13 @@
 // Tests how two connections are found to reach the same cluster.
 import { expect, test } from 'vitest'
 import { reachSameCluster } from '../../../../src/data/keyspace/sources/cluster-identity.js'
-import { connected } from '../../../connection/connecting.js'
+import { connected, open } from '../../../connection/connecting.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import {
   describeWithEtcd,
   startGrpcProxy,
   startRealEtcd,
 } from '../../../support/servers/real-etcd.js'
-import { open } from '../sample-history.js'
 
 test('servers with the same ID and client URLs are told apart by their revisions', async () => {
   const config = { advertiseClientUrls: ['http://localhost:1'] }

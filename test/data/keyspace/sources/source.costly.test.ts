@@ -20,6 +20,7 @@ import { openEnd } from '../../../../src/protocol/etcd/key-order.js'
 import { type KeyRange, prefixRange } from '../../../../src/protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../../../src/protocol/etcd/key-value-view.js'
 import { run } from '../../../cli/framework/run.js'
+import { open } from '../../../connection/connecting.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { noBucket } from '../../../support/s3/fake-bucket.js'
@@ -29,7 +30,6 @@ import { startTestAgent } from '../../backup/test-agent.js'
 import {
   type KeyChange,
   type KeyState,
-  open,
   type SampleHistory,
   writeSampleHistory,
 } from '../sample-history.js'

@@ -9,8 +9,8 @@ import { systemFiles } from '../../../../src/platform/files/files.js'
 import type { Bucket, Item } from '../../../../src/storage/bbolt/writer.js'
 import { crc32c } from '../../../../src/storage/crc32c.js'
 import { bucketNames, encodeRevision, metaKey } from '../../../../src/storage/schema.js'
-import { inMemoryFiles } from '../../../storage/bbolt/databases.js'
 import { sweepOffsets } from '../../../storage/sweep.js'
+import { inMemoryFiles } from '../../../support/disks/in-memory-files.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import {
   database,

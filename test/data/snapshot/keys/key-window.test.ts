@@ -8,7 +8,7 @@ import { openRecords } from '../../../../src/data/snapshot/keys/records.js'
 import { KeyValue } from '../../../../src/protocol/etcd/gen/kv.js'
 import type { Item } from '../../../../src/storage/bbolt/writer.js'
 import { encodeRevision } from '../../../../src/storage/schema.js'
-import { inMemoryFiles } from '../../../storage/bbolt/databases.js'
+import { inMemoryFiles } from '../../../support/disks/in-memory-files.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { database, record, snapshotOf } from '../snapshot-files.js'
 

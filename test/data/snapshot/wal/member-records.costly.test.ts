@@ -12,6 +12,7 @@ import { systemClock as clock } from '../../../../src/platform/time/clock.js'
 import { Permission_Type } from '../../../../src/protocol/etcd/gen/auth.js'
 import type { DeepPartial, TxnRequest } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { openEnd } from '../../../../src/protocol/etcd/key-order.js'
+import { open } from '../../../connection/connecting.js'
 import { TokenClient } from '../../../server/token-client.js'
 import { bytes } from '../../../support/bytes.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
@@ -20,7 +21,6 @@ import {
   type EmbeddedServer,
   startEmbedded,
 } from '../../../support/servers/embedded.js'
-import { open } from '../../keyspace/sample-history.js'
 
 /** The last lease is never granted. */
 const leases = ['1', '2', '9']
