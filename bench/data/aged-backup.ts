@@ -10,7 +10,7 @@ import {
   type AgedBackupOptions,
   daySeconds,
   writeAgedBackup,
-} from '../../test/support/aged-backup.js'
+} from '../../test/support/backups/aged-backup.js'
 import { budgets } from '../budgets.js'
 import type { BenchContext } from '../core-benchmarks.js'
 import { compareSamples } from '../harness/comparison.js'

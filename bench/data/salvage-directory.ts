@@ -4,9 +4,9 @@ import { readdirSync } from 'node:fs'
 import path from 'node:path'
 import type { Connection } from '../../src/connection/connection.js'
 import { Compare_CompareTarget } from '../../src/protocol/etcd/gen/rpc.js'
-import { connected } from '../../test/connection/connecting.js'
-import { seededRandom } from '../../test/server/raft/seeded-random.js'
+import { connected } from '../../test/support/clients/connecting.js'
 import { eventually } from '../../test/support/servers/cluster.js'
+import { seededRandom } from '../../test/support/values/seeded-random.js'
 import { etcd, startServer } from '../harness/servers.js'
 
 const writesInFlight = 128

@@ -8,7 +8,7 @@ import { setFlagsFromString } from 'node:v8'
 import { maintainHeapHeadroom } from '../../src/cli/commands/server/garbage-collection.js'
 import { systemClock } from '../../src/platform/time/clock.js'
 import { Compare_CompareTarget } from '../../src/protocol/etcd/gen/rpc.js'
-import { seededRandom } from '../../test/server/raft/seeded-random.js'
+import { seededRandom } from '../../test/support/values/seeded-random.js'
 import { runTimeoutMs } from '../harness/processes.js'
 import { cycle, EventCounter, type RpcClient, RpcClients } from './rpc-client.js'
 

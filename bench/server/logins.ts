@@ -1,6 +1,6 @@
 // This benchmark measures logins with a password, at the default bcrypt cost. Every round starts
 // new servers, and warms them up with eight logins.
-import { TokenClient } from '../../test/server/token-client.js'
+import { TokenClient } from '../../test/support/clients/token-client.js'
 import type { BenchContext } from '../core-benchmarks.js'
 import { cpuSeconds, type Program, runtimes } from '../harness/processes.js'
 import { etcd, type MeasuredServer, serverOf, startServer } from '../harness/servers.js'

@@ -16,8 +16,8 @@ import path from 'node:path'
 import { parseArgs } from 'node:util'
 import { folderTarget, runBackupChaos } from '../../test/data/backup/chaos.js'
 import { startChaosBucket } from '../../test/data/backup/chaos-bucket.js'
-import { seededRandom } from '../../test/server/raft/seeded-random.js'
 import { startProcessCluster } from '../../test/support/servers/cluster.js'
+import { seededRandom } from '../../test/support/values/seeded-random.js'
 
 const { values } = parseArgs({
   options: {

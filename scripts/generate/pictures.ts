@@ -6,11 +6,11 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { Etcd } from '../../src/sdk/client/client.js'
-import { tsctl } from '../../test/conformance/tools.js'
+import { startSyntheticBackup } from '../../test/support/backups/synthetic-backup.js'
+import { tsctl } from '../../test/support/cli/tools.js'
 import { startBrowser } from '../../test/support/programs/browser.js'
 import { startEmbedded } from '../../test/support/servers/embedded.js'
 import { startWebUiServer } from '../../test/support/servers/web-ui-server.js'
-import { startSyntheticBackup } from '../../test/support/synthetic-backup.js'
 import { takeMonitoringPictures } from './monitoring-pictures.js'
 
 const folder = path.join(import.meta.dirname, '../../docs/pictures')

@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import fc from 'fast-check'
-import { joined, slightlyBroken } from '../../test/data/documents/generated-text.js'
+import { joined, slightlyBroken } from '../../test/support/values/generated-text.js'
 
 /** Reads one file in base64 from each line, and prints its entries as a JSON object, or null. */
 const javaProgram = String.raw`

@@ -4,14 +4,14 @@
 import path from 'node:path'
 import { expect, test } from 'vitest'
 import { systemClock } from '../../src/platform/time/clock.js'
-import { connected } from '../connection/connecting.js'
 import { Choices } from '../simulation/salvage/choices.js'
+import { liveRun } from '../support/cli/live-run.js'
+import { run } from '../support/cli/run.js'
+import { connected } from '../support/clients/connecting.js'
 import { createMachineClock } from '../support/clocks/machine-clock.js'
 import { testDir } from '../support/disks/test-dirs.js'
 import { eventually } from '../support/servers/cluster.js'
 import { startEmbedded } from '../support/servers/embedded.js'
-import { liveRun } from './framework/live-run.js'
-import { run } from './framework/run.js'
 
 const hourMs = 3_600_000
 const choices = new Choices(Number(process.env.SEED ?? 1))

@@ -6,10 +6,10 @@ import { createValueDecoder } from '../../src/cli/output/text/decode.js'
 import { previewValue } from '../../src/cli/ui/model/keys/preview.js'
 import { diffValues } from '../../src/cli/ui/model/keys/value.js'
 import { deflatedFrame, frame, withFlippedBit } from '../data/kubernetes/compressed.js'
-import { encodeDataObject, jsonObject } from '../data/kubernetes/objects.js'
+import { type RunOptions, run } from '../support/cli/run.js'
+import { withContexts } from '../support/cli/with-contexts.js'
 import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
-import { withContexts } from './framework/contexts/with-contexts.js'
-import { type RunOptions, run } from './framework/run.js'
+import { encodeDataObject, jsonObject } from '../support/values/kubernetes-objects.js'
 
 const configMap = (name: string, color = 'green'): Buffer =>
   encodeDataObject('ConfigMap', { name, data: { color } })

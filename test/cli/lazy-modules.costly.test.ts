@@ -10,10 +10,10 @@ import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { Etcd } from '../../src/sdk/client/client.js'
 import { deflatedFrame, frame, sized } from '../data/kubernetes/compressed.js'
-import { encryptValue } from '../data/kubernetes/encrypted.js'
 import { suiteDir } from '../support/disks/test-dirs.js'
 import { programArgv } from '../support/programs/program.js'
 import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
+import { encryptValue } from '../support/values/kubernetes-encryption.js'
 
 /** Returns standard output followed by standard error. */
 function runBuilt(endpoint: string, args: string[], env: Record<string, string> = {}) {

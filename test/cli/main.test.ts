@@ -10,7 +10,7 @@ import { ContextError } from '../../src/platform/abort/context-error.js'
 import { PutResponse, RangeResponse, WatchResponse } from '../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
 import { toDialError } from '../../src/protocol/grpc/client/dial-error.js'
-import { failing, lastLine, run } from './framework/run.js'
+import { failing, lastLine, run } from '../support/cli/run.js'
 
 const emptyRange = {
   rangeRaw: async () => Buffer.from(RangeResponse.encode(RangeResponse.fromPartial({})).finish()),

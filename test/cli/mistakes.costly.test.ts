@@ -7,13 +7,13 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { replaceCalls } from '../../src/connection/channel/replace-calls.js'
 import { connect } from '../../src/connection/connect.js'
 import { type Clock, systemClock } from '../../src/platform/time/clock.js'
+import { startSyntheticBackup } from '../support/backups/synthetic-backup.js'
+import { liveRun } from '../support/cli/live-run.js'
+import { lastLine, type RunOptions, run } from '../support/cli/run.js'
+import { type ContextsFixture, withContexts } from '../support/cli/with-contexts.js'
 import { tlsFixture } from '../support/network/tls-fixture.js'
 import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
-import { startSyntheticBackup } from '../support/synthetic-backup.js'
 import { runWithFastPath } from './fast-path/run.js'
-import { type ContextsFixture, withContexts } from './framework/contexts/with-contexts.js'
-import { liveRun } from './framework/live-run.js'
-import { lastLine, type RunOptions, run } from './framework/run.js'
 
 let server: EmbeddedServer
 let contexts: ContextsFixture

@@ -5,12 +5,12 @@ import path from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { type RunningCluster, startCluster } from '../../src/sdk/test-server/cluster.js'
-import { jsonObject } from '../data/kubernetes/objects.js'
+import { type RunOptions, run } from '../support/cli/run.js'
 import { ignoreStalls } from '../support/clocks/stalls.js'
 import { suiteDir } from '../support/disks/test-dirs.js'
 import { repetitions } from '../support/runner/repetitions.js'
 import { describeWithEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
-import { type RunOptions, run } from './framework/run.js'
+import { jsonObject } from '../support/values/kubernetes-objects.js'
 
 ignoreStalls()
 

@@ -6,11 +6,11 @@ import { replaceCalls } from '../../src/connection/channel/replace-calls.js'
 import { connect } from '../../src/connection/connect.js'
 import { systemClock } from '../../src/platform/time/clock.js'
 import type { Channel } from '../../src/protocol/grpc/client/channel.js'
-import { frozenClock } from '../connection/timeout-clocks.js'
+import { liveTsctl } from '../support/cli/live-tsctl.js'
+import { longTimeoutEnv, type RunOptions, run } from '../support/cli/run.js'
+import { frozenClock } from '../support/clocks/timeout-clocks.js'
 import { freePorts } from '../support/network/free-ports.js'
 import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
-import { liveTsctl } from './framework/live-tsctl.js'
-import { longTimeoutEnv, type RunOptions, run } from './framework/run.js'
 
 let server: EmbeddedServer
 const tsctl = liveTsctl(() => server)

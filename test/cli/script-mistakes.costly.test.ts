@@ -1,12 +1,12 @@
 // Tests the mistakes of a script that would change or read other data than it named. Each is
 // refused before anything changes, and the correct commands that resemble it still work.
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { lastLine, type RunOptions } from '../support/cli/run.js'
+import { type ContextsFixture, withContexts } from '../support/cli/with-contexts.js'
 import { freePorts } from '../support/network/free-ports.js'
 import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
 import { startEmbeddedCluster } from '../support/servers/embedded-cluster.js'
 import { readStoredState } from '../support/servers/stored-state.js'
-import { type ContextsFixture, withContexts } from './framework/contexts/with-contexts.js'
-import { lastLine, type RunOptions } from './framework/run.js'
 
 let server: EmbeddedServer
 let contexts: ContextsFixture

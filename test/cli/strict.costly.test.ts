@@ -3,11 +3,11 @@
 import { mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { lastLine, type RunOptions } from '../support/cli/run.js'
+import { type ContextsFixture, withContexts } from '../support/cli/with-contexts.js'
 import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
 import { readStoredState } from '../support/servers/stored-state.js'
 import { runWithFastPath } from './fast-path/run.js'
-import { type ContextsFixture, withContexts } from './framework/contexts/with-contexts.js'
-import { lastLine, type RunOptions } from './framework/run.js'
 
 let server: EmbeddedServer
 let other: EmbeddedServer

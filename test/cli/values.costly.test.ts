@@ -2,11 +2,11 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parse as parseYaml } from 'yaml'
 import { textWidth } from '../../src/cli/output/text/text-width.js'
-import { realisticValues } from '../support/realistic-values.js'
+import { type RunOptions, run } from '../support/cli/run.js'
 import { isScheduledTier } from '../support/runner/repetitions.js'
 import { needsLinux } from '../support/runner/skipping.js'
 import { startEmbedded } from '../support/servers/embedded.js'
-import { type RunOptions, run } from './framework/run.js'
+import { realisticValues } from '../support/values/realistic-values.js'
 
 let server: Awaited<ReturnType<typeof startEmbedded>>
 beforeAll(async () => {

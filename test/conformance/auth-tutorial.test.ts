@@ -3,10 +3,10 @@
 // `npm test` runs the first combination.
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { type CommandResult, etcdctl, type Tool, tsctl } from '../support/cli/tools.js'
 import { repetitions } from '../support/runner/repetitions.js'
 import { startEmbedded } from '../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
-import { type CommandResult, etcdctl, type Tool, tsctl } from './tools.js'
 
 interface RunningServer extends AsyncDisposable {
   readonly endpoint: string

@@ -1,7 +1,7 @@
 // These tests authenticate by client certificate while the auth store is being modified. A call
 // that is overtaken by such a change is authorized again, and the caller sees no error.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { connected } from '../connection/connecting.js'
+import { connected } from '../support/clients/connecting.js'
 import { tlsFixture } from '../support/network/tls-fixture.js'
 import { startEmbedded } from '../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../support/servers/real-etcd.js'

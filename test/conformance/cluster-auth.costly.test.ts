@@ -7,7 +7,7 @@ import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { Permission_Type as Type } from '../../src/protocol/etcd/gen/auth.js'
-import { type Fields, type Method, TokenClient } from '../server/token-client.js'
+import { type Fields, type Method, TokenClient } from '../support/clients/token-client.js'
 import { temporaryDir } from '../support/disks/temporary-dir.js'
 import { repetitions } from '../support/runner/repetitions.js'
 import {

@@ -6,7 +6,7 @@ import { promisify } from 'node:util'
 import { Etcd3 } from 'etcd3'
 import { expect, test } from 'vitest'
 import type { Connection } from '../../src/connection/connection.js'
-import { connected } from '../connection/connecting.js'
+import { connected } from '../support/clients/connecting.js'
 import {
   type ProcessCluster,
   type Program,

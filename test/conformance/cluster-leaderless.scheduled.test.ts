@@ -5,8 +5,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { createMutex } from '../../src/connection/concurrency/lease-queue.js'
 import { openSession } from '../../src/connection/concurrency/session.js'
 import type { Connection } from '../../src/connection/connect.js'
-import { lastLine, run } from '../cli/framework/run.js'
-import { connected } from '../connection/connecting.js'
+import { lastLine, run } from '../support/cli/run.js'
+import { connected } from '../support/clients/connecting.js'
 import { ignoreStalls } from '../support/clocks/stalls.js'
 import {
   type ClusterMember,

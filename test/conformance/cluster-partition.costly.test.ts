@@ -3,7 +3,7 @@
 // serving, and all must have the same data after the partition heals. The same test runs against a
 // real etcd.
 import { describe, expect, test } from 'vitest'
-import { TokenClient } from '../server/token-client.js'
+import { TokenClient } from '../support/clients/token-client.js'
 import { temporaryDir } from '../support/disks/temporary-dir.js'
 import {
   type NamespaceMachines,

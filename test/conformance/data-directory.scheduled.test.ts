@@ -4,7 +4,7 @@
 import { createHash } from 'node:crypto'
 import { cp, readdir, rm } from 'node:fs/promises'
 import { expect, test } from 'vitest'
-import { connected } from '../connection/connecting.js'
+import { connected } from '../support/clients/connecting.js'
 import { startEmbedded } from '../support/servers/embedded.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
 import { startServerProcess } from '../support/servers/server-process.js'

@@ -2,6 +2,7 @@
 // neither of its own. docs/guides/server.md says what works through them.
 
 import { describe, expect, test } from 'vitest'
+import { etcdctl, type Tool, tsctl } from '../support/cli/tools.js'
 import { repetitions } from '../support/runner/repetitions.js'
 import { startEmbedded } from '../support/servers/embedded.js'
 import {
@@ -10,7 +11,6 @@ import {
   startGrpcProxy,
   startTcpGateway,
 } from '../support/servers/real-etcd.js'
-import { etcdctl, type Tool, tsctl } from './tools.js'
 
 type Env = Record<string, string>
 

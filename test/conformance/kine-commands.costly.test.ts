@@ -5,9 +5,9 @@
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { liveRun } from '../cli/framework/live-run.js'
-import { run } from '../cli/framework/run.js'
-import { connected } from '../connection/connecting.js'
+import { liveRun } from '../support/cli/live-run.js'
+import { run } from '../support/cli/run.js'
+import { connected } from '../support/clients/connecting.js'
 import {
   commandsWithoutCluster,
   expectLineForEach,

@@ -1,7 +1,7 @@
 // This module reads and changes the data of `fillEverything()` after its directory has moved to
 // another server.
 import type { Connection } from '../../src/connection/connect.js'
-import { connected } from '../connection/connecting.js'
+import { connected } from '../support/clients/connecting.js'
 import { credentials, readWholeState, type WholeState } from './whole-state.js'
 
 export async function asRoot<T>(

@@ -4,7 +4,7 @@ import { chmod, readdir, stat, writeFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
 import type { Files } from '../../src/platform/files/files.js'
 import { acquireLock, currentProcessOwner } from '../../src/storage/dir-lock.js'
-import { lastLine, type RunOptions, run } from '../cli/framework/run.js'
+import { lastLine, type RunOptions, run } from '../support/cli/run.js'
 import { temporaryDir } from '../support/disks/temporary-dir.js'
 import {
   createMacOsFiles,

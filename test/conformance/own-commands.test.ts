@@ -1,8 +1,8 @@
 // Runs every command that etcdctl lacks once against the bundled server, and once against the
 // installed etcd, which may have fewer RPCs.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { liveRun } from '../cli/framework/live-run.js'
-import { run } from '../cli/framework/run.js'
+import { liveRun } from '../support/cli/live-run.js'
+import { run } from '../support/cli/run.js'
 import { ignoreStalls } from '../support/clocks/stalls.js'
 import {
   commandsWithoutCluster,

@@ -3,9 +3,9 @@
 import { expect, test } from 'vitest'
 import { createFolderStore } from '../../src/data/backup/store/store.js'
 import { systemFiles } from '../../src/platform/files/files.js'
-import { run } from '../cli/framework/run.js'
-import { startTestAgent } from '../data/backup/test-agent.js'
-import { startBackedUpCluster } from '../data/keyspace/deleted/backed-up-cluster.js'
+import { startBackedUpCluster } from '../support/backups/backed-up-cluster.js'
+import { startTestAgent } from '../support/backups/test-agent.js'
+import { run } from '../support/cli/run.js'
 import { createProcessCluster, waitForSameHash } from '../support/servers/cluster.js'
 import { describeWithEtcd } from '../support/servers/real-etcd.js'
 

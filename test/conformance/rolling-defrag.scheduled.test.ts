@@ -1,7 +1,7 @@
 // These tests run `defrag --cluster --rolling` while clients read and write through every member.
 // No request may fail, and leadership may move at most once.
 import { afterEach, describe, expect, test } from 'vitest'
-import { run } from '../cli/framework/run.js'
+import { run } from '../support/cli/run.js'
 import {
   type ProcessCluster,
   type Program,

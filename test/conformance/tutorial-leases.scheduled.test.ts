@@ -1,7 +1,7 @@
 // These tests follow the tutorial's steps in which a lease expires, in real time.
 import { test } from 'vitest'
+import { etcdctl } from '../support/cli/tools.js'
 import { needsEtcdIf } from '../support/servers/real-etcd.js'
-import { etcdctl } from './tools.js'
 import { combinations, ok, realEtcd } from './tutorial-servers.js'
 
 // These tests wait for real leases, so they run at the same time. The TTLs outlast a stall of the

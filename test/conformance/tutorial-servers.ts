@@ -1,7 +1,8 @@
 // This module has the combinations of client and server on which the tutorial is followed.
+
+import { type CommandResult, etcdctl, type Tool, tsctl } from '../support/cli/tools.js'
 import { startEmbedded } from '../support/servers/embedded.js'
 import { startRealEtcd } from '../support/servers/real-etcd.js'
-import { type CommandResult, etcdctl, type Tool, tsctl } from './tools.js'
 
 export const peerUrl = 'http://localhost:2380'
 export const clientUrl = 'http://localhost:2379'

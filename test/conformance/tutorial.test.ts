@@ -4,13 +4,13 @@
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { etcdctl, type RunningCommand, tsctl } from '../support/cli/tools.js'
 import { suiteDir } from '../support/disks/test-dirs.js'
 import { withAsciiBorders } from '../support/etcdctl-differences.js'
 import { repetitions } from '../support/runner/repetitions.js'
 import { installedClusterVersion, isEtcdSince } from '../support/servers/etcd-version.js'
 import { describeWithEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
 import { runTsctl, startServerProcess } from '../support/servers/server-process.js'
-import { etcdctl, type RunningCommand, tsctl } from './tools.js'
 import {
   bundled,
   clientUrl,

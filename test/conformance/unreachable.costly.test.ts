@@ -3,7 +3,7 @@
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { beforeAll, test, vi } from 'vitest'
-import { run } from '../cli/framework/run.js'
+import { run } from '../support/cli/run.js'
 import { suiteDir } from '../support/disks/test-dirs.js'
 import { cases } from './command-cases.js'
 

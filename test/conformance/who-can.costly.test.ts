@@ -4,7 +4,7 @@ import fc from 'fast-check'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { fromKeyRange, type KeyRange, prefixRange } from '../../src/protocol/etcd/key-range.js'
 import { type Connection, connect } from '../../src/sdk/client/client.js'
-import { run } from '../cli/framework/run.js'
+import { run } from '../support/cli/run.js'
 import { startEmbedded } from '../support/servers/embedded.js'
 import { needsEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
 

@@ -4,16 +4,21 @@ import { expect, test } from 'vitest'
 import type { ConnectDeps } from '../../src/connection/connect.js'
 import { RangeResponse, StatusResponse } from '../../src/protocol/etcd/gen/rpc.js'
 import type { Channel } from '../../src/protocol/grpc/client/channel.js'
+import { connected } from '../support/clients/connecting.js'
+import { frozenClock } from '../support/clocks/timeout-clocks.js'
 import { startEmbedded } from '../support/servers/embedded.js'
+import {
+  respondInOrder,
+  startFakeServer,
+  status,
+  untilAborted,
+} from '../support/servers/fake-server.js'
 import {
   describeWithEtcd,
   freePorts,
   startGrpcProxy,
   startRealEtcd,
 } from '../support/servers/real-etcd.js'
-import { connected } from './connecting.js'
-import { respondInOrder, startFakeServer, status, untilAborted } from './fake-server.js'
-import { frozenClock } from './timeout-clocks.js'
 
 /** Returns the methods that a connection with `deps` has called. */
 function recordMethods(): { methods: string[]; deps: Partial<ConnectDeps> } {

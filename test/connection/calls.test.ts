@@ -18,13 +18,19 @@ import {
 } from '../../src/protocol/etcd/gen/rpc.js'
 import { MemberUrlError } from '../../src/protocol/etcd/member-url.js'
 import { toClientError } from '../../src/sdk/client/errors.js'
+import {
+  connected,
+  defaults,
+  failure,
+  onManualClock,
+  untilUnreachable,
+} from '../support/clients/connecting.js'
 import { createManualClock } from '../support/clocks/manual-clock.js'
+import { frozenClock } from '../support/clocks/timeout-clocks.js'
 import { freePorts } from '../support/network/free-ports.js'
 import { loopbackTurn } from '../support/network/loopback-turn.js'
-import { connected, defaults, failure, onManualClock, untilUnreachable } from './connecting.js'
-import { respondInOrder, startFakeServer, status } from './fake-server.js'
+import { respondInOrder, startFakeServer, status } from '../support/servers/fake-server.js'
 import { timeUntil } from './pass-time.js'
-import { frozenClock } from './timeout-clocks.js'
 
 const key = Buffer.from('k')
 const empty = RangeResponse.encode(RangeResponse.fromPartial({ count: '7' })).finish()

@@ -10,10 +10,15 @@ import {
   WatchRequest,
   WatchResponse,
 } from '../../src/protocol/etcd/gen/rpc.js'
+import { connected, defaults, failure } from '../support/clients/connecting.js'
 import { createManualClock } from '../support/clocks/manual-clock.js'
 import { freePorts } from '../support/network/free-ports.js'
-import { connected, defaults, failure } from './connecting.js'
-import { respondInOrder, startFakeServer, status, untilAborted } from './fake-server.js'
+import {
+  respondInOrder,
+  startFakeServer,
+  status,
+  untilAborted,
+} from '../support/servers/fake-server.js'
 
 const key = Buffer.from('k')
 const renewed = LeaseKeepAliveResponse.encode(

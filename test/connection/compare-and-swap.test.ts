@@ -3,8 +3,8 @@
 import { expect, test } from 'vitest'
 import type { KvClient } from '../../src/connection/codecs.js'
 import { compareAndSwap } from '../../src/connection/compare-and-swap.js'
+import { connected } from '../support/clients/connecting.js'
 import { startEmbedded } from '../support/servers/embedded.js'
-import { connected } from './connecting.js'
 
 const key = Buffer.from('state')
 const withValue = (value: string) => ({ value: Buffer.from(value), lease: '0' })

@@ -9,8 +9,8 @@ import {
   nonGrpcResponseError,
 } from '../../src/protocol/grpc/client/response-status.js'
 import { closingError, type RpcError } from '../../src/protocol/grpc/status.js'
-import { connected } from './connecting.js'
-import { respondInOrder, startFakeServer, status } from './fake-server.js'
+import { connected } from '../support/clients/connecting.js'
+import { respondInOrder, startFakeServer, status } from '../support/servers/fake-server.js'
 
 const learnerText = 'etcdserver: rpc not supported for learner'
 const learners = [status('unavailable', learnerText), status('failedPrecondition', learnerText)]

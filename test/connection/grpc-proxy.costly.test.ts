@@ -6,7 +6,8 @@ import { openChangeFeed } from '../../src/data/backup/agent/change-feed.js'
 import { systemClock } from '../../src/platform/time/clock.js'
 import { openEnd } from '../../src/protocol/etcd/key-order.js'
 import { prefixRange } from '../../src/protocol/etcd/key-range.js'
-import { run } from '../cli/framework/run.js'
+import { run } from '../support/cli/run.js'
+import { connected } from '../support/clients/connecting.js'
 import { ignoreStalls } from '../support/clocks/stalls.js'
 import { startEmbedded } from '../support/servers/embedded.js'
 import {
@@ -15,7 +16,6 @@ import {
   startGrpcProxy,
   startRealEtcd,
 } from '../support/servers/real-etcd.js'
-import { connected } from './connecting.js'
 
 ignoreStalls()
 

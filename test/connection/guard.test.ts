@@ -5,10 +5,10 @@ import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import type { Connection } from '../../src/connection/connect.js'
 import { prefixRange, rangesOverlap } from '../../src/protocol/etcd/key-range.js'
-import { type Run, run } from '../cli/framework/run.js'
+import { type Run, run } from '../support/cli/run.js'
+import { connected } from '../support/clients/connecting.js'
 import { suiteDir } from '../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
-import { connected } from './connecting.js'
 
 let server: EmbeddedServer
 let other: EmbeddedServer

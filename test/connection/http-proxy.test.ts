@@ -6,12 +6,12 @@ import type net from 'node:net'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { diagnoseError } from '../../src/connection/diagnosis/diagnose-failure.js'
 import { runWithFastPath } from '../cli/fast-path/run.js'
+import { connected, defaults, failure, untilUnreachable } from '../support/clients/connecting.js'
 import { createManualClock } from '../support/clocks/manual-clock.js'
 import { freePorts } from '../support/network/free-ports.js'
 import { type Http2Proxy, startHttp2Proxy } from '../support/network/http2-proxy.js'
 import { tlsFixture } from '../support/network/tls-fixture.js'
 import { startEmbedded } from '../support/servers/embedded.js'
-import { connected, defaults, failure, untilUnreachable } from './connecting.js'
 
 let server: Awaited<ReturnType<typeof startEmbedded>>
 let first: Http2Proxy

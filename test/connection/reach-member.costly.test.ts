@@ -7,7 +7,7 @@ import { type MemberTarget, reachMember } from '../../src/connection/reach-membe
 import { systemRandom } from '../../src/platform/random.js'
 import { systemClock } from '../../src/platform/time/clock.js'
 import type { Member } from '../../src/protocol/etcd/gen/rpc.js'
-import { run } from '../cli/framework/run.js'
+import { run } from '../support/cli/run.js'
 import { ignoreStalls } from '../support/clocks/stalls.js'
 import { listen, startTcpBalancer } from '../support/network/balancers.js'
 import { freePorts } from '../support/network/free-ports.js'

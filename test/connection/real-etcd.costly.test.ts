@@ -6,16 +6,16 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Connection } from '../../src/connection/connect.js'
 import { prefixRange } from '../../src/protocol/etcd/key-range.js'
 import { bytes } from '../support/bytes.js'
-import { startCuttingProxy } from '../support/network/cutting-proxy.js'
-import { installedVersion } from '../support/servers/etcd-version.js'
-import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
 import {
   connected,
   type Disposable,
   failure,
   onManualClock,
   untilUnreachable,
-} from './connecting.js'
+} from '../support/clients/connecting.js'
+import { startCuttingProxy } from '../support/network/cutting-proxy.js'
+import { installedVersion } from '../support/servers/etcd-version.js'
+import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
 
 describeWithEtcd('a connection to a real etcd', () => {
   let etcd: RealEtcd

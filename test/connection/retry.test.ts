@@ -7,8 +7,8 @@ import type { Random } from '../../src/platform/random.js'
 import { withJitter } from '../../src/platform/time/backoff.js'
 import { pause } from '../../src/platform/time/pause.js'
 import { RpcError, Status } from '../../src/protocol/grpc/status.js'
+import { failure } from '../support/clients/connecting.js'
 import { createManualClock } from '../support/clocks/manual-clock.js'
-import { failure } from './connecting.js'
 
 const midpointRandom: Random = { below: (limit) => Math.floor(limit / 2), bytes: Buffer.alloc }
 const unavailable = new RpcError(Status.unavailable, 'connection lost')

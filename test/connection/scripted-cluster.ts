@@ -12,7 +12,7 @@ import '../../src/connection/auth/token-check.js'
 import '../../src/connection/watch/live/watch-session.js'
 import * as rpc from '../../src/protocol/etcd/gen/rpc.js'
 import { createManualClock } from '../support/clocks/manual-clock.js'
-import { startFakeServer, status } from './fake-server.js'
+import { startFakeServer, status } from '../support/servers/fake-server.js'
 
 export interface ClusterSetting {
   roundTripMs?: number

@@ -2,7 +2,7 @@
 // cut off. A slow cluster must get each request once, and a silent member must be left quickly.
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { openSession } from '../../src/connection/concurrency/session.js'
-import { connected, failure } from './connecting.js'
+import { connected, failure } from '../support/clients/connecting.js'
 import { passTime, timeUntil } from './pass-time.js'
 import { type ClusterSetting, startScriptedCluster } from './scripted-cluster.js'
 

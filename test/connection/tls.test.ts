@@ -9,11 +9,11 @@ import type { TlsSettings } from '../../src/connection/connect.js'
 import { createTlsReloader, readTlsOptions } from '../../src/connection/tls.js'
 import { systemRandom } from '../../src/platform/random.js'
 import { systemClock } from '../../src/platform/time/clock.js'
-import { rawServer } from '../protocol/grpc/harness.js'
+import { connected, defaults, failure } from '../support/clients/connecting.js'
 import { suiteDir } from '../support/disks/test-dirs.js'
+import { rawServer } from '../support/grpc/harness.js'
 import { freePorts } from '../support/network/free-ports.js'
 import { tlsFixture } from '../support/network/tls-fixture.js'
-import { connected, defaults, failure } from './connecting.js'
 
 const none: TlsSettings = { insecureSkipVerify: false, insecureTransport: true }
 const crt = tlsFixture('client.crt')

@@ -2,8 +2,8 @@
 // guide, and the tests play the application between its steps. The scheduled tier uses real etcd
 // servers, and executes every procedure twice in a row.
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { type LiveRun, liveRun } from '../cli/framework/live-run.js'
-import { run } from '../cli/framework/run.js'
+import { type LiveRun, liveRun } from '../support/cli/live-run.js'
+import { run } from '../support/cli/run.js'
 import { testDir } from '../support/disks/test-dirs.js'
 import { readSteps } from '../support/mirror-guide.js'
 import { repetitions } from '../support/runner/repetitions.js'

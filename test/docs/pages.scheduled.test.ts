@@ -1,10 +1,10 @@
 // Tests the examples of the manual that use a second cluster, whose processes elect a leader and
 // lose a member. UPDATE_GOLDEN=1 writes the actual output into the pages.
 import { test } from 'vitest'
-import { run } from '../cli/framework/run.js'
+import { startSyntheticBackup } from '../support/backups/synthetic-backup.js'
+import { run } from '../support/cli/run.js'
 import { testDir } from '../support/disks/test-dirs.js'
 import { startProcessCluster } from '../support/servers/cluster.js'
-import { startSyntheticBackup } from '../support/synthetic-backup.js'
 import { compareOrUpdate, inputsOf, pagesWithProd } from './page-examples.js'
 import { recordTranscripts } from './transcript.js'
 

@@ -4,7 +4,7 @@
 import { spawn } from 'node:child_process'
 import { symlink } from 'node:fs/promises'
 import path from 'node:path'
-import { longTimeoutEnv } from '../cli/framework/run.js'
+import { longTimeoutEnv } from '../support/cli/run.js'
 import { temporaryDir } from '../support/disks/temporary-dir.js'
 import { programFile } from '../support/programs/program.js'
 import { startEmbedded } from '../support/servers/embedded.js'

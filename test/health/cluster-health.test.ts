@@ -6,7 +6,7 @@ import { confirmHealth } from '../../src/health/confirm-health.js'
 import { describeLimits, summarizeCluster } from '../../src/health/health-summary.js'
 import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
 import { skippingClock } from '../support/clocks/skipping-clock.js'
-import { type MemberReport, memberViews } from './member-reports.js'
+import { type MemberReport, memberViews } from '../support/health/member-reports.js'
 
 const ok = {}
 const down = { absence: 'down' } as const

@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import { httpGet } from '../../src/health/http-get.js'
 import { systemClock } from '../../src/platform/time/clock.js'
-import { defaults } from '../connection/connecting.js'
+import { defaults } from '../support/clients/connecting.js'
 import { tlsFixture } from '../support/network/tls-fixture.js'
 
 test('the certificate must be valid for `serverName` instead of the host', async () => {

@@ -7,7 +7,7 @@ import { HashKVResponse } from '../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../src/protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../../src/protocol/grpc/status.js'
 import { skippingClock } from '../support/clocks/skipping-clock.js'
-import { memberViews } from './member-reports.js'
+import { memberViews } from '../support/health/member-reports.js'
 
 type Response = { hash: number; compacted?: number } | Error
 

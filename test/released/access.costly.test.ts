@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { tsctl } from '../conformance/tools.js'
+import { tsctl } from '../support/cli/tools.js'
 import { startEmbedded } from '../support/servers/embedded.js'
 import { releases } from './releases.js'
 

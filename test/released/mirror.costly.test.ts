@@ -1,7 +1,7 @@
 // Tests that the mirror commands accept the positions that version 62ee7a82 has written.
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { startMirroredServers } from '../data/mirror/mirrored-servers.js'
+import { startMirroredServers } from '../support/servers/mirrored-servers.js'
 
 const file = new URL('../../fixtures/released/mirror-62ee7a82.jsonl', import.meta.url)
 const [following = '', stopped = '', promoted = ''] = readFileSync(file, 'utf8').split('\n')

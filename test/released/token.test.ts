@@ -3,7 +3,7 @@
 import { existsSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
-import { run } from '../cli/framework/run.js'
+import { run } from '../support/cli/run.js'
 import { releases } from './releases.js'
 
 const withToken = releases.filter(({ folder }) => existsSync(path.join(folder, 'token')))

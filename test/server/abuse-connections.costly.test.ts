@@ -12,9 +12,9 @@ import {
   WatchRequest,
 } from '../../src/protocol/etcd/gen/rpc.js'
 import { frameMessage } from '../../src/protocol/grpc/message-framing.js'
-import { connectToServer, type ServerUnderTest } from '../conformance/imitations/harness.js'
 import { callHeadersFrame, frameBytes, frameType, RawHttp2 } from '../support/network/raw-http2.js'
 import { repetitions } from '../support/runner/repetitions.js'
+import { connectToServer, type ServerUnderTest } from '../support/servers/both-servers.js'
 import { eventually } from '../support/servers/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
 

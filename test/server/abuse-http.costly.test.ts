@@ -5,16 +5,16 @@ import { once } from 'node:events'
 import http from 'node:http'
 import net from 'node:net'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
+import { repetitions } from '../support/runner/repetitions.js'
 import {
   connectToServer,
   describeOnBothServers,
   type ServerUnderTest,
-} from '../conformance/imitations/harness.js'
-import { repetitions } from '../support/runner/repetitions.js'
+} from '../support/servers/both-servers.js'
 import { eventually } from '../support/servers/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
 import { freePorts } from '../support/servers/real-etcd.js'
-import { versionDifferences } from './version-differences.js'
+import { versionDifferences } from '../support/servers/version-differences.js'
 
 interface HttpRequestSpec {
   method?: string

@@ -9,17 +9,17 @@ import type { Json } from '../../src/protocol/etcd/exact-json.js'
 import { enums, messages, methods } from '../../src/protocol/etcd/gen/schema.js'
 import { frameMessage } from '../../src/protocol/grpc/message-framing.js'
 import { encodeFromJson } from '../../src/server/http/json.js'
+import { outcomeOf } from '../support/clients/token-client.js'
+import { seededRandom } from '../support/network/cutting-proxy.js'
+import { firstSeeds, repetitions } from '../support/runner/repetitions.js'
 import {
   connectToServer,
   describeOnBothServers,
   type ServerUnderTest,
-} from '../conformance/imitations/harness.js'
-import { seededRandom } from '../support/network/cutting-proxy.js'
-import { firstSeeds, repetitions } from '../support/runner/repetitions.js'
+} from '../support/servers/both-servers.js'
 import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
 import { isEtcdSince } from '../support/servers/etcd-version.js'
-import { outcomeOf } from './token-client.js'
-import { versionDifferences } from './version-differences.js'
+import { versionDifferences } from '../support/servers/version-differences.js'
 
 const range = '/etcdserverpb.KV/Range'
 const watch = '/etcdserverpb.Watch/Watch'

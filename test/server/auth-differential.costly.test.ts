@@ -7,11 +7,16 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Permission_Type as Type } from '../../src/protocol/etcd/gen/auth.js'
 import { bytes } from '../support/bytes.js'
+import {
+  type Fields,
+  type Method,
+  outcomeOf,
+  TokenClient,
+} from '../support/clients/token-client.js'
 import { seededRandom } from '../support/network/cutting-proxy.js'
 import { firstSeeds, repetitions } from '../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
-import { type Fields, type Method, outcomeOf, TokenClient } from './token-client.js'
 
 const callsPerSeed = repetitions({ always: 200, all: 300 })
 const users = ['root', 'ann', 'bob', 'carl']

@@ -5,10 +5,10 @@ import { createPublicKey, generateKeyPairSync, type KeyObject } from 'node:crypt
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { expect, test } from 'vitest'
+import { TokenClient } from '../support/clients/token-client.js'
 import { suiteDir } from '../support/disks/test-dirs.js'
 import { startEmbedded } from '../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
-import { TokenClient } from './token-client.js'
 
 const ec = (namedCurve: string) => generateKeyPairSync('ec', { namedCurve }).privateKey
 const rsa = generateKeyPairSync('rsa', { modulusLength: 2048 }).privateKey

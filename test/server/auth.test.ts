@@ -10,8 +10,13 @@ import * as rpc from '../../src/protocol/etcd/gen/rpc.js'
 import { AdvancingClock } from '../../src/sdk/test-server/clock.js'
 import type { ServerConfig } from '../../src/server/config.js'
 import { bytes } from '../support/bytes.js'
+import {
+  type Fields,
+  type Method,
+  outcomeOf,
+  TokenClient,
+} from '../support/clients/token-client.js'
 import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
-import { type Fields, type Method, outcomeOf, TokenClient } from './token-client.js'
 
 const { READ, WRITE, READWRITE } = Type
 const keys = (key: string, end = '') => ({ key: bytes(key), range_end: bytes(end) })

@@ -9,7 +9,7 @@ import {
   HealthCheckResponse,
   HealthListResponse,
 } from '../../src/protocol/etcd/gen/health.js'
-import { run } from '../cli/framework/run.js'
+import { run } from '../support/cli/run.js'
 import { freePorts } from '../support/network/free-ports.js'
 import { openPlainChannel } from '../support/network/open-plain-channel.js'
 import { tlsFixture } from '../support/network/tls-fixture.js'

@@ -1,8 +1,8 @@
 // Tests that the password threads work in the built program. They run the source text of functions,
 // which a bundler could change so that it fails on its own.
 import { expect, test } from 'vitest'
+import { outcomeOf, TokenClient } from '../support/clients/token-client.js'
 import { startServerProcess } from '../support/servers/server-process.js'
-import { outcomeOf, TokenClient } from './token-client.js'
 
 test('concurrent logins get their own results, and no thread fails or outlives the server', async () => {
   await using server = await startServerProcess(['--data-dir=', '--bcrypt-cost=8'])

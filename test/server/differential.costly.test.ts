@@ -3,13 +3,13 @@
 // reference may be as old as 3.4; the known differences are listed only in version-differences.ts.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Connection } from '../../src/connection/connect.js'
-import { connected, type Disposable } from '../connection/connecting.js'
+import { connected, type Disposable } from '../support/clients/connecting.js'
 import { seededRandom } from '../support/network/cutting-proxy.js'
 import { firstSeeds, repetitions } from '../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
+import { differByCheckOrder, responseDifferences } from '../support/servers/version-differences.js'
 import { type KnownState, type RandomRequest, randomRequest } from './random-requests.js'
-import { differByCheckOrder, responseDifferences } from './version-differences.js'
 
 const requestsPerSeed = repetitions({ always: 250, all: 400 })
 

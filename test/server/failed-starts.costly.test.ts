@@ -12,7 +12,12 @@ import { systemFiles as files } from '../../src/platform/files/files.js'
 import { systemClock as clock } from '../../src/platform/time/clock.js'
 import { sortByKey } from '../../src/storage/bucket-items.js'
 import { encodeMember } from '../../src/storage/schema.js'
-import { run } from '../cli/framework/run.js'
+import { run } from '../support/cli/run.js'
+import { hashFiles } from '../support/disks/directory-contents.js'
+import { tlsFixture } from '../support/network/tls-fixture.js'
+import { binary } from '../support/programs/program.js'
+import { startEmbedded } from '../support/servers/embedded.js'
+import { runTsctl } from '../support/servers/server-process.js'
 import {
   createMember,
   editFile,
@@ -21,12 +26,7 @@ import {
   overwrite,
   puts,
   zeroAround,
-} from '../data/salvage/member.js'
-import { hashFiles } from '../support/disks/directory-contents.js'
-import { tlsFixture } from '../support/network/tls-fixture.js'
-import { binary } from '../support/programs/program.js'
-import { startEmbedded } from '../support/servers/embedded.js'
-import { runTsctl } from '../support/servers/server-process.js'
+} from '../support/storage/member-directory.js'
 
 const tsctl = binary === undefined ? run : runTsctl
 const freeUrl = 'http://127.0.0.1:0'

@@ -3,12 +3,12 @@
 // cluster.
 import { expect, test } from 'vitest'
 import { type Files, systemFiles } from '../../src/platform/files/files.js'
-import { connected, failure } from '../connection/connecting.js'
+import { connected, failure } from '../support/clients/connecting.js'
+import { TokenClient } from '../support/clients/token-client.js'
 import { fillingFiles } from '../support/disks/filling-files.js'
 import { testDir } from '../support/disks/test-dirs.js'
 import { eventually } from '../support/servers/cluster.js'
 import { copyLiveDataDir, startEmbedded } from '../support/servers/embedded.js'
-import { TokenClient } from './token-client.js'
 
 const put = async (endpoint: string, key: string, deadlineMs = 60_000) => {
   await using connection = await connected(endpoint)

@@ -6,14 +6,14 @@ import net from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Connection } from '../../src/connection/connect.js'
 import { WatchRequest, WatchResponse } from '../../src/protocol/etcd/gen/rpc.js'
-import { connected, failure } from '../connection/connecting.js'
+import { connected, failure } from '../support/clients/connecting.js'
+import { TokenClient } from '../support/clients/token-client.js'
 import { testDir } from '../support/disks/test-dirs.js'
 import { createMemoryGroup } from '../support/programs/control-group.js'
 import { binary } from '../support/programs/program.js'
 import { skipWhen } from '../support/runner/skipping.js'
 import { eventually } from '../support/servers/cluster.js'
 import { type ProcessLimits, startServerProcess } from '../support/servers/server-process.js'
-import { TokenClient } from './token-client.js'
 
 const allKeys = { key: Buffer.from([0]), range_end: Buffer.from([0]) }
 

@@ -10,7 +10,7 @@ import { LeaseCheckpointRequest } from '../../src/protocol/etcd/gen/raft_interna
 import { startServer } from '../../src/sdk/test-server/library.js'
 import { startLeaseCheckpoints } from '../../src/server/background.js'
 import { requestField } from '../../src/server/proposer.js'
-import { connected } from '../connection/connecting.js'
+import { connected } from '../support/clients/connecting.js'
 import { createManualClock } from '../support/clocks/manual-clock.js'
 import { testDir } from '../support/disks/test-dirs.js'
 import { copyLiveDataDir } from '../support/servers/embedded.js'

@@ -2,12 +2,12 @@
 import { cp, readFile, rename } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
 import { type Clock, systemClock } from '../../src/platform/time/clock.js'
-import { liveTsctl } from '../cli/framework/live-tsctl.js'
+import { liveTsctl } from '../support/cli/live-tsctl.js'
+import { TokenClient } from '../support/clients/token-client.js'
 import { isWindows } from '../support/programs/other-systems.js'
 import { skipWhen } from '../support/runner/skipping.js'
 import { eventually } from '../support/servers/cluster.js'
 import { startEmbedded } from '../support/servers/embedded.js'
-import { TokenClient } from './token-client.js'
 
 describe('a member', skipWhen(isWindows, 'Windows cannot move a directory in use'), () => {
   test('refuses writes and fails its health checks, but root can save a snapshot', async () => {

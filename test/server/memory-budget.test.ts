@@ -3,8 +3,8 @@ import { expect, test } from 'vitest'
 import { createMemoryBudget, MemoryBudget } from '../../src/server/memory-budget.js'
 import { createQuotaCheck } from '../../src/server/quota.js'
 import { WatchStream } from '../../src/storage/mvcc/watch-stream.js'
+import { TokenClient } from '../support/clients/token-client.js'
 import { startEmbedded } from '../support/servers/embedded.js'
-import { TokenClient } from './token-client.js'
 
 const ownerNames = ['keys', 'leases', 'users', 'watchers', 'connections'] as const
 type Megabytes = Partial<Record<(typeof ownerNames)[number] | 'measured', number>>

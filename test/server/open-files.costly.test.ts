@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import net from 'node:net'
 import { expect, onTestFinished, test } from 'vitest'
 import { ConnectionLimiter } from '../../src/protocol/grpc/server/connection-limiter.js'
-import { connected } from '../connection/connecting.js'
+import { connected } from '../support/clients/connecting.js'
 import { testDir } from '../support/disks/test-dirs.js'
 import { startServerProcess } from '../support/servers/server-process.js'
 

@@ -1,7 +1,7 @@
 // Tests members with different backend quotas: the smallest quota applies to the whole cluster,
 // whichever member receives the writes.
 import { expect, test } from 'vitest'
-import { connected, failure } from '../connection/connecting.js'
+import { connected, failure } from '../support/clients/connecting.js'
 import { createInProcessMembers } from '../support/servers/in-process-members.js'
 
 const quotaBackendBytes = 1_000_000

@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import { Compare_CompareResult, Compare_CompareTarget } from '../../src/protocol/etcd/gen/rpc.js'
 import type { ServerConfig } from '../../src/server/config.js'
-import { connected } from '../connection/connecting.js'
+import { connected } from '../support/clients/connecting.js'
 import { startEmbedded } from '../support/servers/embedded.js'
 
 type LogLine = Readonly<Record<string, unknown>>

@@ -7,14 +7,14 @@ import { systemFiles } from '../../src/platform/files/files.js'
 import { resolveServerConfig } from '../../src/server/config.js'
 import { createSystemPlatform } from '../../src/server/platform.js'
 import { startServer } from '../../src/server/server.js'
-import { run } from '../cli/framework/run.js'
-import { createMember, puts } from '../data/salvage/member.js'
+import { run } from '../support/cli/run.js'
 import { hashFiles } from '../support/disks/directory-contents.js'
 import { freePorts } from '../support/network/free-ports.js'
 import { serverTlsFiles } from '../support/network/tls-fixture.js'
 import { needsLinux } from '../support/runner/skipping.js'
 import { startEmbedded } from '../support/servers/embedded.js'
 import { runTsctl, startServerProcess } from '../support/servers/server-process.js'
+import { createMember, puts } from '../support/storage/member-directory.js'
 
 const tlsConfig = { certFile: serverTlsFiles.cert, keyFile: serverTlsFiles.key }
 const tsctl = (...args: string[]) => run(args, { connection: 'real' })

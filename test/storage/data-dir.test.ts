@@ -12,11 +12,11 @@ import { type DataDir, openDataDir, removeLeftovers } from '../../src/storage/da
 import { currentProcessOwner, type LockOwner } from '../../src/storage/dir-lock.js'
 import { DataDirError } from '../../src/storage/errors.js'
 import { findFileLockedByEtcd } from '../../src/storage/etcd-lock.js'
-import { seededRandom } from '../server/raft/seeded-random.js'
 import { FakeFiles } from '../support/disks/fake-files.js'
 import { testDir } from '../support/disks/test-dirs.js'
 import { needsLinux } from '../support/runner/skipping.js'
 import { describeWithEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
+import { seededRandom } from '../support/values/seeded-random.js'
 
 const dir = '/data'
 const walName = '0000000000000000-0000000000000000.wal'

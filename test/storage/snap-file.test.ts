@@ -13,8 +13,8 @@ import {
   snapFileName,
   writeSnapFile,
 } from '../../src/storage/snap-file.js'
-import { seededRandom } from '../server/raft/seeded-random.js'
 import { FakeFiles } from '../support/disks/fake-files.js'
+import { seededRandom } from '../support/values/seeded-random.js'
 
 const dir = '/snap'
 const ids = [1n, 0xb39767d7bb8680en, 0xffff_ffff_ffff_fffdn] as const

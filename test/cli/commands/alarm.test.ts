@@ -1,7 +1,7 @@
 // Tests the requests of `alarm disarm`.
 import { describe, expect, test } from 'vitest'
 import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
-import { run } from '../framework/run.js'
+import { run } from '../../support/cli/run.js'
 
 describe('alarm disarm', () => {
   test('disarms each active alarm with a separate request', async () => {

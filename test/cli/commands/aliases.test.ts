@@ -1,7 +1,7 @@
 // Tests the flags and forms that users guess from other commands, and the hints for near misses.
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { type RunOptions, run } from '../../support/cli/run.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
-import { type RunOptions, run } from '../framework/run.js'
 
 let server: EmbeddedServer
 

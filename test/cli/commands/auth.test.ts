@@ -11,7 +11,7 @@ import { titleWithoutSecrets } from '../../../src/cli/framework/arguments/secret
 import { Permission_Type } from '../../../src/protocol/etcd/gen/auth.js'
 import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
-import { failing, lastLine, type Run, type RunOptions, run } from '../framework/run.js'
+import { failing, lastLine, type Run, type RunOptions, run } from '../../support/cli/run.js'
 
 describe('invalid arguments', () => {
   const marshalError =

@@ -8,12 +8,12 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
 import { openEnd } from '../../../src/protocol/etcd/key-order.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
-import { open } from '../../connection/connecting.js'
+import { liveTsctl } from '../../support/cli/live-tsctl.js'
+import { type RunOptions, run } from '../../support/cli/run.js'
+import { open } from '../../support/clients/connecting.js'
 import { suiteDir } from '../../support/disks/test-dirs.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
-import { liveTsctl } from '../framework/live-tsctl.js'
-import { type RunOptions, run } from '../framework/run.js'
 
 let server: EmbeddedServer
 let otherServer: EmbeddedServer

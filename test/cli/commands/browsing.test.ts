@@ -4,12 +4,12 @@
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
-import { open } from '../../connection/connecting.js'
 import { writeSampleHistory } from '../../data/keyspace/sample-history.js'
+import { lastLine, run } from '../../support/cli/run.js'
+import { open } from '../../support/clients/connecting.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
-import { lastLine, run } from '../framework/run.js'
 
 /**
  * Each scenario is a command line without --from, and its expected output for the shared sample

@@ -8,13 +8,13 @@ import { loadBucketSettings } from '../../../src/data/s3/settings.js'
 import { systemFiles as files } from '../../../src/platform/files/files.js'
 import { systemRandom as random } from '../../../src/platform/random.js'
 import { systemClock as clock } from '../../../src/platform/time/clock.js'
-import { open } from '../../connection/connecting.js'
-import { recordedFile } from '../../data/snapshot/snapshot-files.js'
+import { startSyntheticBackup } from '../../support/backups/synthetic-backup.js'
+import { lastLine, run } from '../../support/cli/run.js'
+import { open } from '../../support/clients/connecting.js'
 import { suiteDir } from '../../support/disks/test-dirs.js'
 import { describeWithS3, type S3Server, startS3Server } from '../../support/s3/s3-server.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
-import { startSyntheticBackup } from '../../support/synthetic-backup.js'
-import { lastLine, run } from '../framework/run.js'
+import { recordedFile } from '../../support/storage/snapshot-files.js'
 
 describeWithS3('a bucket', () => {
   let server: S3Server

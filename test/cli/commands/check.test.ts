@@ -7,11 +7,11 @@ import { parseResidentMemory } from '../../../src/cli/commands/check/datascale.j
 import { evaluatePerfReport } from '../../../src/cli/commands/check/perf.js'
 import { parseDatascaleOptions, parsePerfOptions } from '../../../src/cli/commands/check.js'
 import { type Clock, systemClock } from '../../../src/platform/time/clock.js'
+import { liveRun } from '../../support/cli/live-run.js'
+import { failing, lastLine, type Run, run } from '../../support/cli/run.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
-import { liveRun } from '../framework/live-run.js'
-import { failing, lastLine, type Run, run } from '../framework/run.js'
 
 const commonFlags = { prefix: 'p', autoCompact: true, autoDefrag: false }
 

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest'
 import { ConnectionError } from '../../../src/connection/errors.js'
 import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
-import { type ConnectionStub, failing, lastLine, run } from '../framework/run.js'
+import { type ConnectionStub, failing, lastLine, run } from '../../support/cli/run.js'
 
 describe('invalid arguments', () => {
   const parseError = (call: string, text: string) =>

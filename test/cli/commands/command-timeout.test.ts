@@ -1,7 +1,7 @@
 // Tests that every command that sends a single request gives up after --command-timeout if no
 // server responds.
 import { expect, test } from 'vitest'
-import { lastLine, run } from '../framework/run.js'
+import { lastLine, run } from '../../support/cli/run.js'
 
 const commands = [
   'user add u:p',

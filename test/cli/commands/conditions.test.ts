@@ -1,8 +1,8 @@
 // Tests the commands that depend on the current state of the cluster: `txn --if` and `wait`.
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { liveTsctl } from '../../support/cli/live-tsctl.js'
+import { lastLine, run } from '../../support/cli/run.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
-import { liveTsctl } from '../framework/live-tsctl.js'
-import { lastLine, run } from '../framework/run.js'
 
 let server: EmbeddedServer
 beforeAll(async () => {

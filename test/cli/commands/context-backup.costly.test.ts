@@ -8,8 +8,8 @@ import { systemClock } from '../../../src/platform/time/clock.js'
 import {
   type BackedUpCluster,
   startBackedUpCluster,
-} from '../../data/keyspace/deleted/backed-up-cluster.js'
-import { run } from '../framework/run.js'
+} from '../../support/backups/backed-up-cluster.js'
+import { run } from '../../support/cli/run.js'
 import { type ContextCli, createContextCli, onTerminal } from './find/context-cli.js'
 
 let cluster: BackedUpCluster

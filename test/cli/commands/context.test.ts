@@ -6,9 +6,9 @@ import { describe, expect, test } from 'vitest'
 import { titleWithoutSecrets } from '../../../src/cli/framework/arguments/secret-arguments.js'
 import { FileClaim } from '../../../src/data/claim/file-claim.js'
 import { systemFiles } from '../../../src/platform/files/files.js'
+import { connectOptionsFor, withContexts } from '../../support/cli/with-contexts.js'
 import { skippingClock } from '../../support/clocks/skipping-clock.js'
 import { isWindows, usePlatform } from '../../support/programs/other-systems.js'
-import { connectOptionsFor, withContexts } from '../framework/contexts/with-contexts.js'
 
 const splitArgs = (line: string): string[] => line.split(' ')
 

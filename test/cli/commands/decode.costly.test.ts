@@ -5,10 +5,10 @@ import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { systemFiles } from '../../../src/platform/files/files.js'
 import { Etcd } from '../../../src/sdk/client/client.js'
-import { encryptValue } from '../../data/kubernetes/encrypted.js'
+import { type Run, run } from '../../support/cli/run.js'
 import { suiteDir } from '../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
-import { type Run, run } from '../framework/run.js'
+import { encryptValue } from '../../support/values/kubernetes-encryption.js'
 
 const snapshotFile = path.join(import.meta.dirname, '../../../fixtures/kubernetes/cluster.db')
 

@@ -2,12 +2,12 @@
 // the real etcdctl. One candidate leads at a time while the others wait or listen.
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { parseElectOptions } from '../../../src/cli/commands/elect.js'
-import { etcdctl } from '../../conformance/tools.js'
+import { liveRun } from '../../support/cli/live-run.js'
+import { failing, lastLine, run } from '../../support/cli/run.js'
+import { etcdctl } from '../../support/cli/tools.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
-import { liveRun } from '../framework/live-run.js'
-import { failing, lastLine, run } from '../framework/run.js'
 import { queueKeys, waitForQueueLength } from './queue-keys.js'
 
 test.each([

@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest'
 import { StatusResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
+import { run } from '../../support/cli/run.js'
 import { createManualClock } from '../../support/clocks/manual-clock.js'
-import { run } from '../framework/run.js'
 
 const members = ['voter', 'learner'].map((name, index) => ({
   ID: `${index + 1}`,

@@ -2,9 +2,9 @@
 // keys are converted or the command fails.
 import { spawnSync } from 'node:child_process'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { liveTsctl } from '../../support/cli/live-tsctl.js'
+import { run } from '../../support/cli/run.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
-import { liveTsctl } from '../framework/live-tsctl.js'
-import { run } from '../framework/run.js'
 
 let server: EmbeddedServer
 const values = {

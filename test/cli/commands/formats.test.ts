@@ -2,7 +2,7 @@
 // consecutive responses are printed.
 import { expect, test } from 'vitest'
 import { RangeResponse, WatchResponse } from '../../../src/protocol/etcd/gen/rpc.js'
-import { type Run, run } from '../framework/run.js'
+import { type Run, run } from '../../support/cli/run.js'
 
 const keyValue = (key: string) => ({
   key: Buffer.from(key),

@@ -2,13 +2,13 @@
 // chunk as it arrives.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { RangeResponse, RangeStreamResponse } from '../../../src/protocol/etcd/gen/rpc.js'
-import { startFakeServer } from '../../connection/fake-server.js'
+import { liveRun } from '../../support/cli/live-run.js'
+import { lastLine, type Run, run } from '../../support/cli/run.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { needsEtcdBefore } from '../../support/servers/etcd-version.js'
+import { startFakeServer } from '../../support/servers/fake-server.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
-import { liveRun } from '../framework/live-run.js'
-import { lastLine, type Run, run } from '../framework/run.js'
 
 let server: EmbeddedServer
 beforeAll(async () => {

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { getCommand, parseGetOptions } from '../../../src/cli/commands/get.js'
 import { bytesToArg, type DefinedCommand } from '../../../src/cli/framework/command.js'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
-import { lastLine, run } from '../framework/run.js'
+import { lastLine, run } from '../../support/cli/run.js'
 import { conflictMessage, tooMany, usageErrorOf } from './usage-errors.js'
 
 /** Returns the flag values that the parser produces when no flag is given. */

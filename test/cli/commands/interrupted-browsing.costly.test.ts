@@ -3,11 +3,11 @@
 import { Writable } from 'node:stream'
 import { expect, test } from 'vitest'
 import type { Clock } from '../../../src/platform/time/clock.js'
-import { open } from '../../connection/connecting.js'
-import { frozenClock } from '../../connection/timeout-clocks.js'
+import { lastLine, run } from '../../support/cli/run.js'
+import { open } from '../../support/clients/connecting.js'
 import { skippingClock } from '../../support/clocks/skipping-clock.js'
+import { frozenClock } from '../../support/clocks/timeout-clocks.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
-import { lastLine, run } from '../framework/run.js'
 
 async function fillAndCompact(server: EmbeddedServer, count: number): Promise<void> {
   const connection = await open(server.endpoint)

@@ -1,13 +1,13 @@
 // Tests that commands state only what they have checked, and name the real cause of a failure.
 import { mkdir, writeFile } from 'node:fs/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { recordedFile } from '../../data/snapshot/snapshot-files.js'
+import { liveRun } from '../../support/cli/live-run.js'
+import { run } from '../../support/cli/run.js'
 import { temporaryDir } from '../../support/disks/temporary-dir.js'
 import { startCuttingProxy } from '../../support/network/cutting-proxy.js'
 import { freePorts } from '../../support/network/free-ports.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
-import { liveRun } from '../framework/live-run.js'
-import { run } from '../framework/run.js'
+import { recordedFile } from '../../support/storage/snapshot-files.js'
 
 let server: EmbeddedServer
 beforeAll(async () => {

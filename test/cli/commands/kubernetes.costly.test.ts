@@ -1,9 +1,9 @@
 // Tests how commands treat Kubernetes objects: the warning before a plan writes them, the field
 // manager in `history --who`, and `managedFields` on a terminal.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { jsonObject } from '../../data/kubernetes/objects.js'
+import { type RunOptions, run } from '../../support/cli/run.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
-import { type RunOptions, run } from '../framework/run.js'
+import { jsonObject } from '../../support/values/kubernetes-objects.js'
 
 let server: EmbeddedServer
 beforeAll(async () => {

@@ -5,8 +5,8 @@ import { describe, expect, test } from 'vitest'
 import { parseCompactionOptions } from '../../../src/cli/commands/compaction.js'
 import { parseDelOptions } from '../../../src/cli/commands/del.js'
 import { DeleteRangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
+import { run } from '../../support/cli/run.js'
 import { createManualClock } from '../../support/clocks/manual-clock.js'
-import { run } from '../framework/run.js'
 import { conflictMessage, tooMany, usageErrorOf } from './usage-errors.js'
 
 describe('del', () => {

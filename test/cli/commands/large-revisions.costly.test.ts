@@ -3,11 +3,11 @@ import { writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { Store } from '../../../src/storage/mvcc/store.js'
 import { encodeRevision } from '../../../src/storage/schema.js'
-import { database, record, snapshotOf } from '../../data/snapshot/snapshot-files.js'
+import { run } from '../../support/cli/run.js'
 import { temporaryDir } from '../../support/disks/temporary-dir.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 import { needsEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
-import { run } from '../framework/run.js'
+import { database, record, snapshotOf } from '../../support/storage/snapshot-files.js'
 
 const max = Number.MAX_SAFE_INTEGER
 const tooLarge = { code: 1, stderr: expect.stringContaining('is above 2^53 - 1') }

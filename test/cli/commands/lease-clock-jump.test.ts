@@ -1,12 +1,12 @@
 // Tests what the commands that hold a lease print when it is unconfirmed after a jump of the clock.
 import { expect, test } from 'vitest'
 import { Etcd } from '../../../src/sdk/client/client.js'
+import { liveRun } from '../../support/cli/live-run.js'
 import { ignoreStalls } from '../../support/clocks/stalls.js'
 import { useSteppedClock } from '../../support/clocks/stepped-clock.js'
 import { startCuttingProxy } from '../../support/network/cutting-proxy.js'
 import { eventually } from '../../support/servers/cluster.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
-import { liveRun } from '../framework/live-run.js'
 
 ignoreStalls()
 const step = useSteppedClock()

@@ -10,9 +10,9 @@ import {
   LeaseTimeToLiveResponse,
 } from '../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
+import { liveRun } from '../../support/cli/live-run.js'
+import { failing, lastLine, run } from '../../support/cli/run.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
-import { liveRun } from '../framework/live-run.js'
-import { failing, lastLine, run } from '../framework/run.js'
 
 const ID = '1311768467463790320' // This is 123456789abcdef0 in hexadecimal.
 

@@ -4,13 +4,13 @@ import { readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { type Files, systemFiles } from '../../../src/platform/files/files.js'
-import { madeUpKeys } from '../../data/s3/test-settings.js'
-import { recordedFile } from '../../data/snapshot/snapshot-files.js'
+import { liveRun } from '../../support/cli/live-run.js'
+import { lastLine, run } from '../../support/cli/run.js'
 import { suiteDir } from '../../support/disks/test-dirs.js'
 import { listing, type ScriptedS3, s3Error, startScriptedS3 } from '../../support/s3/scripted-s3.js'
+import { madeUpKeys } from '../../support/s3/test-settings.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
-import { liveRun } from '../framework/live-run.js'
-import { lastLine, run } from '../framework/run.js'
+import { recordedFile } from '../../support/storage/snapshot-files.js'
 
 let cluster: EmbeddedServer
 let s3: ScriptedS3

@@ -7,11 +7,11 @@ import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { startServer as startBundled } from '../../../src/sdk/test-server/library.js'
-import { etcdctl } from '../../conformance/tools.js'
+import { run } from '../../support/cli/run.js'
+import { etcdctl } from '../../support/cli/tools.js'
 import { programArgv } from '../../support/programs/program.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { describeWithEtcd, needsEtcdIf, startRealEtcd } from '../../support/servers/real-etcd.js'
-import { run } from '../framework/run.js'
 
 const [program = '', ...programArgs] = programArgv()
 

@@ -5,8 +5,8 @@ import { ConnectionError } from '../../../src/connection/errors.js'
 import { ContextError } from '../../../src/platform/abort/context-error.js'
 import { HashKVResponse, StatusResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
+import { failing, type RunOptions, run } from '../../support/cli/run.js'
 import { skippingClock } from '../../support/clocks/skipping-clock.js'
-import { failing, type RunOptions, run } from '../framework/run.js'
 
 type State = 'healthy' | 'down' | 'leaderless' | 'slow' | 'rejecting'
 

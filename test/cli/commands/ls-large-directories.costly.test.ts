@@ -3,11 +3,11 @@
 // may read only the listed prefix.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
-import { open } from '../../connection/connecting.js'
+import { run } from '../../support/cli/run.js'
+import { open } from '../../support/clients/connecting.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
-import { run } from '../framework/run.js'
 
 const names = Array.from({ length: 30 }, (_, index) => `shard-${index}`)
 

@@ -3,7 +3,8 @@
 import { describe, expect, test } from 'vitest'
 import { parseMakeMirrorOptions } from '../../../src/cli/commands/make-mirror.js'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
-import { tsctl } from '../../conformance/tools.js'
+import { lastLine, run } from '../../support/cli/run.js'
+import { tsctl } from '../../support/cli/tools.js'
 import { createManualClock } from '../../support/clocks/manual-clock.js'
 import { testDir } from '../../support/disks/test-dirs.js'
 import { startCuttingProxy } from '../../support/network/cutting-proxy.js'
@@ -11,7 +12,6 @@ import { repetitions } from '../../support/runner/repetitions.js'
 import { withMember } from '../../support/servers/cluster.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
-import { lastLine, run } from '../framework/run.js'
 
 const defaults = {
   prefix: '',

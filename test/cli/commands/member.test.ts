@@ -1,6 +1,6 @@
 // Tests the arguments of `member`, with etcdctl's messages and exit codes.
 import { expect, test } from 'vitest'
-import { run } from '../framework/run.js'
+import { run } from '../../support/cli/run.js'
 
 const parseError = (call: string, text: string) =>
   `strconv.${call}: parsing "${text}": invalid syntax`

@@ -9,11 +9,11 @@ import { createFolderStore } from '../../../src/data/backup/store/store.js'
 import { createClusterSource } from '../../../src/data/keyspace/sources/cluster-source.js'
 import { systemFiles as files } from '../../../src/platform/files/files.js'
 import { systemClock as clock } from '../../../src/platform/time/clock.js'
-import { open } from '../../connection/connecting.js'
-import { startTestAgent } from '../../data/backup/test-agent.js'
+import { startTestAgent } from '../../support/backups/test-agent.js'
+import { run } from '../../support/cli/run.js'
+import { open } from '../../support/clients/connecting.js'
 import { suiteDir, testDir } from '../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
-import { run } from '../framework/run.js'
 
 let server: EmbeddedServer
 const folder = suiteDir()

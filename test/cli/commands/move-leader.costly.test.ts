@@ -1,5 +1,6 @@
 // Tests `move-leader --cluster` on real clusters.
 import { describe, expect, test } from 'vitest'
+import { lastLine, type RunOptions, run } from '../../support/cli/run.js'
 import { ignoreStalls } from '../../support/clocks/stalls.js'
 import {
   type ClusterMember,
@@ -8,7 +9,6 @@ import {
 } from '../../support/servers/cluster.js'
 import { startCluster } from '../../support/servers/embedded-cluster.js'
 import { needsEtcdIf } from '../../support/servers/real-etcd.js'
-import { lastLine, type RunOptions, run } from '../framework/run.js'
 
 ignoreStalls()
 

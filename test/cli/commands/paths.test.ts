@@ -4,9 +4,9 @@
 import { mkdir, readdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
+import { run } from '../../support/cli/run.js'
 import { suiteDir } from '../../support/disks/test-dirs.js'
 import { isWindows } from '../../support/programs/other-systems.js'
-import { run } from '../framework/run.js'
 
 const dir = suiteDir()
 beforeAll(async () => {

@@ -3,10 +3,10 @@
 import { cp, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { liveTsctl } from '../../support/cli/live-tsctl.js'
+import { run } from '../../support/cli/run.js'
 import { testDir } from '../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
-import { liveTsctl } from '../framework/live-tsctl.js'
-import { run } from '../framework/run.js'
 
 let server: EmbeddedServer
 beforeAll(async () => {

@@ -3,9 +3,9 @@ import { readFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
 import { programName } from '../../../src/cli/framework/process/program.js'
 import { tsctlVersion } from '../../../src/protocol/etcd/version.js'
-import { recordedFile } from '../../data/snapshot/snapshot-files.js'
+import { lastLine, type Run, run } from '../../support/cli/run.js'
 import { testDir } from '../../support/disks/test-dirs.js'
-import { lastLine, type Run, run } from '../framework/run.js'
+import { recordedFile } from '../../support/storage/snapshot-files.js'
 
 const etcdutl = (...args: string[]): Promise<Run> => run(args, { program: 'etcdutl' })
 

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { parsePutOptions } from '../../../src/cli/commands/put.js'
 import { bytesToArg } from '../../../src/cli/framework/command.js'
 import { PutResponse } from '../../../src/protocol/etcd/gen/rpc.js'
-import { run } from '../framework/run.js'
+import { run } from '../../support/cli/run.js'
 import { usageErrorOf } from './usage-errors.js'
 
 const noFlags = {

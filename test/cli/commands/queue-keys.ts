@@ -1,8 +1,8 @@
 // Test helpers that inspect the queue of a lock or an election. Each holder or waiter has one key
 // below the name of the lock or election.
 
+import { run } from '../../support/cli/run.js'
 import { eventually } from '../../support/servers/cluster.js'
-import { run } from '../framework/run.js'
 
 interface Queue {
   name: string

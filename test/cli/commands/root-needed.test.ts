@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { mayHaveBeenApplied } from '../../../src/connection/failure-rules.js'
 import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
 import { startServer } from '../../../src/sdk/test-server/library.js'
-import { failing, run } from '../framework/run.js'
+import { failing, run } from '../../support/cli/run.js'
 
 let server: Awaited<ReturnType<typeof startServer>>
 

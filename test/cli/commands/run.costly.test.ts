@@ -7,12 +7,12 @@ import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { parseRunOptions } from '../../../src/cli/commands/run.js'
 import { UsageError } from '../../../src/cli/framework/command.js'
+import { liveRun } from '../../support/cli/live-run.js'
+import { lastLine, run } from '../../support/cli/run.js'
 import { suiteDir } from '../../support/disks/test-dirs.js'
 import { programArgv } from '../../support/programs/program.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 import { runTsctl } from '../../support/servers/server-process.js'
-import { liveRun } from '../framework/live-run.js'
-import { lastLine, run } from '../framework/run.js'
 
 const dir = suiteDir()
 

@@ -5,11 +5,11 @@ import path from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
 import { writeBigSnapshot } from '../../../scripts/generate/big-snapshot.js'
 import { systemClock } from '../../../src/platform/time/clock.js'
-import { connected } from '../../connection/connecting.js'
-import { recordedFile } from '../../data/snapshot/snapshot-files.js'
+import { liveRun } from '../../support/cli/live-run.js'
+import { connected } from '../../support/clients/connecting.js'
 import { testDir } from '../../support/disks/test-dirs.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
-import { liveRun } from '../framework/live-run.js'
+import { recordedFile } from '../../support/storage/snapshot-files.js'
 
 let dir: string
 let file: string

@@ -12,10 +12,9 @@ import { type DeepPartial, SnapshotResponse } from '../../../src/protocol/etcd/g
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
 import { memberId } from '../../../src/storage/initial-cluster.js'
-import { connected, failure } from '../../connection/connecting.js'
-import { recordedFile } from '../../data/snapshot/snapshot-files.js'
-import { seededRandom } from '../../server/raft/seeded-random.js'
-import { readContents } from '../../storage/bbolt/databases.js'
+import { liveRun } from '../../support/cli/live-run.js'
+import { lastLine, run } from '../../support/cli/run.js'
+import { connected, failure } from '../../support/clients/connecting.js'
 import { FakeFiles } from '../../support/disks/fake-files.js'
 import { testDir } from '../../support/disks/test-dirs.js'
 import { startCuttingProxy } from '../../support/network/cutting-proxy.js'
@@ -28,8 +27,9 @@ import {
 } from '../../support/servers/etcd-version.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
 import { runTsctl } from '../../support/servers/server-process.js'
-import { liveRun } from '../framework/live-run.js'
-import { lastLine, run } from '../framework/run.js'
+import { readContents } from '../../support/storage/bbolt-databases.js'
+import { recordedFile } from '../../support/storage/snapshot-files.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 
 let dir: string
 let file: string

@@ -4,11 +4,11 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { ContextError } from '../../../src/platform/abort/context-error.js'
 import { MemberListResponse, StatusResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { type RunningCluster, startCluster } from '../../../src/sdk/test-server/cluster.js'
+import { liveRun } from '../../support/cli/live-run.js'
+import { type Run, run } from '../../support/cli/run.js'
 import { skippingClock } from '../../support/clocks/skipping-clock.js'
 import { ignoreStalls } from '../../support/clocks/stalls.js'
 import { describeWithEtcd, freePorts, startRealEtcd } from '../../support/servers/real-etcd.js'
-import { liveRun } from '../framework/live-run.js'
-import { type Run, run } from '../framework/run.js'
 
 ignoreStalls()
 

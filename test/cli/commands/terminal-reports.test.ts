@@ -1,8 +1,8 @@
 // Tests what `lease list`, `user list` and `find` add on a terminal, and that pipes do not get it.
 import { expect, test } from 'vitest'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
+import { failing, type RunOptions, run } from '../../support/cli/run.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
-import { failing, type RunOptions, run } from '../framework/run.js'
 
 const onTerminal = { terminal: { columns: 100 }, env: { NO_COLOR: '1' } }
 

@@ -9,10 +9,10 @@ import { CommandError, UsageError } from '../../../src/cli/framework/command.js'
 import { exitCodeOf } from '../../../src/cli/framework/errors.js'
 import { TxnResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { quoteGoString } from '../../../src/protocol/etcd/quote.js'
+import { lastLine, run } from '../../support/cli/run.js'
 import { createManualClock } from '../../support/clocks/manual-clock.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
-import { lastLine, run } from '../framework/run.js'
 
 const bytesOf = (text: string): Buffer => Buffer.from(text)
 

@@ -2,11 +2,11 @@
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { type Clock, systemClock } from '../../../src/platform/time/clock.js'
-import { madeUpKeys } from '../../data/s3/test-settings.js'
-import { recordedFile } from '../../data/snapshot/snapshot-files.js'
+import { lastLine, run } from '../../support/cli/run.js'
 import { suiteDir } from '../../support/disks/test-dirs.js'
 import { type ScriptedS3, s3Error, startScriptedS3 } from '../../support/s3/scripted-s3.js'
-import { lastLine, run } from '../framework/run.js'
+import { madeUpKeys } from '../../support/s3/test-settings.js'
+import { recordedFile } from '../../support/storage/snapshot-files.js'
 
 const attemptsPerRound = 6
 

@@ -2,8 +2,8 @@
 // placeholder of a remedy, and find no inherited property in a table.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { formatsWith } from '../../../src/cli/output/format-traits.js'
+import { run } from '../../support/cli/run.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
-import { run } from '../framework/run.js'
 
 const name = 'x\x1b]0;title\x07\x9b2J\x1b[31m'
 let server: EmbeddedServer

@@ -1,6 +1,6 @@
 // Tests the commit that `--version` prints.
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { run } from '../framework/run.js'
+import { run } from '../../support/cli/run.js'
 
 test.each([
   ['1234abcd (2026-01-02)', 'Git commit: 1234abcd (2026-01-02)\n'],

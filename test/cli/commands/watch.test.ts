@@ -8,11 +8,11 @@ import { Writable } from 'node:stream'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import type { WatchCreate } from '../../../src/connection/connect.js'
 import { type DeepPartial, WatchResponse } from '../../../src/protocol/etcd/gen/rpc.js'
+import { type LiveRun, liveRun } from '../../support/cli/live-run.js'
+import { lastLine, type RunOptions, run } from '../../support/cli/run.js'
 import { testDir } from '../../support/disks/test-dirs.js'
 import { eventually } from '../../support/servers/cluster.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
-import { type LiveRun, liveRun } from '../framework/live-run.js'
-import { lastLine, type RunOptions, run } from '../framework/run.js'
 
 /** Returns a fake connection whose watches yield these responses and then end. */
 function fakeWatchConnection(...responses: DeepPartial<WatchResponse>[]) {

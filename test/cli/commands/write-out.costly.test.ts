@@ -6,6 +6,8 @@ import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parse as parseYaml } from 'yaml'
 import { type FormatName, formatNames } from '../../../src/cli/output/format-traits.js'
+import { startSyntheticBackup } from '../../support/backups/synthetic-backup.js'
+import { run } from '../../support/cli/run.js'
 import {
   expectLineForEach,
   listCommandNames,
@@ -14,8 +16,6 @@ import {
 import { suiteDir } from '../../support/disks/test-dirs.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
-import { startSyntheticBackup } from '../../support/synthetic-backup.js'
-import { run } from '../framework/run.js'
 
 const rows = formatNames.filter((name) => name !== 'fields' && name !== 'protobuf')
 

@@ -1,10 +1,10 @@
 // This test cuts the connection of a put after a growing number of bytes, including in the middle
 // of a frame. The put must be applied at most once, and may succeed only if it was applied.
 import { expect, test } from 'vitest'
+import { run } from '../../support/cli/run.js'
 import { startCuttingProxy } from '../../support/network/cutting-proxy.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
-import { run } from '../framework/run.js'
 import { runWithFastPath } from './run.js'
 
 test('applies a put at most once, wherever its connection is cut', async () => {

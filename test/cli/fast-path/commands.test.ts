@@ -4,9 +4,9 @@ import type { IncomingHttpHeaders } from 'node:http2'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { parseFastCommand } from '../../../src/cli/fast-path/commands.js'
-import { bareServer, sendResponse } from '../../protocol/grpc/http2-server.js'
+import { run } from '../../support/cli/run.js'
+import { bareServer, sendResponse } from '../../support/grpc/http2-server.js'
 import { repetitions } from '../../support/runner/repetitions.js'
-import { run } from '../framework/run.js'
 import { runWithFastPath } from './run.js'
 
 const parseLine = (line: string, env: Record<string, string> = {}) =>

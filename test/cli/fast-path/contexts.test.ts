@@ -5,9 +5,9 @@ import { rmSync } from 'node:fs'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { parseFastCommand } from '../../../src/cli/fast-path/commands.js'
+import { connectOptionsFor, withContexts } from '../../support/cli/with-contexts.js'
 import { isWindows } from '../../support/programs/other-systems.js'
 import { repetitions } from '../../support/runner/repetitions.js'
-import { connectOptionsFor, withContexts } from '../framework/contexts/with-contexts.js'
 
 const contextsText = `current: plain
 contexts:

@@ -5,8 +5,8 @@ import { Writable } from 'node:stream'
 import { tryFastPath } from '../../../src/cli/fast-path/start.js'
 import type { OutputStream } from '../../../src/platform/streams/descriptor-output.js'
 import { type Clock, systemClock } from '../../../src/platform/time/clock.js'
+import { run } from '../../support/cli/run.js'
 import { createManualClock } from '../../support/clocks/manual-clock.js'
-import { run } from '../framework/run.js'
 
 export interface FastPathRun {
   readonly code: number

@@ -6,10 +6,10 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parseAccessFile } from '../../../src/data/access/access-file.js'
 import { readPasswords } from '../../../src/data/access/passwords.js'
 import { startServer } from '../../../src/sdk/test-server/library.js'
+import { run } from '../../support/cli/run.js'
+import { connectOptionsFor, withContexts } from '../../support/cli/with-contexts.js'
 import { ignoreStalls } from '../../support/clocks/stalls.js'
 import { isWindows } from '../../support/programs/other-systems.js'
-import { connectOptionsFor, withContexts } from './contexts/with-contexts.js'
-import { run } from './run.js'
 
 ignoreStalls()
 

@@ -4,10 +4,10 @@ import { readFile, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { pagerCommand } from '../../../src/cli/host/pager.js'
+import { run } from '../../support/cli/run.js'
 import { suiteDir } from '../../support/disks/test-dirs.js'
 import { usePlatform } from '../../support/programs/other-systems.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
-import { run } from '../framework/run.js'
 
 let server: EmbeddedServer
 const dir = suiteDir()

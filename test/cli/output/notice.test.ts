@@ -11,7 +11,7 @@ import {
   formatExplanation,
   type Symptom,
 } from '../../../src/connection/diagnosis/diagnosis.js'
-import { run } from '../framework/run.js'
+import { run } from '../../support/cli/run.js'
 
 describe('in a pipe', () => {
   test('a notice is its text on one line', () => {

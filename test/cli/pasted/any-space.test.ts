@@ -10,8 +10,8 @@ import { readEncryptionKeys } from '../../../src/cli/framework/sources/encryptio
 import { parseAccessFile } from '../../../src/data/access/access-file.js'
 import { openInput } from '../../../src/data/keyspace/import/open-input.js'
 import type { Files } from '../../../src/platform/files/files.js'
+import { withContexts } from '../../support/cli/with-contexts.js'
 import { repetitions } from '../../support/runner/repetitions.js'
-import { withContexts } from '../framework/contexts/with-contexts.js'
 
 type Reader = (text: string, warning: (message: string) => void) => Promise<unknown>
 

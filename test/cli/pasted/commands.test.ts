@@ -5,8 +5,8 @@ import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { findTarget } from '../../../src/cli/fast-path/target.js'
 import { Etcd } from '../../../src/sdk/client/client.js'
+import { type ContextsFixture, withContexts } from '../../support/cli/with-contexts.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
-import { type ContextsFixture, withContexts } from '../framework/contexts/with-contexts.js'
 
 let server: EmbeddedServer
 let etcd: Etcd

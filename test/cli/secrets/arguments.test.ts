@@ -4,9 +4,9 @@ import { expect, test } from 'vitest'
 import { titleWithoutSecrets } from '../../../src/cli/framework/arguments/secret-arguments.js'
 import { resolveSettings } from '../../../src/cli/framework/flags/settings.js'
 import { formatSuggestedCommand } from '../../../src/cli/framework/hints/suggested-command.js'
+import { run } from '../../support/cli/run.js'
 import { tlsFixture } from '../../support/network/tls-fixture.js'
 import { isWindows } from '../../support/programs/other-systems.js'
-import { run } from '../framework/run.js'
 import { mark } from './mark.js'
 
 const url = `http://root:${mark}"@127.0.0.1:1`

@@ -2,7 +2,7 @@
 import { inspect } from 'node:util'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Etcd, type EtcdOptions } from '../../../src/sdk/index.js'
-import { connected } from '../../connection/connecting.js'
+import { connected } from '../../support/clients/connecting.js'
 import { type ForwardProxyServer, startSocksProxy } from '../../support/network/forward-proxies.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { findMarkedLines, mark } from './mark.js'

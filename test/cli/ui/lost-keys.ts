@@ -1,8 +1,8 @@
 // A test helper: a cluster that has lost keys below `/app/` and has compacted its history since, so
 // that only the backup of its context still has them.
 import path from 'node:path'
-import { startBackedUpCluster } from '../../data/keyspace/deleted/backed-up-cluster.js'
-import { run } from '../framework/run.js'
+import { startBackedUpCluster } from '../../support/backups/backed-up-cluster.js'
+import { run } from '../../support/cli/run.js'
 
 export type ClusterWithLostKeys = Awaited<ReturnType<typeof startClusterWithLostKeys>>
 

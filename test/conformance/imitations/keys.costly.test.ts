@@ -3,7 +3,6 @@
 // rest of which are in the neighboring files.
 import { beforeAll, expect, it } from 'vitest'
 import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
-import { versionDifferences } from '../../server/version-differences.js'
 import {
   bytes,
   del,
@@ -14,7 +13,8 @@ import {
   type ServerUnderTest,
   serverStream,
   WatchTestStream,
-} from './harness.js'
+} from '../../support/servers/both-servers.js'
+import { versionDifferences } from '../../support/servers/version-differences.js'
 
 const { EQUAL, GREATER, LESS, NOT_EQUAL } = rpc.Compare_CompareResult
 const { VERSION, CREATE, MOD, VALUE, LEASE } = rpc.Compare_CompareTarget

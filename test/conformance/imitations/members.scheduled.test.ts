@@ -4,7 +4,15 @@
 // through and resumed at the end.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
-import { outcomeOf } from '../../server/token-client.js'
+import { outcomeOf } from '../../support/clients/token-client.js'
+import {
+  bytes,
+  connectToServer,
+  deadlineExceededPattern,
+  put,
+  type ServerUnderTest,
+  WatchTestStream,
+} from '../../support/servers/both-servers.js'
 import {
   type ClusterMember,
   eventually,
@@ -14,14 +22,6 @@ import {
   waitForLeader,
 } from '../../support/servers/cluster.js'
 import { describeWithEtcd } from '../../support/servers/real-etcd.js'
-import {
-  bytes,
-  connectToServer,
-  deadlineExceededPattern,
-  put,
-  type ServerUnderTest,
-  WatchTestStream,
-} from './harness.js'
 
 /** The long election timeout keeps the first leader in place even on a busy machine. */
 const flags = ['--unsafe-no-fsync', '--heartbeat-interval=50', '--election-timeout=1500']

@@ -9,7 +9,6 @@ import { beforeAll, expect, it, onTestFinished } from 'vitest'
 import { Permission_Type } from '../../../src/protocol/etcd/gen/auth.js'
 import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
 import { frameMessage } from '../../../src/protocol/grpc/message-framing.js'
-import { versionDifferences } from '../../server/version-differences.js'
 import {
   bytes,
   del,
@@ -20,7 +19,8 @@ import {
   serverStream,
   twoPeerUrls,
   WatchTestStream,
-} from './harness.js'
+} from '../../support/servers/both-servers.js'
+import { versionDifferences } from '../../support/servers/version-differences.js'
 
 const options = await twoPeerUrls()
 const fast = { ...options.config, bcryptCost: 4 }

@@ -3,10 +3,9 @@
 import { beforeAll, expect, it } from 'vitest'
 import { LockRequest, LockResponse } from '../../../src/protocol/etcd/gen/lock.js'
 import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
-import { outcomeOf } from '../../server/token-client.js'
+import { outcomeOf } from '../../support/clients/token-client.js'
 import { createManualClock } from '../../support/clocks/manual-clock.js'
 import { openPlainChannel } from '../../support/network/open-plain-channel.js'
-import { eventually } from '../../support/servers/cluster.js'
 import {
   bytes,
   deadlineExceededPattern,
@@ -18,7 +17,8 @@ import {
   put,
   type ServerUnderTest,
   WatchTestStream,
-} from './harness.js'
+} from '../../support/servers/both-servers.js'
+import { eventually } from '../../support/servers/cluster.js'
 
 describeOnBothServers({}, (server) => {
   let client: ServerUnderTest['client']

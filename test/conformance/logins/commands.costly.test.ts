@@ -4,9 +4,9 @@ import { replaceCalls } from '../../../src/connection/channel/replace-calls.js'
 import { connect } from '../../../src/connection/connect.js'
 import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
 import { startServer } from '../../../src/sdk/test-server/library.js'
-import { withContexts } from '../../cli/framework/contexts/with-contexts.js'
-import { liveRun } from '../../cli/framework/live-run.js'
-import { connected } from '../../connection/connecting.js'
+import { liveRun } from '../../support/cli/live-run.js'
+import { withContexts } from '../../support/cli/with-contexts.js'
+import { connected } from '../../support/clients/connecting.js'
 
 let server: Awaited<ReturnType<typeof startServer>>
 const tokens = { reader: '', expired: 'expired.1' }

@@ -2,8 +2,8 @@
 // server that crashed, or when it starts after the other members.
 import { open, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
-import { TokenClient } from '../../server/token-client.js'
 import { bytes } from '../../support/bytes.js'
+import { TokenClient } from '../../support/clients/token-client.js'
 import { eventually, longElectionTimeoutFlag } from '../../support/servers/cluster.js'
 import { copyLiveDataDir, startEmbedded } from '../../support/servers/embedded.js'
 import { createEmbeddedCluster } from '../../support/servers/embedded-cluster.js'

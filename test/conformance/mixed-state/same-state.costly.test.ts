@@ -7,8 +7,8 @@ import {
   type DeepPartial,
   type RequestOp,
 } from '../../../src/protocol/etcd/gen/rpc.js'
-import type { Fields, Method } from '../../server/token-client.js'
 import { bytes } from '../../support/bytes.js'
+import type { Fields, Method } from '../../support/clients/token-client.js'
 import { freePorts } from '../../support/network/free-ports.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import {

@@ -1,8 +1,8 @@
 // This module sends requests to single members of a cluster with explicit tokens, and reads all
 // replicated state from them. No call is retried, so a test sees what each member responds.
 import { expect } from 'vitest'
-import { type Fields, type Method, TokenClient } from '../../server/token-client.js'
 import { bytes } from '../../support/bytes.js'
+import { type Fields, type Method, TokenClient } from '../../support/clients/token-client.js'
 import type { ClusterMember } from '../../support/servers/cluster.js'
 
 export const rootLogin = { name: 'root', password: 'secret' }

@@ -1,7 +1,8 @@
 // This module selects the cells that test logins. All combinations would take hours, so it covers
 // pairs, and a seed decides how they are combined.
-import { seededRandom } from '../../server/raft/seeded-random.js'
+
 import type { Program } from '../../support/servers/cluster.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 import { isRefused, mustWork, withoutLogin } from './cells.js'
 import { canUseRoute, logins, noLogin, sources } from './logins.js'
 import { allRoutes, direct } from './routes.js'

@@ -3,7 +3,7 @@
 
 import { isAccessRefused } from '../../../src/connection/auth/login.js'
 import type { Connection } from '../../../src/connection/connect.js'
-import { connected } from '../../connection/connecting.js'
+import { connected } from '../../support/clients/connecting.js'
 import { freePorts } from '../../support/network/free-ports.js'
 import { serverTlsFiles, serverTlsFlags, tlsFixture } from '../../support/network/tls-fixture.js'
 import {

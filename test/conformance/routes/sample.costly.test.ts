@@ -1,9 +1,9 @@
 // Checks that the table covers every command, and runs a seeded sample of it: one scenario through
 // each route, and one with each login. The scheduled files of this folder run the rest.
 import { expect, test } from 'vitest'
-import { seededRandom } from '../../server/raft/seeded-random.js'
 import { ignoreStalls } from '../../support/clocks/stalls.js'
 import { commandsWithoutCluster, listCommandNames } from '../../support/command-names.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 import { mustWork, testCell, withoutLogin } from './cells.js'
 import { selectLoginCells } from './login-cells.js'
 import { canUseRoute, logins, noLogin, sources } from './logins.js'

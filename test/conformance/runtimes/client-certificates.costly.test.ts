@@ -2,7 +2,7 @@
 // than OpenSSL. test/protocol/grpc/tls/client-chain.costly.test.ts has the chains that must be
 // rejected.
 import { afterAll, describe, expect, test } from 'vitest'
-import { run } from '../../cli/framework/run.js'
+import { run } from '../../support/cli/run.js'
 import { temporaryDir } from '../../support/disks/temporary-dir.js'
 import { freePorts } from '../../support/network/free-ports.js'
 import { createIssuer, type Template } from '../../support/network/issue-certificates.js'

@@ -2,7 +2,7 @@
 // output and reader.
 import { describe, expect, test } from 'vitest'
 import { WatchResponse } from '../../../src/protocol/etcd/gen/rpc.js'
-import { startFakeServer, untilAborted } from '../../connection/fake-server.js'
+import { startFakeServer, untilAborted } from '../../support/servers/fake-server.js'
 import { needsLinuxShell, runScript, runtimes } from './runtimes.js'
 
 /** The output is many times the capacity of a pipe. */

@@ -2,7 +2,7 @@
 import { constants } from 'node:os'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
-import { serve } from '../../protocol/grpc/harness.js'
+import { serve } from '../../support/grpc/harness.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { withMember } from '../../support/servers/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'

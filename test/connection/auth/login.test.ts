@@ -10,13 +10,18 @@ import { replaceCalls } from '../../../src/connection/channel/replace-calls.js'
 import { Secret } from '../../../src/platform/secret.js'
 import { AuthenticateResponse, WatchResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import type { Channel } from '../../../src/protocol/grpc/client/channel.js'
+import { connected, failure } from '../../support/clients/connecting.js'
 import { createManualClock } from '../../support/clocks/manual-clock.js'
+import { frozenClock } from '../../support/clocks/timeout-clocks.js'
 import { startCuttingProxy } from '../../support/network/cutting-proxy.js'
 import { freePorts } from '../../support/network/free-ports.js'
-import { connected, failure } from '../connecting.js'
-import { type FakeServer, startFakeServer, status, untilAborted } from '../fake-server.js'
+import {
+  type FakeServer,
+  startFakeServer,
+  status,
+  untilAborted,
+} from '../../support/servers/fake-server.js'
 import { passTime, timeUntil } from '../pass-time.js'
-import { frozenClock } from '../timeout-clocks.js'
 
 const key = Buffer.from('k')
 const user = { name: 'root', password: 'secret' }

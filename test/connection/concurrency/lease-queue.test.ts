@@ -14,10 +14,10 @@ import type { Connection } from '../../../src/connection/connect.js'
 import { systemClock } from '../../../src/platform/time/clock.js'
 import { LeaseKeepAliveResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { allAbilities } from '../../support/all-abilities.js'
+import { connected } from '../../support/clients/connecting.js'
 import { startCuttingProxy } from '../../support/network/cutting-proxy.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
-import { connected } from '../connecting.js'
 
 const name = Buffer.from('queue')
 const never = new AbortController().signal

@@ -5,7 +5,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { text } from 'node:stream/consumers'
 import { expect } from 'vitest'
-import { run } from '../../cli/framework/run.js'
+import { run } from '../../support/cli/run.js'
 import type { ScenarioSetup } from './scenario.js'
 
 /** Matches a tsctl command up to the end of the clause or the line. */

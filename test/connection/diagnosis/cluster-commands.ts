@@ -1,5 +1,5 @@
 // This module runs `doctor`, `status` and other commands on given endpoints.
-import { run } from '../../cli/framework/run.js'
+import { run } from '../../support/cli/run.js'
 import { freePorts } from '../../support/network/free-ports.js'
 
 export const tsctl = (endpoints: readonly string[], ...args: string[]) =>

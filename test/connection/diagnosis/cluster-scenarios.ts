@@ -12,14 +12,14 @@ import {
 } from '../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import { startServer } from '../../../src/sdk/test-server/library.js'
-import { run } from '../../cli/framework/run.js'
+import { run } from '../../support/cli/run.js'
+import { connected } from '../../support/clients/connecting.js'
 import { fillingFiles } from '../../support/disks/filling-files.js'
 import { eventually, startProcessCluster, withMember } from '../../support/servers/cluster.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
+import { startFakeServer } from '../../support/servers/fake-server.js'
 import { needsEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
 import type { ScenarioResources } from '../../support/situations/scenario-resources.js'
-import { connected } from '../connecting.js'
-import { startFakeServer } from '../fake-server.js'
 import { endpointFlags, type Scenario, type ScenarioSetup } from './scenario.js'
 
 interface RunningServer {

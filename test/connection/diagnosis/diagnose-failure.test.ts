@@ -6,7 +6,7 @@ import { diagnoseDialError } from '../../../src/connection/diagnosis/diagnose-fa
 import { formatExplanation } from '../../../src/connection/diagnosis/diagnosis.js'
 import { systemClock } from '../../../src/platform/time/clock.js'
 import { toDialError } from '../../../src/protocol/grpc/client/dial-error.js'
-import { rawServer, serve } from '../../protocol/grpc/harness.js'
+import { rawServer, serve } from '../../support/grpc/harness.js'
 import { tlsFixture } from '../../support/network/tls-fixture.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 

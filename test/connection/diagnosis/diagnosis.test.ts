@@ -8,7 +8,7 @@ import {
   formatExplanation,
   type Symptom,
 } from '../../../src/connection/diagnosis/diagnosis.js'
-import { type RunOptions, run } from '../../cli/framework/run.js'
+import { type RunOptions, run } from '../../support/cli/run.js'
 import { scenarios } from './all-scenarios.js'
 import { explanationPattern } from './explanation-patterns.js'
 

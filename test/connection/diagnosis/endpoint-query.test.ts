@@ -11,9 +11,9 @@ import {
   queryEndpoint,
 } from '../../../src/connection/diagnosis/endpoint-query.js'
 import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
+import { connected } from '../../support/clients/connecting.js'
 import { createManualClock } from '../../support/clocks/manual-clock.js'
-import { connected } from '../connecting.js'
-import { startFakeServer, status } from '../fake-server.js'
+import { startFakeServer, status } from '../../support/servers/fake-server.js'
 import { timeUntil } from '../pass-time.js'
 
 const never = 1e9

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { findProxyVariable } from '../../../src/connection/diagnosis/etcdctl-proxy.js'
 import { ContextError } from '../../../src/platform/abort/context-error.js'
 import { DialError } from '../../../src/protocol/grpc/client/channel.js'
-import { failing, lastLine, run } from '../../cli/framework/run.js'
+import { failing, lastLine, run } from '../../support/cli/run.js'
 
 const proxy = 'http://me:s3cret@proxy.test:3128'
 

@@ -3,8 +3,8 @@
 import { describe, expect, test } from 'vitest'
 import { detectMixedClusters } from '../../../src/health/cluster-view.js'
 import { Member } from '../../../src/protocol/etcd/gen/rpc.js'
-import { memberViews } from '../../health/member-reports.js'
 import { ignoreStalls } from '../../support/clocks/stalls.js'
+import { memberViews } from '../../support/health/member-reports.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 import { doctor, freeUrls, status } from './cluster-commands.js'
 

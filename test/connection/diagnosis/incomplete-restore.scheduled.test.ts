@@ -1,7 +1,7 @@
 // Tests that `doctor` finds the two clusters that an incomplete restore leaves. The members hold
 // real elections.
 import { expect, test } from 'vitest'
-import { run } from '../../cli/framework/run.js'
+import { run } from '../../support/cli/run.js'
 import { ignoreStalls } from '../../support/clocks/stalls.js'
 import { eventually, withMember } from '../../support/servers/cluster.js'
 import { createInProcessMembers } from '../../support/servers/in-process-members.js'

@@ -3,7 +3,7 @@
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { startCluster } from '../../../src/sdk/test-server/cluster.js'
-import { run } from '../../cli/framework/run.js'
+import { run } from '../../support/cli/run.js'
 import { freePorts } from '../../support/network/free-ports.js'
 import { tlsFixture } from '../../support/network/tls-fixture.js'
 import { eventually, waitForLeader, withMember } from '../../support/servers/cluster.js'

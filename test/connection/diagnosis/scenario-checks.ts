@@ -3,7 +3,7 @@
 // The remedy is then applied as printed, after which the command must succeed.
 import { describe, expect, test } from 'vitest'
 import type { Symptom } from '../../../src/connection/diagnosis/diagnosis.js'
-import type { Run } from '../../cli/framework/run.js'
+import type { Run } from '../../support/cli/run.js'
 import { needsRoot } from '../../support/runner/skipping.js'
 import { ScenarioResources } from '../../support/situations/scenario-resources.js'
 import { applyRemedy } from './apply-remedy.js'

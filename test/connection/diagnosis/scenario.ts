@@ -2,7 +2,7 @@
 // the CLI is run in it.
 import { readFile } from 'node:fs/promises'
 import type { Symptom } from '../../../src/connection/diagnosis/diagnosis.js'
-import { type Run, type RunOptions, run } from '../../cli/framework/run.js'
+import { type Run, type RunOptions, run } from '../../support/cli/run.js'
 import { tlsFixture } from '../../support/network/tls-fixture.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import type { SkipOptions } from '../../support/runner/skipping.js'

@@ -2,8 +2,9 @@
 // changes, the web UI and the client library. kine-commands.costly.test.ts runs each command.
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { Etcd, EtcdError } from '../../../src/sdk/client/client.js'
-import { liveRun } from '../../cli/framework/live-run.js'
-import { run } from '../../cli/framework/run.js'
+import { liveRun } from '../../support/cli/live-run.js'
+import { run } from '../../support/cli/run.js'
+import { connected } from '../../support/clients/connecting.js'
 import { testDir } from '../../support/disks/test-dirs.js'
 import { startDroppingProxy } from '../../support/network/dropping-proxy.js'
 import { repetitions } from '../../support/runner/repetitions.js'
@@ -11,7 +12,6 @@ import { eventually } from '../../support/servers/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { describeWithKine, type RealKine, startKine } from '../../support/servers/real-kine.js'
 import { startWebUiServer } from '../../support/servers/web-ui-server.js'
-import { connected } from '../connecting.js'
 
 describeWithKine('kine', () => {
   let kine: RealKine

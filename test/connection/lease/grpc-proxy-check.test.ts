@@ -4,8 +4,8 @@ import { UnsupportedError } from '../../../src/connection/errors.js'
 import { findProxyError } from '../../../src/connection/lease/grpc-proxy-check.js'
 import { Secret } from '../../../src/platform/secret.js'
 import { MemberListResponse } from '../../../src/protocol/etcd/gen/rpc.js'
-import { failure, onManualClock } from '../connecting.js'
-import { startFakeServer, status } from '../fake-server.js'
+import { failure, onManualClock } from '../../support/clients/connecting.js'
+import { startFakeServer, status } from '../../support/servers/fake-server.js'
 
 const token = new Secret('header.claims.signature')
 const lost = () => Promise.reject(status('unavailable', 'connection lost'))

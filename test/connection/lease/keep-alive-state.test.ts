@@ -6,7 +6,7 @@ import {
   hasTimeToWait,
   initialState,
 } from '../../../src/connection/lease/keep-alive-state.js'
-import { status } from '../fake-server.js'
+import { status } from '../../support/servers/fake-server.js'
 
 const lost = status('unavailable', 'connection lost')
 const noLeader = status('unavailable', 'etcdserver: no leader')

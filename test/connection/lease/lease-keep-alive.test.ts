@@ -7,9 +7,9 @@ import {
   LeaseKeepAliveResponse,
 } from '../../../src/protocol/etcd/gen/rpc.js'
 import type { ServerStream } from '../../../src/protocol/grpc/server/server.js'
+import { connected, defaults, failure, onManualClock } from '../../support/clients/connecting.js'
 import { createManualClock, type ManualClock } from '../../support/clocks/manual-clock.js'
-import { connected, defaults, failure, onManualClock } from '../connecting.js'
-import { startFakeServer, status, untilAborted } from '../fake-server.js'
+import { startFakeServer, status, untilAborted } from '../../support/servers/fake-server.js'
 
 const grant = LeaseGrantResponse.fromPartial({ ID: '5', TTL: '60' })
 

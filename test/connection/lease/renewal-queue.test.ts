@@ -7,8 +7,8 @@ import {
   LeaseKeepAliveResponse,
 } from '../../../src/protocol/etcd/gen/rpc.js'
 import type { ServerStream } from '../../../src/protocol/grpc/server/server.js'
-import { onManualClock } from '../connecting.js'
-import { respondInOrder, startFakeServer, status } from '../fake-server.js'
+import { onManualClock } from '../../support/clients/connecting.js'
+import { respondInOrder, startFakeServer, status } from '../../support/servers/fake-server.js'
 
 /** Starts a server that passes each renewal to `handle`, one after another for each stream. */
 const startLeaseServer = (

@@ -4,8 +4,8 @@ import { expect, test } from 'vitest'
 import { readRangePages } from '../../../src/connection/range/whole-range.js'
 import { systemClock as clock } from '../../../src/platform/time/clock.js'
 import { openEnd } from '../../../src/protocol/etcd/key-order.js'
+import { open } from '../../support/clients/connecting.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
-import { open } from '../connecting.js'
 
 test('large values after many small ones do not produce an oversized page', async () => {
   await using server = await startEmbedded({ storage: 'memory' })

@@ -9,7 +9,7 @@ import {
 } from '../../../src/connection/watch/past/span-decisions.js'
 import { StreamFailure } from '../../../src/connection/watch/stream/shared-stream.js'
 import { bugsOfVersion } from '../../../src/connection/watch/workarounds/server-bugs.js'
-import { status } from '../fake-server.js'
+import { status } from '../../support/servers/fake-server.js'
 
 const lost = status('unavailable', 'connection lost')
 const noLeader = status('unavailable', 'etcdserver: no leader')

@@ -1,8 +1,8 @@
 // A short run of the backup chaos test. `npx tsx scripts/chaos/backup.ts` runs the long version.
 import { expect, test } from 'vitest'
-import { seededRandom } from '../../server/raft/seeded-random.js'
 import { testDir } from '../../support/disks/test-dirs.js'
 import { startProcessCluster } from '../../support/servers/cluster.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 import { folderTarget, runBackupChaos } from './chaos.js'
 
 test('a backup matches the cluster while members and the backup agent are being killed', async () => {

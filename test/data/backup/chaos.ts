@@ -25,10 +25,10 @@ import { systemFiles } from '../../../src/platform/files/files.js'
 import { systemRandom } from '../../../src/platform/random.js'
 import { systemClock } from '../../../src/platform/time/clock.js'
 import { openEnd } from '../../../src/protocol/etcd/key-order.js'
-import { connected } from '../../connection/connecting.js'
-import { seededRandom } from '../../server/raft/seeded-random.js'
+import { connected } from '../../support/clients/connecting.js'
 import { programArgv } from '../../support/programs/program.js'
 import { eventually, type ProcessCluster } from '../../support/servers/cluster.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 
 export interface ChaosOptions {
   /** The location of the backup, as it is given on the command line. */

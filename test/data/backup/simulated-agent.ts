@@ -9,7 +9,6 @@ import { newestMoment } from '../../../src/data/backup/read/moment.js'
 import { lockStore } from '../../../src/data/backup/store/lock.js'
 import { openStore } from '../../../src/data/backup/store/open-store.js'
 import type { MomentSuffix } from '../../../src/data/keyspace/sources/source-spec.js'
-import { seededRandom } from '../../server/raft/seeded-random.js'
 import { ModelCluster } from '../../simulation/backup/model-cluster.js'
 import { connectToModel } from '../../simulation/backup/model-connection.js'
 import { SimulatedProcess } from '../../simulation/backup/process.js'
@@ -17,6 +16,7 @@ import { restoreMember } from '../../simulation/backup/restores.js'
 import { copyContents, createFolder, type Storage } from '../../simulation/backup/storage.js'
 import { VirtualTime } from '../../simulation/virtual-time.js'
 import { captureLog } from '../../support/capture-log.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 
 interface AgentOptions extends Partial<BackupAgentDeps> {
   intervalMs?: number

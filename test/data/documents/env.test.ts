@@ -5,7 +5,7 @@ import { parse as parseWithDotenv } from 'dotenv'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { repetitions } from '../../support/runner/repetitions.js'
-import { joined, slightlyBroken } from './generated-text.js'
+import { joined, slightlyBroken } from '../../support/values/generated-text.js'
 import { readSettings } from './read-settings.js'
 
 // No token, even after a typing error, lets the shell redirect, substitute or find a command.

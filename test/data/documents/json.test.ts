@@ -2,7 +2,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { repetitions } from '../../support/runner/repetitions.js'
-import { joined, slightlyBroken } from './generated-text.js'
+import { joined, slightlyBroken } from '../../support/values/generated-text.js'
 import { readSettings } from './read-settings.js'
 
 const text = joined(fc.constantFrom(...'ab1 \\"\'\n\t#:,{[é😀\u2028'), 5)

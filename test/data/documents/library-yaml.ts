@@ -5,7 +5,7 @@ import fc from 'fast-check'
 import { dump, load } from 'js-yaml'
 import { parse, stringify } from 'yaml'
 import { hasSpecialSpace } from '../../../src/data/documents/special-spaces.js'
-import { anyCharacter, joined } from './generated-text.js'
+import { anyCharacter, joined } from '../../support/values/generated-text.js'
 
 interface Mapping {
   [name: string]: string | Mapping

@@ -7,8 +7,8 @@ import {
   UnknownAlgorithmError,
 } from '../../../src/data/kubernetes/compression.js'
 import { unwrapValue } from '../../../src/data/kubernetes/stored-object.js'
+import { encryptValue } from '../../support/values/kubernetes-encryption.js'
 import { deflatedFrame, frame, sized, withFlippedBit } from './compressed.js'
-import { encryptValue } from './encrypted.js'
 
 const plain = Buffer.from(`{"text":"${'made up '.repeat(200)}"}`)
 const frames = [

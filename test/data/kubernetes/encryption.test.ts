@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import { decryptValue, parseEncryptionKeys } from '../../../src/data/kubernetes/encryption.js'
 import { openSecretbox } from '../../../src/data/kubernetes/secretbox.js'
-import { encryptValue } from './encrypted.js'
+import { encryptValue } from '../../support/values/kubernetes-encryption.js'
 
 const secret = Buffer.from('0123456789abcdef0123456789abcdef')
 const otherSecret = Buffer.alloc(32, 7)

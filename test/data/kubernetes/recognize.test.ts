@@ -1,7 +1,7 @@
 // Tests which keys count as Kubernetes objects and as Secrets.
 import { expect, test } from 'vitest'
 import { belongsToKubernetes, isSecret } from '../../../src/data/kubernetes/recognize.js'
-import { encodeDataObject, jsonObject } from './objects.js'
+import { encodeDataObject, jsonObject } from '../../support/values/kubernetes-objects.js'
 
 const encode = (kind: 'Secret' | 'ConfigMap') => encodeDataObject(kind, { name: 'a', data: {} })
 

@@ -2,12 +2,12 @@
 import { expect, test } from 'vitest'
 import { createFolderStore } from '../../../src/data/backup/store/store.js'
 import { systemFiles as files } from '../../../src/platform/files/files.js'
-import { withContexts } from '../../cli/framework/contexts/with-contexts.js'
-import { connected } from '../../connection/connecting.js'
-import { frozenClock, longTimeoutClock } from '../../connection/timeout-clocks.js'
+import { startTestAgent } from '../../support/backups/test-agent.js'
+import { withContexts } from '../../support/cli/with-contexts.js'
+import { connected } from '../../support/clients/connecting.js'
+import { frozenClock, longTimeoutClock } from '../../support/clocks/timeout-clocks.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
-import { startTestAgent } from '../backup/test-agent.js'
-import { createMember, type put, puts } from '../salvage/member.js'
+import { createMember, type put, puts } from '../../support/storage/member-directory.js'
 
 type Request = ReturnType<typeof put>
 

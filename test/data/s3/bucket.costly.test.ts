@@ -10,7 +10,7 @@ import {
   type S3Server,
   startS3Server,
 } from '../../support/s3/s3-server.js'
-import { credentialsOf, testSettings } from './test-settings.js'
+import { credentialsOf, testSettings } from '../../support/s3/test-settings.js'
 
 describeWithS3('a bucket', () => {
   let server: S3Server

@@ -13,13 +13,13 @@ import {
   test,
   vi,
 } from 'vitest'
-import { run } from '../../cli/framework/run.js'
+import { run } from '../../support/cli/run.js'
 import { suiteDir } from '../../support/disks/test-dirs.js'
 import { type ScriptedS3, startScriptedS3 } from '../../support/s3/scripted-s3.js'
+import { testSettings } from '../../support/s3/test-settings.js'
 import { eventually } from '../../support/servers/cluster.js'
 import { type CredentialCase, credentialCases, homeFiles } from './credential-cases.js'
 import { serveLogins, serveMetadata } from './credential-mocks.js'
-import { testSettings } from './test-settings.js'
 
 let mock: ScriptedS3
 const home = suiteDir()

@@ -21,8 +21,8 @@ import {
   s3Error,
   startScriptedS3,
 } from '../../support/s3/scripted-s3.js'
+import { madeUpKeys, testSettings } from '../../support/s3/test-settings.js'
 import { roleArn, serveLogins, serveMetadata } from './credential-mocks.js'
-import { madeUpKeys, testSettings } from './test-settings.js'
 
 describe('the built program', () => {
   let aws: ScriptedS3

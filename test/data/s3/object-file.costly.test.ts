@@ -2,8 +2,8 @@
 // bytes, and each block is fetched only once.
 import { expect, test } from 'vitest'
 import { blockSizeBytes, ObjectFile } from '../../../src/data/s3/object-file.js'
-import { seededRandom } from '../../server/raft/seeded-random.js'
 import { FakeFiles } from '../../support/disks/fake-files.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 
 const random = seededRandom(Number(process.env.SEED ?? 1))
 const content = Buffer.from(Array.from({ length: 997 }, () => random(256)))

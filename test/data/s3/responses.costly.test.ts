@@ -12,7 +12,7 @@ import {
   s3Error,
   startScriptedS3,
 } from '../../support/s3/scripted-s3.js'
-import { madeUpKeys, testSettings } from './test-settings.js'
+import { madeUpKeys, testSettings } from '../../support/s3/test-settings.js'
 
 let server: ScriptedS3
 beforeEach(async () => {

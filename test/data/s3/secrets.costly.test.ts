@@ -9,8 +9,8 @@ import { parseS3Location } from '../../../src/data/s3/location.js'
 import { findMarkedLines, mark } from '../../cli/secrets/mark.js'
 import { suiteDir } from '../../support/disks/test-dirs.js'
 import { type ScriptedS3, s3Error, startScriptedS3 } from '../../support/s3/scripted-s3.js'
+import { madeUpKeys, testSettings } from '../../support/s3/test-settings.js'
 import { roleArn } from './credential-mocks.js'
-import { madeUpKeys, testSettings } from './test-settings.js'
 
 const token = `${mark}/+=`
 let mock: ScriptedS3

@@ -4,7 +4,7 @@
 import path from 'node:path'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { revealCredentials } from '../../../src/data/s3/credentials.js'
-import { testSettings } from './test-settings.js'
+import { testSettings } from '../../support/s3/test-settings.js'
 
 afterEach(() => void vi.unstubAllEnvs())
 

@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import { openBucket } from '../../../src/data/s3/bucket.js'
 import { createManualClock } from '../../support/clocks/manual-clock.js'
-import { madeUpKeys, testSettings } from './test-settings.js'
+import { madeUpKeys, testSettings } from '../../support/s3/test-settings.js'
 
 type Server = (method: string) => Promise<number>
 

@@ -1,6 +1,12 @@
 // Tests the worked example in the first comment of assembly.ts.
 import { expect, test } from 'vitest'
-import { createMember, del, noLosses, puts, zeroAround } from './member.js'
+import {
+  createMember,
+  del,
+  noLosses,
+  puts,
+  zeroAround,
+} from '../../support/storage/member-directory.js'
 
 async function createExample() {
   // These entries write no revision, so entry 102 writes revision 2.

@@ -1,7 +1,16 @@
 // Tests which differences between a database and its WAL count as wrong, and which do not.
 import { expect, test } from 'vitest'
+import {
+  addFreePages,
+  alarm,
+  compact,
+  createMember,
+  del,
+  overwrite,
+  put,
+  puts,
+} from '../../support/storage/member-directory.js'
 import { compare, from, noDifference, only } from './compare.js'
-import { addFreePages, alarm, compact, createMember, del, overwrite, put, puts } from './member.js'
 
 test.each([
   ['the whole WAL', {}, 1],

@@ -1,8 +1,8 @@
-// This module compares a member of member.ts with its WAL, and fails if that writes a file.
+// This module compares a member of `createMember()` with its WAL, and fails if that writes a file.
 import { compareWithLog } from '../../../src/data/salvage/compare-with-log.js'
 import { type Files, systemFiles } from '../../../src/platform/files/files.js'
 import { systemRandom as random } from '../../../src/platform/random.js'
-import type { Member } from './member.js'
+import type { Member } from '../../support/storage/member-directory.js'
 
 const files: Files = {
   ...systemFiles,

@@ -19,7 +19,7 @@ import {
   pageBytes,
   put,
   puts,
-} from './member.js'
+} from '../../support/storage/member-directory.js'
 
 async function createSnapshot() {
   const member = await createMember(puts(40))

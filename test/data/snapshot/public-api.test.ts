@@ -8,7 +8,7 @@ import {
   snapshotStatus,
   verifySnapshot,
 } from '../../../src/sdk/index.js'
-import { connected } from '../../connection/connecting.js'
+import { connected } from '../../support/clients/connecting.js'
 import { temporaryDir } from '../../support/disks/temporary-dir.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 

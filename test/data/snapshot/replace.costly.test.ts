@@ -18,8 +18,8 @@ import { openDataDir } from '../../../src/storage/data-dir.js'
 import { hasReplacementMarker } from '../../../src/storage/replacement-marker.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { needsRoot } from '../../support/runner/skipping.js'
-import { createMember, type Member, put } from '../salvage/member.js'
-import { recordedFile } from './snapshot-files.js'
+import { createMember, type Member, put } from '../../support/storage/member-directory.js'
+import { recordedFile } from '../../support/storage/snapshot-files.js'
 
 const requests = [put('a', '1'), put('b', '2')]
 const segmentName = '0000000000000000-0000000000000000.wal'

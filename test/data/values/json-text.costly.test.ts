@@ -3,8 +3,8 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { indentForEditing } from '../../../src/data/values/json-layout.js'
 import { findJsonError, JsonText } from '../../../src/data/values/json-text.js'
-import { jsonTexts, withoutLayout } from '../../support/json-texts.js'
 import { repetitions } from '../../support/runner/repetitions.js'
+import { jsonTexts, withoutLayout } from '../../support/values/json-texts.js'
 
 function toPlain(json: JsonText): unknown {
   if (json.type === 'scalar') return JSON.parse(json.text)

@@ -1,7 +1,7 @@
 // These tests check which values count as text, JSON, Kubernetes objects and binary data.
 import { expect, test } from 'vitest'
 import { classifyValue } from '../../../src/data/values/value-kind.js'
-import { realisticValues } from '../../support/realistic-values.js'
+import { realisticValues } from '../../support/values/realistic-values.js'
 
 test.each(realisticValues)('$name is $kind', ({ kind, before }) => {
   expect(classifyValue(before).kind).toBe(kind)

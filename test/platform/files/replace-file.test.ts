@@ -1,8 +1,8 @@
 // Tests that a replaced file is whole after a power failure at any point.
 import { expect, test } from 'vitest'
 import { replaceFile, replaceFileWith } from '../../../src/platform/files/replace-file.js'
-import { seededRandom } from '../../server/raft/seeded-random.js'
 import { FakeFiles, PowerFailure } from '../../support/disks/fake-files.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 
 const [oldText, newText] = ['old', 'new'.repeat(1_000)]
 const tempFile = '/state.next'

@@ -1,7 +1,7 @@
 // Tests that the library and the TLS flags refuse a URL where they need a local path.
 import { expect, test } from 'vitest'
 import * as library from '../../../src/sdk/index.js'
-import { run } from '../../cli/framework/run.js'
+import { run } from '../../support/cli/run.js'
 
 const url = 'gs://backups/prod'
 

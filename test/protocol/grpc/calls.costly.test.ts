@@ -5,7 +5,15 @@ import { frameMessages } from '../../../src/protocol/grpc/message-framing.js'
 import type { ServerCall, ServerStream } from '../../../src/protocol/grpc/server/server.js'
 import { RpcError, Status } from '../../../src/protocol/grpc/status.js'
 import { createManualClock } from '../../support/clocks/manual-clock.js'
-import { collect, echo, echoStream, failure, gate, open, serve } from './harness.js'
+import {
+  collect,
+  echo,
+  echoStream,
+  failure,
+  gate,
+  open,
+  serve,
+} from '../../support/grpc/harness.js'
 
 const hello = Buffer.from('hello')
 

@@ -14,7 +14,7 @@ import {
   open,
   serve,
   serverTls,
-} from './harness.js'
+} from '../../support/grpc/harness.js'
 
 const hello = Buffer.from('hello')
 const identity = (bytes: Buffer): Buffer => bytes

@@ -8,7 +8,7 @@ import {
   messagePrefixBytes,
   writeMessagePrefix,
 } from '../../../src/protocol/grpc/message-framing.js'
-import { collect, echo, echoStream, gate, serve } from './harness.js'
+import { collect, echo, echoStream, gate, serve } from '../../support/grpc/harness.js'
 
 const maxBytes = 100_000
 

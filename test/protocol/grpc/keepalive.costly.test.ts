@@ -7,9 +7,18 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { afterPendingInput } from '../../../src/platform/time/pending-input.js'
 import { KeepAlive } from '../../../src/protocol/grpc/keepalive.js'
 import { createManualClock } from '../../support/clocks/manual-clock.js'
+import {
+  echo,
+  echoStream,
+  failure,
+  gate,
+  keepalive,
+  open,
+  rawServer,
+  serve,
+} from '../../support/grpc/harness.js'
+import { bareServer, sendResponse } from '../../support/grpc/http2-server.js'
 import { frameBytes, settingsBytes } from './h2/raw-peer.js'
-import { echo, echoStream, failure, gate, keepalive, open, rawServer, serve } from './harness.js'
-import { bareServer, sendResponse } from './http2-server.js'
 
 const hello = Buffer.from('hello')
 const windowUpdate = 8

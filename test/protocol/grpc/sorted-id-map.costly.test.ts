@@ -2,7 +2,7 @@
 // model.
 import { expect, test } from 'vitest'
 import { SortedIdMap } from '../../../src/protocol/grpc/sorted-id-map.js'
-import { seededRandom } from '../../server/raft/seeded-random.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 
 test.each([1, 2, 3, 4])('behaves like a Map for any order of removal (seed %i)', (seed) => {
   const random = seededRandom(seed)

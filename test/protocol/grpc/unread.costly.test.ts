@@ -3,7 +3,7 @@
 import http2 from 'node:http2'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Handler } from '../../../src/protocol/grpc/server/server.js'
-import { serve } from './harness.js'
+import { serve } from '../../support/grpc/harness.js'
 
 const responseBytes = 1_000_000
 const limit = 3_500_000

@@ -3,15 +3,15 @@ import { expect, test } from 'vitest'
 import { RangeResponse, TxnResponse, WatchResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { Etcd, type ResponseMetadata } from '../../../src/sdk/client/client.js'
 import { startServer } from '../../../src/sdk/test-server/library.js'
-import { failure } from '../../connection/connecting.js'
+import { failure } from '../../support/clients/connecting.js'
+import { ignoreStalls } from '../../support/clocks/stalls.js'
+import { eventually } from '../../support/servers/cluster.js'
 import {
   respondInOrder,
   startFakeServer,
   status,
   untilAborted,
-} from '../../connection/fake-server.js'
-import { ignoreStalls } from '../../support/clocks/stalls.js'
-import { eventually } from '../../support/servers/cluster.js'
+} from '../../support/servers/fake-server.js'
 import { untilQueued } from './on-both-servers.js'
 
 ignoreStalls()

@@ -8,7 +8,7 @@ import { openPort } from '../../../src/protocol/grpc/server/listener.js'
 import { startCluster } from '../../../src/sdk/index.js'
 import { startClusterWithPorts } from '../../../src/sdk/test-server/cluster.js'
 import { findFreePorts, isPortTaken } from '../../../src/sdk/test-server/ports.js'
-import { failure } from '../../connection/connecting.js'
+import { failure } from '../../support/clients/connecting.js'
 import { testDir } from '../../support/disks/test-dirs.js'
 import { get, otherMembers, put } from './member-calls.js'
 

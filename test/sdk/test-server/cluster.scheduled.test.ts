@@ -6,7 +6,7 @@ import { promisify } from 'node:util'
 import { describe, expect, test } from 'vitest'
 import { type ClusterMember, startCluster } from '../../../src/sdk/index.js'
 import type { Server } from '../../../src/server/server.js'
-import { connected, failure } from '../../connection/connecting.js'
+import { connected, failure } from '../../support/clients/connecting.js'
 import { eventually } from '../../support/servers/cluster.js'
 import { deadlineMs, get, key, otherMembers, put } from './member-calls.js'
 

@@ -1,6 +1,6 @@
 // This module writes and reads one key through a given member of a cluster.
 import type { ClusterMember, RunningCluster } from '../../../src/sdk/index.js'
-import { connected } from '../../connection/connecting.js'
+import { connected } from '../../support/clients/connecting.js'
 
 export const key = Buffer.from('k')
 /** This deadline is longer than a member's own request timeout. */

@@ -6,6 +6,7 @@ import net from 'node:net'
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { TokenClient } from '../../support/clients/token-client.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { isEtcdSince, needsEtcdBefore } from '../../support/servers/etcd-version.js'
 import {
@@ -14,7 +15,6 @@ import {
   type RealEtcd,
   startRealEtcd,
 } from '../../support/servers/real-etcd.js'
-import { TokenClient } from '../token-client.js'
 import {
   countWatchers,
   type GatewayServer,

@@ -12,7 +12,7 @@ import { publishAttributes } from '../../../src/server/membership/publication.js
 import type { Server } from '../../../src/server/server.js'
 import type { MemberRecord } from '../../../src/storage/schema.js'
 import { encodeV2Request } from '../../../src/storage/v2-request.js'
-import { connected } from '../../connection/connecting.js'
+import { connected } from '../../support/clients/connecting.js'
 import { createManualClock } from '../../support/clocks/manual-clock.js'
 import { eventually } from '../../support/servers/cluster.js'
 import { createInProcessMembers } from '../../support/servers/in-process-members.js'

@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import { promoteMember } from '../../../src/server/peer/client.js'
-import { lastLine, run } from '../../cli/framework/run.js'
+import { lastLine, run } from '../../support/cli/run.js'
 import { freePorts } from '../../support/network/free-ports.js'
 import { eventually } from '../../support/servers/cluster.js'
 import { createInProcessMembers } from '../../support/servers/in-process-members.js'

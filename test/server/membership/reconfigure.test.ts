@@ -7,7 +7,7 @@ import type { Reconfigurer } from '../../../src/server/membership/reconfigure.js
 import { SimulatedCluster } from '../../simulation/cluster.js'
 import type { SimulatedMember } from '../../simulation/simulated-member.js'
 import { VirtualTime } from '../../simulation/virtual-time.js'
-import { seededRandom } from '../raft/seeded-random.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 
 /** As in etcd, a member counts as healthy after it has been connected for this long. */
 const healthIntervalMs = 5_000

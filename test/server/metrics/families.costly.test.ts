@@ -6,7 +6,7 @@ import path from 'node:path'
 import { expect, test } from 'vitest'
 import { methods } from '../../../src/protocol/etcd/gen/schema.js'
 import { statusNames } from '../../../src/protocol/grpc/status.js'
-import { connected } from '../../connection/connecting.js'
+import { connected } from '../../support/clients/connecting.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 
 const root = path.join(import.meta.dirname, '../../..')

@@ -18,9 +18,9 @@ import {
   describeMessage,
 } from '../../../src/server/raft/describe.js'
 import type { Ready } from '../../../src/server/raft/raw-node.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 import { describeProgress, describeReady } from './describe.js'
 import { Member } from './member.js'
-import { seededRandom } from './seeded-random.js'
 
 const inFlightMax = 400
 

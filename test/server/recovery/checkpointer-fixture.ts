@@ -15,7 +15,7 @@ import { createDatabase } from '../../../src/storage/bbolt/writer.js'
 import type { Wal } from '../../../src/storage/wal/open.js'
 import { createManualClock } from '../../support/clocks/manual-clock.js'
 import { FakeFiles } from '../../support/disks/fake-files.js'
-import { seededRandom } from '../raft/seeded-random.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 
 export const db = '/snap/db'
 export const megabyte = 1024 * 1024

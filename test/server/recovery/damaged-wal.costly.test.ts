@@ -5,13 +5,19 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { systemFiles as files } from '../../../src/platform/files/files.js'
 import { silentLog } from '../../../src/platform/log.js'
-import { run } from '../../cli/framework/run.js'
-import { createMember, editFile, loseRecord, type Member, puts } from '../../data/salvage/member.js'
-import { framesOf, origin, reopenWal, state } from '../../storage/wal/small-log.js'
+import { run } from '../../support/cli/run.js'
 import { hashFiles } from '../../support/disks/directory-contents.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 import { needsEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
+import {
+  createMember,
+  editFile,
+  loseRecord,
+  type Member,
+  puts,
+} from '../../support/storage/member-directory.js'
+import { framesOf, origin, reopenWal, state } from '../../support/storage/small-log.js'
 
 async function salvage(member: Member) {
   await rm(member.target, { force: true })

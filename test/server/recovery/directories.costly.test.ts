@@ -16,7 +16,7 @@ import { expect, test } from 'vitest'
 import { migrateMember } from '../../../src/data/snapshot/member/migrate.js'
 import { systemFiles } from '../../../src/platform/files/files.js'
 import { systemClock } from '../../../src/platform/time/clock.js'
-import { connected } from '../../connection/connecting.js'
+import { connected } from '../../support/clients/connecting.js'
 import { suiteDir } from '../../support/disks/test-dirs.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 

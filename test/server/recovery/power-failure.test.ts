@@ -8,12 +8,12 @@ import { systemRandom } from '../../../src/platform/random.js'
 import { systemClock } from '../../../src/platform/time/clock.js'
 import { resolveServerConfig } from '../../../src/server/config.js'
 import { type Server, startServer } from '../../../src/server/server.js'
-import { connected, failure } from '../../connection/connecting.js'
-import { sweepOffsets } from '../../storage/sweep.js'
+import { connected, failure } from '../../support/clients/connecting.js'
+import { isInterruptedCall } from '../../support/clients/interrupted-call.js'
 import { FakeFiles } from '../../support/disks/fake-files.js'
 import { firstSeeds, repetitions } from '../../support/runner/repetitions.js'
-import { seededRandom } from '../raft/seeded-random.js'
-import { isInterruptedCall } from './interrupted-call.js'
+import { sweepOffsets } from '../../support/storage/sweep.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 
 const writerCount = 6
 const everything = { key: Buffer.from([0]), range_end: Buffer.from([0]) }

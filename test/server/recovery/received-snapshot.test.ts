@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { Message, MessageType } from '../../../src/protocol/etcd/gen/raft.js'
 import { createDatabaseReceiver } from '../../../src/server/recovery/received-snapshot.js'
 import { FakeFiles } from '../../support/disks/fake-files.js'
-import { seededRandom } from '../raft/seeded-random.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 
 const snapshot = Message.fromPartial({
   type: MessageType.MsgSnap,

@@ -2,7 +2,7 @@
 // end, whichever index the database is at.
 import { cp, rm } from 'node:fs/promises'
 import { expect, test } from 'vitest'
-import { connected } from '../../connection/connecting.js'
+import { connected } from '../../support/clients/connecting.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 

@@ -16,7 +16,7 @@ import { WatchHub } from '../../../src/storage/mvcc/watch-hub.js'
 import type { MemberRecord } from '../../../src/storage/schema.js'
 import { createManualClock, type ManualClock } from '../../support/clocks/manual-clock.js'
 import { FakeFiles } from '../../support/disks/fake-files.js'
-import { seededRandom } from '../raft/seeded-random.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 
 type State = MemberState & { clock: ManualClock }
 

@@ -2,7 +2,7 @@
 // that frees enough disk space.
 import { stat, truncate } from 'node:fs/promises'
 import { expect, test } from 'vitest'
-import { connected } from '../../connection/connecting.js'
+import { connected } from '../../support/clients/connecting.js'
 import { suiteDir } from '../../support/disks/test-dirs.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 

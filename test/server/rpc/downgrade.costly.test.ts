@@ -7,7 +7,7 @@ import type { StatusResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { startCluster } from '../../../src/sdk/index.js'
 import { openDatabase } from '../../../src/storage/bbolt/reader.js'
 import { clusterKey } from '../../../src/storage/schema.js'
-import { connected, type Disposable, failure } from '../../connection/connecting.js'
+import { connected, type Disposable, failure } from '../../support/clients/connecting.js'
 import { eventually } from '../../support/servers/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 

@@ -3,8 +3,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
 import type { DeepPartial, RangeRequest, TxnRequest } from '../../../src/protocol/etcd/gen/rpc.js'
-import { connected, type Disposable } from '../../connection/connecting.js'
 import { bytes } from '../../support/bytes.js'
+import { connected, type Disposable } from '../../support/clients/connecting.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 
 let server: EmbeddedServer

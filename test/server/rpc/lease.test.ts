@@ -6,8 +6,8 @@ import {
   LeaseKeepAliveRequest,
   LeaseKeepAliveResponse,
 } from '../../../src/protocol/etcd/gen/rpc.js'
-import { connected } from '../../connection/connecting.js'
 import { bytes } from '../../support/bytes.js'
+import { connected } from '../../support/clients/connecting.js'
 import { createManualClock } from '../../support/clocks/manual-clock.js'
 import { openPlainChannel } from '../../support/network/open-plain-channel.js'
 import { type EmbeddedOptions, startEmbedded } from '../../support/servers/embedded.js'

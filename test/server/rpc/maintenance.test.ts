@@ -8,8 +8,8 @@ import {
   type StatusResponse,
 } from '../../../src/protocol/etcd/gen/rpc.js'
 import type { Channel } from '../../../src/protocol/grpc/client/channel.js'
-import { connected, type Disposable, failure } from '../../connection/connecting.js'
 import { bytes } from '../../support/bytes.js'
+import { connected, type Disposable, failure } from '../../support/clients/connecting.js'
 import { openPlainChannel } from '../../support/network/open-plain-channel.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 

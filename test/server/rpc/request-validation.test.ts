@@ -5,7 +5,7 @@ import type { Connection } from '../../../src/connection/connect.js'
 import type { DeepPartial, TxnRequest } from '../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError, type EtcdErrorCode } from '../../../src/protocol/etcd/rpc-errors.js'
 import { RpcError } from '../../../src/protocol/grpc/status.js'
-import { connected, type Disposable, failure } from '../../connection/connecting.js'
+import { connected, type Disposable, failure } from '../../support/clients/connecting.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 
 let server: EmbeddedServer

@@ -11,8 +11,8 @@ import {
   WatchResponse,
 } from '../../../src/protocol/etcd/gen/rpc.js'
 import type { Channel, ClientStream } from '../../../src/protocol/grpc/client/channel.js'
-import { connected, type Disposable } from '../../connection/connecting.js'
 import { bytes } from '../../support/bytes.js'
+import { connected, type Disposable } from '../../support/clients/connecting.js'
 import { seededRandom, startCuttingProxy } from '../../support/network/cutting-proxy.js'
 import { openPlainChannel } from '../../support/network/open-plain-channel.js'
 import { firstSeeds, repetitions } from '../../support/runner/repetitions.js'

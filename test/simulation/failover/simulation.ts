@@ -14,7 +14,7 @@ import {
   type PendingCall,
   SilenceMonitor,
 } from '../../../src/protocol/grpc/client/silence-monitor.js'
-import { seededRandom } from '../../server/raft/seeded-random.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 import type { Simulate } from '../seed-runner.js'
 import { createTickingClock, tickMs } from '../ticking-clock.js'
 import { type MemberSetting, ModelConnection, memberStates } from './model-connection.js'

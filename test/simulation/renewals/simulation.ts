@@ -20,7 +20,7 @@ import {
 } from '../../../src/server/peer/renewal-batch.js'
 import { leaseService } from '../../../src/server/rpc/lease.js'
 import { Lessor } from '../../../src/storage/lease/lessor.js'
-import { seededRandom } from '../../server/raft/seeded-random.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 import type { Simulate } from '../seed-runner.js'
 import { createTickingClock } from '../ticking-clock.js'
 import { type ModelResponse, peers } from './model-http.js'

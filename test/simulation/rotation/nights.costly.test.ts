@@ -6,10 +6,10 @@ import { saveAndRotate } from '../../../src/cli/commands/snapshot/keep/rotate.js
 import { exitCodeOf } from '../../../src/cli/framework/errors.js'
 import { receiveToFile } from '../../../src/data/snapshot/file/save.js'
 import { systemRandom } from '../../../src/platform/random.js'
-import { blobsOf, database, record, snapshotOf } from '../../data/snapshot/snapshot-files.js'
-import { seededRandom } from '../../server/raft/seeded-random.js'
 import { createManualClock } from '../../support/clocks/manual-clock.js'
 import { firstSeeds, repetitions } from '../../support/runner/repetitions.js'
+import { blobsOf, database, record, snapshotOf } from '../../support/storage/snapshot-files.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 import { createBucketStore, createFolderStore, type ModelStore } from './stores.js'
 
 const faults = ['down', 'cut', 'damaged', 'interrupted', 'killed', 'killed'] as const

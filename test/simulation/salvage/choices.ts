@@ -1,7 +1,7 @@
 // `Choices` makes the seeded decisions of a workload or of its damage.
 import assert from 'node:assert'
 import type { Random } from '../../../src/platform/random.js'
-import { seededRandom } from '../../server/raft/seeded-random.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 
 export class Choices implements Random {
   readonly below: (limit: number) => number

@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import type { Connection } from '../../../src/connection/connection.js'
 import { restoreSnapshot } from '../../../src/data/snapshot/public-api.js'
-import { connected } from '../../connection/connecting.js'
+import { connected } from '../../support/clients/connecting.js'
 import { freePorts } from '../../support/network/free-ports.js'
 import { passwords } from './model.js'
 

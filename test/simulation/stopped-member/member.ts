@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import type { Connection } from '../../../src/connection/connection.js'
-import { connected } from '../../connection/connecting.js'
+import { connected } from '../../support/clients/connecting.js'
 import { freePorts } from '../../support/network/free-ports.js'
 import { eventually } from '../../support/servers/cluster.js'
 

@@ -1,6 +1,6 @@
 // This module runs one kind with one seed. It compares the verdict of `doctor --from` with what the
 // server does on that directory. For a fault, it then follows the remedy, and compares them again.
-import { run } from '../../cli/framework/run.js'
+import { run } from '../../support/cli/run.js'
 import { callOptions, Drill, type Programs, retry } from './drill.js'
 import { faultKinds } from './fault-kinds.js'
 import { healthyKinds } from './healthy-kinds.js'

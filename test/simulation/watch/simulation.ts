@@ -3,7 +3,7 @@
 // production code. `ledger.ts` has the checks, and `exceptions.ts` the restores that may be missed.
 import { systemRandom } from '../../../src/platform/random.js'
 import { systemClock } from '../../../src/platform/time/clock.js'
-import { seededRandom } from '../../server/raft/seeded-random.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 import type { Simulate } from '../seed-runner.js'
 import { clockOf, Lifetime, VirtualTime } from '../virtual-time.js'
 import { makeMirrorCommand, waitCommand, watchCommand } from './commands.js'

@@ -7,11 +7,15 @@ import { appendDatabase } from '../../../src/storage/bbolt/append.js'
 import { checkDatabase } from '../../../src/storage/bbolt/check.js'
 import { openDatabase } from '../../../src/storage/bbolt/reader.js'
 import { type Bucket, createDatabase, type Item } from '../../../src/storage/bbolt/writer.js'
-import { seededRandom } from '../../server/raft/seeded-random.js'
 import { FakeFiles } from '../../support/disks/fake-files.js'
 import { temporaryDir } from '../../support/disks/temporary-dir.js'
 import { repetitions } from '../../support/runner/repetitions.js'
-import { contentsOf, readContents, files as realFiles } from './databases.js'
+import {
+  contentsOf,
+  readContents,
+  files as realFiles,
+} from '../../support/storage/bbolt-databases.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 
 const growing = 'key'
 const pageSizeBytes = 1024

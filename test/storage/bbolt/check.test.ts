@@ -8,7 +8,7 @@ import { pageFlag, writePageHeader, writePageId } from '../../../src/storage/bbo
 import { openDatabase } from '../../../src/storage/bbolt/reader.js'
 import { planDatabase } from '../../../src/storage/bbolt/writer.js'
 import { temporaryDir } from '../../support/disks/temporary-dir.js'
-import { files, numberedItems, readContents } from './databases.js'
+import { files, numberedItems, readContents } from '../../support/storage/bbolt-databases.js'
 
 const pageSizeBytes = 1024
 

@@ -10,8 +10,8 @@ import { planDatabase } from '../../../src/storage/bbolt/writer.js'
 import { CorruptionError } from '../../../src/storage/errors.js'
 import { inMemoryFiles } from '../../support/disks/in-memory-files.js'
 import { repetitions } from '../../support/runner/repetitions.js'
-import { sweepOffsets } from '../sweep.js'
-import { numberedItems, readContents } from './databases.js'
+import { numberedItems, readContents } from '../../support/storage/bbolt-databases.js'
+import { sweepOffsets } from '../../support/storage/sweep.js'
 
 /**
  * Returns a database with 1024-byte pages that has a three-level tree, an overflow page and an

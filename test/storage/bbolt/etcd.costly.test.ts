@@ -16,7 +16,7 @@ import {
   runSnapshotTool,
 } from '../../support/servers/etcd-version.js'
 import { describeWithEtcd } from '../../support/servers/real-etcd.js'
-import { bucketsArbitrary, files, numberedItems } from './databases.js'
+import { bucketsArbitrary, files, numberedItems } from '../../support/storage/bbolt-databases.js'
 
 async function etcdctlStatus(file: string) {
   return JSON.parse(await runSnapshotTool(['status', file, '-w', 'json'])) as {

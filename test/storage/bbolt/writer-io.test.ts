@@ -3,9 +3,9 @@
 import { expect, test } from 'vitest'
 import type { FileHandle } from '../../../src/platform/files/files.js'
 import { planDatabase, writeDatabase } from '../../../src/storage/bbolt/writer.js'
-import { seededRandom } from '../../server/raft/seeded-random.js'
 import { FakeFiles } from '../../support/disks/fake-files.js'
-import { numberedItems } from './databases.js'
+import { numberedItems } from '../../support/storage/bbolt-databases.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 
 const createFile = () => new FakeFiles({ random: seededRandom(1) }).open('/db', 'create')
 

@@ -18,7 +18,13 @@ import {
 import { temporaryDir } from '../../support/disks/temporary-dir.js'
 import { privateFileMode } from '../../support/programs/other-systems.js'
 import { repetitions } from '../../support/runner/repetitions.js'
-import { bucketsArbitrary, contentsOf, files, numberedItems, readContents } from './databases.js'
+import {
+  bucketsArbitrary,
+  contentsOf,
+  files,
+  numberedItems,
+  readContents,
+} from '../../support/storage/bbolt-databases.js'
 
 async function planToBytes(buckets: readonly Bucket[], options?: WriteOptions): Promise<Buffer> {
   const plan = await planDatabase(buckets, options)

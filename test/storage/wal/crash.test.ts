@@ -8,10 +8,18 @@ import { expect, test } from 'vitest'
 import type { Entry, HardState } from '../../../src/protocol/etcd/gen/raft.js'
 import { DataDirError, NoSpaceError, WalBrokenError } from '../../../src/storage/errors.js'
 import { createWal, type Wal } from '../../../src/storage/wal/open.js'
-import { seededRandom } from '../../server/raft/seeded-random.js'
 import { PowerFailure } from '../../support/disks/fake-files.js'
 import { repetitions } from '../../support/runner/repetitions.js'
-import { type Disk, dir, emptyDisk, entry, metadata, origin, reopenWal } from './small-log.js'
+import {
+  type Disk,
+  dir,
+  emptyDisk,
+  entry,
+  metadata,
+  origin,
+  reopenWal,
+} from '../../support/storage/small-log.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 
 /**
  * The contents that the WAL would have if one particular record were the last to reach the disk.

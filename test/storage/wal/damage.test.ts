@@ -7,7 +7,6 @@ import { Entry } from '../../../src/protocol/etcd/gen/raft.js'
 import { CorruptionError } from '../../../src/storage/errors.js'
 import { readWal, readWalSnapshots } from '../../../src/storage/wal/reader.js'
 import { repetitions } from '../../support/runner/repetitions.js'
-import { sweepOffsets } from '../sweep.js'
 import {
   dir,
   emptyDisk,
@@ -21,7 +20,8 @@ import {
   reopenWal,
   replaceFile,
   writeSmallLog,
-} from './small-log.js'
+} from '../../support/storage/small-log.js'
+import { sweepOffsets } from '../../support/storage/sweep.js'
 
 let intact: Buffer
 let frames: Frame[]

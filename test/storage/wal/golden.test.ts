@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { ConfChange, ConfState } from '../../../src/protocol/etcd/gen/raft.js'
 import { createWal } from '../../../src/storage/wal/open.js'
 import { readWalSnapshots } from '../../../src/storage/wal/reader.js'
-import { dir, emptyDisk, firstFile, metadata, reopenWal } from './small-log.js'
+import { dir, emptyDisk, firstFile, metadata, reopenWal } from '../../support/storage/small-log.js'
 
 const golden = Buffer.from(
   readFileSync('fixtures/disk/wal/restored-member.hex', 'utf8').replaceAll('\n', ''),

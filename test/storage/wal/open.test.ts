@@ -20,7 +20,7 @@ import {
   origin,
   reopenWal,
   state,
-} from './small-log.js'
+} from '../../support/storage/small-log.js'
 
 async function readBack(disk: Disk, from = origin): Promise<Entry[]> {
   const { wal, entries: readEntries } = await reopenWal(dir, from, disk.options)

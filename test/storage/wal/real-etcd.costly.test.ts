@@ -13,12 +13,12 @@ import { createWal } from '../../../src/storage/wal/open.js'
 import { readWal, readWalSnapshots } from '../../../src/storage/wal/reader.js'
 import { RecordType, RecordWriter } from '../../../src/storage/wal/record.js'
 import { scanSegment } from '../../../src/storage/wal/scan.js'
-import { connected } from '../../connection/connecting.js'
+import { connected } from '../../support/clients/connecting.js'
 import { eventually } from '../../support/servers/cluster.js'
 import { waitForSnapshots } from '../../support/servers/etcd-snapshots.js'
 import { installedClusterVersion, isEtcdSince } from '../../support/servers/etcd-version.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
-import { metadata, origin, reopenWal } from './small-log.js'
+import { metadata, origin, reopenWal } from '../../support/storage/small-log.js'
 
 const options = { files: systemFiles, log: silentLog }
 const memberPath = (etcd: RealEtcd, name: string) => `${etcd.dir}/data/member/${name}`

@@ -9,7 +9,7 @@ import {
   origin,
   reopenWal,
   writeSmallLog,
-} from './small-log.js'
+} from '../../support/storage/small-log.js'
 
 /** Leaves `text` after the last record, behind a length of zero. */
 async function tear({ files }: Disk, text: string): Promise<void> {

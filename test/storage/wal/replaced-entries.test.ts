@@ -11,7 +11,7 @@ import {
   metadata,
   reopenWal,
   state,
-} from './small-log.js'
+} from '../../support/storage/small-log.js'
 
 async function read({ options }: Disk, from: { index: number; term: number }) {
   const { wal, entries: readEntries } = await reopenWal(dir, from, options)

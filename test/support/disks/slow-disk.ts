@@ -2,12 +2,12 @@
 import { realpathSync, renameSync, symlinkSync } from 'node:fs'
 import path from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { seededRandom } from '../../server/raft/seeded-random.js'
 import { freePorts } from '../network/free-ports.js'
 import { findProgram } from '../programs/find-program.js'
 import { needsInstalled } from '../runner/skipping.js'
 import { type ProcessCluster, type Program, startProcessCluster } from '../servers/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../servers/embedded.js'
+import { seededRandom } from '../values/seeded-random.js'
 import { FakeFiles } from './fake-files.js'
 import { temporaryDir } from './temporary-dir.js'
 

@@ -6,7 +6,7 @@
 // or not yet serving at some time during the command. Every other unhealthy verdict of `status`,
 // and every other failure or health warning of `doctor`, is a false alarm.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connected } from '../../connection/connecting.js'
+import { connected } from '../clients/connecting.js'
 import { seededRandom } from '../network/cutting-proxy.js'
 import { type ClusterMember, waitForLeader, withMember } from '../servers/cluster.js'
 import { callOptions, PartitionableCluster } from './partitionable-cluster.js'

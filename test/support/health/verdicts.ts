@@ -1,5 +1,5 @@
 // This module runs `status`, `doctor` and `top` in this process, and reads their verdicts.
-import { run } from '../../cli/framework/run.js'
+import { run } from '../cli/run.js'
 
 export interface Problem {
   readonly problem: string

@@ -1,6 +1,6 @@
 // This module shortens the tables that take most of the scheduled tier's time. A short scheduled
 // run requests that with SAMPLE=1.
-import { seededRandom } from '../../server/raft/seeded-random.js'
+import { seededRandom } from '../values/seeded-random.js'
 
 const groupSize = 10
 

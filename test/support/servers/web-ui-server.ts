@@ -1,7 +1,7 @@
 // This module starts `tsctl ui` for a test and calls the API of the web UI without a browser.
 
 import type { Methods } from '../../../src/cli/ui/model/protocol.js'
-import { type RunningCommand, tsctl } from '../../conformance/tools.js'
+import { type RunningCommand, tsctl } from '../cli/tools.js'
 
 export interface WebUiServer extends Pick<RunningCommand, 'waitForOutput' | 'output'> {
   /** The URL as the command prints it, including the token. */

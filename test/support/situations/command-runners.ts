@@ -2,7 +2,7 @@
 // for the long form, and this process for the test suite.
 import { execFile } from 'node:child_process'
 import { shellQuote } from '../../../src/cli/framework/hints/shell-quote.js'
-import { run } from '../../cli/framework/run.js'
+import { run } from '../cli/run.js'
 import { programArgv } from '../programs/program.js'
 import type { ProcessResult } from '../servers/server-process.js'
 

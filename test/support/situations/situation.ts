@@ -1,7 +1,7 @@
 // This module defines a situation: a state of a real cluster, with the finding that `top` or
 // `doctor` must give for it. `checkSituation` runs one, and all-situations.ts lists them.
 import type { Connection } from '../../../src/connection/connection.js'
-import { connected } from '../../connection/connecting.js'
+import { connected } from '../clients/connecting.js'
 import {
   type ClusterOptions,
   type ProcessCluster,

@@ -13,10 +13,10 @@ import {
   Compare_CompareTarget as CompareTarget,
 } from '../../../src/protocol/etcd/gen/rpc.js'
 import { prefixRange } from '../../../src/protocol/etcd/key-range.js'
-import { connected } from '../../connection/connecting.js'
-import { isInterruptedCall } from '../../server/recovery/interrupted-call.js'
 import { History } from '../../simulation/history.js'
 import type { Call, CallResult } from '../../simulation/linearizable.js'
+import { connected } from '../clients/connecting.js'
+import { isInterruptedCall } from '../clients/interrupted-call.js'
 import { seededRandom } from '../network/cutting-proxy.js'
 import {
   type ClusterMember,

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict'
 import { cp, mkdir, readdir, rm, stat, writeFile } from 'node:fs/promises'
 import { isDiskFullError } from '../../../src/platform/system-error.js'
-import { TokenClient } from '../../server/token-client.js'
+import { TokenClient } from '../clients/token-client.js'
 import { mountSmallDisk } from '../disks/small-disk.js'
 import { temporaryDir } from '../disks/temporary-dir.js'
 import { eventually } from '../servers/cluster.js'

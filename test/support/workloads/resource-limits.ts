@@ -8,12 +8,7 @@ import net from 'node:net'
 import path from 'node:path'
 import { isDiskFullError } from '../../../src/platform/system-error.js'
 import { RpcError } from '../../../src/protocol/grpc/status.js'
-import {
-  type Fields,
-  type Method,
-  type ResponseOf,
-  TokenClient,
-} from '../../server/token-client.js'
+import { type Fields, type Method, type ResponseOf, TokenClient } from '../clients/token-client.js'
 import { mountSmallDisk } from '../disks/small-disk.js'
 import { temporaryDir } from '../disks/temporary-dir.js'
 import { eventually } from '../servers/cluster.js'

@@ -3,7 +3,7 @@
 // applied exactly once and that no other write was applied twice.
 import assert from 'node:assert/strict'
 import { PutRequest, RangeRequest } from '../../../src/protocol/etcd/gen/rpc.js'
-import { connected } from '../../connection/connecting.js'
+import { connected } from '../clients/connecting.js'
 import {
   type ClusterMember,
   eventually,

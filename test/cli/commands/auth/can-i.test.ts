@@ -1,9 +1,9 @@
 // Tests `auth can-i`: it reports the server's decision even for a user who may not read roles, and
 // it changes nothing.
 import { describe, expect, test } from 'vitest'
+import { run } from '../../../support/cli/run.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
-import { run } from '../../framework/run.js'
 
 async function checkCanI(endpoint: string): Promise<void> {
   const runAs = async (user: string, ...args: string[]) => {

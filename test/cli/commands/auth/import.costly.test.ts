@@ -6,13 +6,13 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { parse, stringify } from 'yaml'
 import { prefixRange } from '../../../../src/protocol/etcd/key-range.js'
 import { type Connection, connect } from '../../../../src/sdk/client/client.js'
-import { anyCharacter } from '../../../data/documents/generated-text.js'
+import { startSyntheticBackup } from '../../../support/backups/synthetic-backup.js'
+import { type RunOptions, run } from '../../../support/cli/run.js'
 import { suiteDir, testDir } from '../../../support/disks/test-dirs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { copyLiveDataDir, startEmbedded } from '../../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
-import { startSyntheticBackup } from '../../../support/synthetic-backup.js'
-import { type RunOptions, run } from '../../framework/run.js'
+import { anyCharacter } from '../../../support/values/generated-text.js'
 
 const secrets = { ROOT: 's3cret-root', SHOP: 's3cret-shop' }
 const rootUser = { name: 'root', password: secrets.ROOT }

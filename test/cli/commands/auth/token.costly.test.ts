@@ -1,9 +1,9 @@
 // These tests cover `auth token`, and what commands do with a token that is no longer valid.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
+import { type RunOptions, run } from '../../../support/cli/run.js'
+import { withContexts } from '../../../support/cli/with-contexts.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
-import { withContexts } from '../../framework/contexts/with-contexts.js'
-import { type RunOptions, run } from '../../framework/run.js'
 
 ignoreStalls()
 

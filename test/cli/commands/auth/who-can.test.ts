@@ -2,10 +2,10 @@
 // grants that provide it.
 import { expect, test } from 'vitest'
 import { loadAccessOverview } from '../../../../src/cli/ui/model/cluster/access.js'
-import { connected } from '../../../connection/connecting.js'
+import { liveTsctl } from '../../../support/cli/live-tsctl.js'
+import { run } from '../../../support/cli/run.js'
+import { connected } from '../../../support/clients/connecting.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
-import { liveTsctl } from '../../framework/live-tsctl.js'
-import { run } from '../../framework/run.js'
 
 test('lists the users and roles that have a permission, with their grants', async () => {
   await using server = await startEmbedded({ storage: 'memory' })

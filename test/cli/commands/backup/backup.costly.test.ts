@@ -18,11 +18,11 @@ import { createFolderStore } from '../../../../src/data/backup/store/store.js'
 import { systemFiles as files } from '../../../../src/platform/files/files.js'
 import { silentLog } from '../../../../src/platform/log.js'
 import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
-import { open } from '../../../connection/connecting.js'
-import { startTestAgent } from '../../../data/backup/test-agent.js'
+import { startTestAgent } from '../../../support/backups/test-agent.js'
+import { run } from '../../../support/cli/run.js'
+import { open } from '../../../support/clients/connecting.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 let connection: Connection

@@ -1,10 +1,10 @@
 // This module runs `backup follow` and other commands for a cluster whose backup is in a bucket.
 import { afterEach, beforeEach, expect, onTestFinished } from 'vitest'
 import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
+import { liveRun } from '../../../support/cli/live-run.js'
+import { run } from '../../../support/cli/run.js'
 import { eventually } from '../../../support/servers/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { liveRun } from '../../framework/live-run.js'
-import { run } from '../../framework/run.js'
 
 export const url = 's3://backups/prod'
 

@@ -2,12 +2,12 @@
 // only short-lived credentials.
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { systemClock } from '../../../../src/platform/time/clock.js'
-import { madeUpKeys } from '../../../data/s3/test-settings.js'
+import { liveRun } from '../../../support/cli/live-run.js'
+import { lastLine } from '../../../support/cli/run.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { type ScriptedS3, s3Error, startScriptedS3 } from '../../../support/s3/scripted-s3.js'
-import { liveRun } from '../../framework/live-run.js'
-import { lastLine } from '../../framework/run.js'
+import { madeUpKeys } from '../../../support/s3/test-settings.js'
 import { url, useBucketAgent } from './bucket-agent.js'
 
 let s3: ScriptedS3

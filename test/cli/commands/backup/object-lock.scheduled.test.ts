@@ -2,9 +2,9 @@
 import path from 'node:path'
 import { HeadObjectCommand, ListObjectVersionsCommand } from '@aws-sdk/client-s3'
 import { expect, test } from 'vitest'
+import { lastLine, run } from '../../../support/cli/run.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
 import { describeWithS3, minioKmsKey, startS3Server } from '../../../support/s3/s3-server.js'
-import { lastLine, run } from '../../framework/run.js'
 import { url, useBucketAgent } from './bucket-agent.js'
 
 const { env, cli, stdoutOf, startFollowing, writeTwoSnapshots } = useBucketAgent()

@@ -5,9 +5,9 @@ import { readChain } from '../../../../src/data/backup/chain/chain.js'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
-import { addSnapshot, changesFrom } from '../../../data/backup/changes.js'
+import { addSnapshot, changesFrom } from '../../../support/backups/changes.js'
+import { run } from '../../../support/cli/run.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
-import { run } from '../../framework/run.js'
 
 let folder: string
 let now: number

@@ -1,7 +1,7 @@
 // Tests `check datascale` on a real etcd. Its smallest workload writes 10,000 keys.
 import { expect, test } from 'vitest'
+import { run } from '../../../support/cli/run.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
-import { run } from '../../framework/run.js'
 
 describeWithEtcd('check on a real etcd', () => {
   test('datascale reports the memory that its keys use', async () => {

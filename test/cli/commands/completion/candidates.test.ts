@@ -6,9 +6,9 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { completeKey, completeLeaseId } from '../../../../src/cli/commands/completion/lookup.js'
 import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
 import { isOpenEnd } from '../../../../src/protocol/etcd/key-order.js'
+import { run } from '../../../support/cli/run.js'
+import { withContexts } from '../../../support/cli/with-contexts.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { withContexts } from '../../framework/contexts/with-contexts.js'
-import { run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 beforeAll(async () => {

@@ -2,14 +2,14 @@
 // restores everything. A proxy loses messages, and lets another client write at a chosen moment.
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
+import type { Run, RunOptions } from '../../../support/cli/run.js'
+import { type ContextsFixture, withContexts } from '../../../support/cli/with-contexts.js'
 import {
   type Drop,
   type DroppingProxy,
   startDroppingProxy,
 } from '../../../support/network/dropping-proxy.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { type ContextsFixture, withContexts } from '../../framework/contexts/with-contexts.js'
-import type { Run, RunOptions } from '../../framework/run.js'
 
 let server: EmbeddedServer
 let etcd: Etcd

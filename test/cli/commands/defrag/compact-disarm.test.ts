@@ -13,7 +13,7 @@ import {
   StatusResponse,
 } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
-import { run } from '../../framework/run.js'
+import { run } from '../../../support/cli/run.js'
 
 const members = ['1', '2', '3'].map((ID) => ({
   ID,

@@ -3,10 +3,10 @@ import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { root } from '../../../conformance/routes/logins.js'
 import { startMembers } from '../../../conformance/routes/members.js'
+import { run } from '../../../support/cli/run.js'
 import { tlsFixture } from '../../../support/network/tls-fixture.js'
 import type { Program } from '../../../support/servers/cluster.js'
 import { needsEtcd } from '../../../support/servers/real-etcd.js'
-import { run } from '../../framework/run.js'
 
 const guide = readFileSync(
   new URL('../../../../docs/guides/database-size.md', import.meta.url),

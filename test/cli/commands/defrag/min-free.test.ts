@@ -1,7 +1,7 @@
 // Tests which members `defrag --min-free` skips. rolling.test.ts covers it with --rolling.
 import { expect, test } from 'vitest'
 import { MemberListResponse, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
-import { lastLine, run } from '../../framework/run.js'
+import { lastLine, run } from '../../../support/cli/run.js'
 
 /** The size in use of each fake member, whose file has 1 GB. */
 const inUseBytes: Readonly<Record<string, number>> = {

@@ -1,7 +1,7 @@
 // Tests `defrag --data-dir` and `migrate`, which work on the database of a stopped member.
 import { describe, expect, test } from 'vitest'
+import { lastLine, type Run, run } from '../../../support/cli/run.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
-import { lastLine, type Run, run } from '../../framework/run.js'
 
 const etcdutl = (...args: string[]): Promise<Run> => run(args, { program: 'etcdutl' })
 

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
 import { MemberListResponse, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
-import { run } from '../../framework/run.js'
+import { run } from '../../../support/cli/run.js'
 
 const members = ['1', '2', '3'].map((ID) => {
   return { ID, name: `m${ID}`, clientURLs: [`http://10.0.0.${ID}:2379`] }

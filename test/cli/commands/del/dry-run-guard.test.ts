@@ -1,8 +1,8 @@
 // Tests that `del --dry-run` warns exactly if a protected prefix would stop the real deletion.
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { lastLine } from '../../../support/cli/run.js'
+import { type ContextsFixture, withContexts } from '../../../support/cli/with-contexts.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { type ContextsFixture, withContexts } from '../../framework/contexts/with-contexts.js'
-import { lastLine } from '../../framework/run.js'
 
 let server: EmbeddedServer
 let contexts: ContextsFixture

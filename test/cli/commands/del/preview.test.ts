@@ -6,8 +6,8 @@ import { main } from '../../../../src/cli/main.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
 import { systemRandom } from '../../../../src/platform/random.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
+import { liveTsctl } from '../../../support/cli/live-tsctl.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { liveTsctl } from '../../framework/live-tsctl.js'
 
 let server: EmbeddedServer
 beforeAll(async () => {

@@ -4,10 +4,10 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { replaceCalls } from '../../../../src/connection/channel/replace-calls.js'
 import { connect } from '../../../../src/connection/connect.js'
 import { Etcd } from '../../../../src/sdk/client/client.js'
+import type { RunOptions } from '../../../support/cli/run.js'
+import { type ContextsFixture, withContexts } from '../../../support/cli/with-contexts.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { type ContextsFixture, withContexts } from '../../framework/contexts/with-contexts.js'
-import type { RunOptions } from '../../framework/run.js'
 
 let server: EmbeddedServer
 let etcd: Etcd

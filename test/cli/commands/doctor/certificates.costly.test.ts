@@ -7,6 +7,8 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { httpGet } from '../../../../src/health/http-get.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import { Etcd } from '../../../../src/sdk/client/etcd.js'
+import { run } from '../../../support/cli/run.js'
+import { withContexts } from '../../../support/cli/with-contexts.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { startSocksProxy } from '../../../support/network/forward-proxies.js'
@@ -14,8 +16,6 @@ import { freePorts } from '../../../support/network/free-ports.js'
 import { createIssuer, type Template } from '../../../support/network/issue-certificates.js'
 import { needsLinux } from '../../../support/runner/skipping.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { withContexts } from '../../framework/contexts/with-contexts.js'
-import { run } from '../../framework/run.js'
 
 ignoreStalls()
 

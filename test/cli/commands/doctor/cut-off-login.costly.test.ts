@@ -1,9 +1,9 @@
 // Tests the reports about a cluster with a password, of which one member is cut off from its peers.
 import { expect, test } from 'vitest'
 import { startCluster } from '../../../../src/sdk/test-server/cluster.js'
+import { run } from '../../../support/cli/run.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import { eventually } from '../../../support/servers/cluster.js'
-import { run } from '../../framework/run.js'
 
 ignoreStalls()
 

@@ -2,12 +2,12 @@
 import { expect, test } from 'vitest'
 import { startCluster } from '../../../../src/sdk/test-server/cluster.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
-import { connected } from '../../../connection/connecting.js'
+import { run } from '../../../support/cli/run.js'
+import { withContexts } from '../../../support/cli/with-contexts.js'
+import { connected } from '../../../support/clients/connecting.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import { tlsFixture } from '../../../support/network/tls-fixture.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
-import { withContexts } from '../../framework/contexts/with-contexts.js'
-import { run } from '../../framework/run.js'
 
 ignoreStalls()
 

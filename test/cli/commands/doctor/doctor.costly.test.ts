@@ -3,9 +3,9 @@
 import { describe, expect, test } from 'vitest'
 import { diagnosisSteps } from '../../../../src/connection/diagnosis/diagnosis.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
+import { run } from '../../../support/cli/run.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import { startDroppingProxy } from '../../../support/network/dropping-proxy.js'
-import { run } from '../../framework/run.js'
 
 ignoreStalls()
 

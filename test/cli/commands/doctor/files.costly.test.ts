@@ -4,10 +4,10 @@ import { createHash } from 'node:crypto'
 import { copyFile, cp, readdir, readFile, truncate, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { connected } from '../../../connection/connecting.js'
+import { run } from '../../../support/cli/run.js'
+import { connected } from '../../../support/clients/connecting.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
-import { run } from '../../framework/run.js'
 
 interface Row {
   step: string

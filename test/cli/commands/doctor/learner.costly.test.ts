@@ -1,8 +1,8 @@
 // Tests `status` and `doctor` with a password on a cluster with a learner, which refuses logins.
 import { expect, test } from 'vitest'
+import { run } from '../../../support/cli/run.js'
 import { eventually } from '../../../support/servers/cluster.js'
 import { startEmbeddedCluster } from '../../../support/servers/embedded-cluster.js'
-import { run } from '../../framework/run.js'
 
 test('a learner is checked with the token of a voter', async () => {
   await using cluster = await startEmbeddedCluster({

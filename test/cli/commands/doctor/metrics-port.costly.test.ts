@@ -5,10 +5,10 @@ import https from 'node:https'
 import net from 'node:net'
 import tls from 'node:tls'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { run } from '../../../support/cli/run.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import { tlsFixture } from '../../../support/network/tls-fixture.js'
 import { ScenarioResources } from '../../../support/situations/scenario-resources.js'
-import { run } from '../../framework/run.js'
 
 ignoreStalls()
 

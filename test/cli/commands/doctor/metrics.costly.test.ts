@@ -5,13 +5,13 @@ import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
 import { startCluster } from '../../../../src/sdk/test-server/cluster.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
 import { histogramText } from '../../../health/metrics/sample-metrics.js'
+import { run } from '../../../support/cli/run.js'
+import { withContexts } from '../../../support/cli/with-contexts.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import { startServerWithDisk } from '../../../support/disks/slow-disk.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
 import { ScenarioResources } from '../../../support/situations/scenario-resources.js'
-import { withContexts } from '../../framework/contexts/with-contexts.js'
-import { run } from '../../framework/run.js'
 
 ignoreStalls()
 

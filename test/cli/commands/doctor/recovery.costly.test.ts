@@ -4,9 +4,16 @@ import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import { Member as Listed, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
-import { createMember, del, grant, type Member, put, puts } from '../../../data/salvage/member.js'
-import { withContexts } from '../../framework/contexts/with-contexts.js'
-import { lastLine, run } from '../../framework/run.js'
+import { lastLine, run } from '../../../support/cli/run.js'
+import { withContexts } from '../../../support/cli/with-contexts.js'
+import {
+  createMember,
+  del,
+  grant,
+  type Member,
+  put,
+  puts,
+} from '../../../support/storage/member-directory.js'
 
 const voter = (position: number, revision: number, options = {}) =>
   createMember(puts(revision), { voters: 3, position, ...options })

@@ -5,9 +5,9 @@ import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
 import { explanationPattern } from '../../../connection/diagnosis/explanation-patterns.js'
-import { startFakeServer, status } from '../../../connection/fake-server.js'
+import { type RunOptions, run } from '../../../support/cli/run.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
-import { type RunOptions, run } from '../../framework/run.js'
+import { startFakeServer, status } from '../../../support/servers/fake-server.js'
 
 ignoreStalls()
 

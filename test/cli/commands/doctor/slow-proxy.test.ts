@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest'
 import { ContextError } from '../../../../src/platform/abort/context-error.js'
 import { RpcError, Status } from '../../../../src/protocol/grpc/status.js'
+import { run } from '../../../support/cli/run.js'
 import { freePorts } from '../../../support/network/free-ports.js'
-import { run } from '../../framework/run.js'
 
 test('waits for the response of an HTTP/2 proxy without a server', async () => {
   const [port] = await freePorts(1)

@@ -9,8 +9,14 @@ import {
 } from '../../../../src/platform/files/files.js'
 import { ConfState } from '../../../../src/protocol/etcd/gen/raft.js'
 import { toRaftSnapshot, writeRaftSnapshot } from '../../../../src/storage/snap-file.js'
-import { alarm, createMember, type Member, put, puts } from '../../../data/salvage/member.js'
-import { run } from '../../framework/run.js'
+import { run } from '../../../support/cli/run.js'
+import {
+  alarm,
+  createMember,
+  type Member,
+  put,
+  puts,
+} from '../../../support/storage/member-directory.js'
 
 async function runDoctor({ dir }: Member, files: Files = systemFiles) {
   const { code, stdout } = await run(['doctor', '--from', dir, '-w', 'json'], { files })

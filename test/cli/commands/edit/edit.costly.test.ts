@@ -7,11 +7,11 @@ import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import type { Connection } from '../../../../src/connection/connect.js'
 import { openEnd } from '../../../../src/protocol/etcd/key-order.js'
-import { connected } from '../../../connection/connecting.js'
+import { liveTsctl } from '../../../support/cli/live-tsctl.js'
+import { run } from '../../../support/cli/run.js'
+import { connected } from '../../../support/clients/connecting.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { liveTsctl } from '../../framework/live-tsctl.js'
-import { run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 let connection: Connection

@@ -2,9 +2,9 @@
 // and diagnose connection failures as every other command does.
 import { expect, test } from 'vitest'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
+import { run } from '../../../support/cli/run.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import { freePorts } from '../../../support/network/free-ports.js'
-import { run } from '../../framework/run.js'
 
 ignoreStalls()
 

@@ -3,9 +3,9 @@
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterAll, expect, test } from 'vitest'
+import { run } from '../../../support/cli/run.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { startProcessCluster } from '../../../support/servers/cluster.js'
-import { run } from '../../framework/run.js'
 
 const localHealthArgs = ['endpoint', 'health', '--local']
 

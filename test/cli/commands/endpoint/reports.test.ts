@@ -4,13 +4,13 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { textWidth } from '../../../../src/cli/output/text/text-width.js'
 import { StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { type RunningCluster, startCluster } from '../../../../src/sdk/test-server/cluster.js'
-import { etcdctl } from '../../../conformance/tools.js'
+import { failing, type RunOptions, run } from '../../../support/cli/run.js'
+import { etcdctl } from '../../../support/cli/tools.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import { withAsciiBorders } from '../../../support/etcdctl-differences.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { installedVersion } from '../../../support/servers/etcd-version.js'
 import { describeWithEtcd } from '../../../support/servers/real-etcd.js'
-import { failing, type RunOptions, run } from '../../framework/run.js'
 
 ignoreStalls()
 

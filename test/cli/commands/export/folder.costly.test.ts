@@ -9,11 +9,11 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { CommandError } from '../../../../src/cli/framework/errors.js'
 import { type Files, systemFiles } from '../../../../src/platform/files/files.js'
 import { Etcd } from '../../../../src/sdk/client/client.js'
+import { liveTsctl } from '../../../support/cli/live-tsctl.js'
+import { run } from '../../../support/cli/run.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { liveTsctl } from '../../framework/live-tsctl.js'
-import { run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 let etcd: Etcd

@@ -5,10 +5,10 @@ import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { type Files, systemFiles } from '../../../../src/platform/files/files.js'
 import { Etcd } from '../../../../src/sdk/client/client.js'
+import { run } from '../../../support/cli/run.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { isWindows } from '../../../support/programs/other-systems.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 let etcd: Etcd

@@ -6,11 +6,11 @@ import fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { displayText } from '../../../../src/cli/output/text/display-text.js'
 import { Etcd } from '../../../../src/sdk/client/client.js'
-import { anyCharacter } from '../../../data/documents/generated-text.js'
+import { run } from '../../../support/cli/run.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { run } from '../../framework/run.js'
+import { anyCharacter } from '../../../support/values/generated-text.js'
 
 let server: EmbeddedServer
 let etcd: Etcd

@@ -1,7 +1,7 @@
 // A test helper that runs commands in a context `prod`, which names a cluster and its backup.
 import path from 'node:path'
-import type { BackedUpCluster } from '../../../data/keyspace/deleted/backed-up-cluster.js'
-import { type RunOptions, run } from '../../framework/run.js'
+import type { BackedUpCluster } from '../../../support/backups/backed-up-cluster.js'
+import { type RunOptions, run } from '../../../support/cli/run.js'
 
 export type ContextCli = Awaited<ReturnType<typeof createContextCli>>
 

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import {
   type BackedUpCluster,
   startBackedUpCluster,
-} from '../../../data/keyspace/deleted/backed-up-cluster.js'
+} from '../../../support/backups/backed-up-cluster.js'
 import { type ContextCli, createContextCli, onTerminal } from './context-cli.js'
 
 let cluster: BackedUpCluster

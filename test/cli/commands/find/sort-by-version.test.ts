@@ -1,7 +1,7 @@
 // Tests `find --sort-by version`, which lists the keys that were written most often.
 import { expect, test } from 'vitest'
+import { liveTsctl } from '../../../support/cli/live-tsctl.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
-import { liveTsctl } from '../../framework/live-tsctl.js'
 
 test('the highest version comes first, among existing and among deleted keys', async () => {
   await using server = await startEmbedded({ storage: 'memory' })

@@ -10,7 +10,7 @@ import { systemClock } from '../../../../src/platform/time/clock.js'
 import {
   type BackedUpCluster,
   startBackedUpCluster,
-} from '../../../data/keyspace/deleted/backed-up-cluster.js'
+} from '../../../support/backups/backed-up-cluster.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { type ContextCli, createContextCli } from './context-cli.js'
 

@@ -1,7 +1,7 @@
 // Tests `get --default`, which replaces a missing key but no failure.
 import { expect, test } from 'vitest'
+import { liveTsctl } from '../../../support/cli/live-tsctl.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
-import { liveTsctl } from '../../framework/live-tsctl.js'
 
 test('prints the value if there is one, else the text, and fails if it cannot read', async () => {
   await using server = await startEmbedded({ storage: 'memory' })

@@ -1,9 +1,9 @@
 // These tests cover the flags of `get` that exist for scripts: --exit-code and --raw.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { formatNames } from '../../../../src/cli/output/format-traits.js'
+import { type RunOptions, run } from '../../../support/cli/run.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { type RunOptions, run } from '../../framework/run.js'
 
 const binary = Buffer.from([...Array.from({ length: 256 }, (_, byte) => byte), 0x0a, 0x0a])
 

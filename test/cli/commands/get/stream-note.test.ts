@@ -3,9 +3,9 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { connect } from '../../../../src/connection/connect.js'
 import { ContextError } from '../../../../src/platform/abort/context-error.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
-import { frozenClock } from '../../../connection/timeout-clocks.js'
+import { failing, longTimeoutEnv, run } from '../../../support/cli/run.js'
+import { frozenClock } from '../../../support/clocks/timeout-clocks.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { failing, longTimeoutEnv, run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 beforeAll(async () => {

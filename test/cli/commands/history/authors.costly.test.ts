@@ -5,10 +5,10 @@ import { X509Certificate } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { expect, test } from 'vitest'
+import { run } from '../../../support/cli/run.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
-import { run } from '../../framework/run.js'
 
 async function writeAsSeveralUsers(endpoint: string): Promise<void> {
   const runAs = async (user: string, line: string, code = 0) => {

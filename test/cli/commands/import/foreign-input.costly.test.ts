@@ -1,8 +1,8 @@
 // Tests `import` on files as people have them: each gives the right keys, or an error that names
 // the cause.
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { lastLine, run } from '../../../support/cli/run.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { lastLine, run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 beforeAll(async () => {

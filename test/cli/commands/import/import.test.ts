@@ -5,12 +5,12 @@ import path from 'node:path'
 import fc from 'fast-check'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
-import { anyCharacter } from '../../../data/documents/generated-text.js'
+import { liveTsctl } from '../../../support/cli/live-tsctl.js'
+import { run } from '../../../support/cli/run.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { liveTsctl } from '../../framework/live-tsctl.js'
-import { run } from '../../framework/run.js'
+import { anyCharacter } from '../../../support/values/generated-text.js'
 
 let server: EmbeddedServer
 let etcd: Etcd

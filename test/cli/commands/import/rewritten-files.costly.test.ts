@@ -3,9 +3,9 @@ import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import * as yaml from 'yaml'
+import { run } from '../../../support/cli/run.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { run } from '../../framework/run.js'
 
 const original = { '/app/a': '1', '/app/empty': '', '/app/名前': '{"keys": [1], "end": 1}\n' }
 

@@ -5,7 +5,7 @@ import { ContextError } from '../../../../src/platform/abort/context-error.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import { Member, MemberListResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
-import { lastLine, type RunOptions, run } from '../../framework/run.js'
+import { lastLine, type RunOptions, run } from '../../../support/cli/run.js'
 
 const urlsOf = (hosts: string) => [...hosts].map((host) => `http://${host}:2380`)
 

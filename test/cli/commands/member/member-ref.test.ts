@@ -1,7 +1,7 @@
 // Tests that commands accept a member name where etcdctl accepts only an ID.
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { lastLine, run } from '../../../support/cli/run.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { lastLine, run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 let id = ''

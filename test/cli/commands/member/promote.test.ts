@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import { Member, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
-import { run } from '../../framework/run.js'
+import { run } from '../../../support/cli/run.js'
 
 /** The port of each endpoint is the ID of its member. */
 const endpoints = ['127.0.0.1:1', '127.0.0.1:2']

@@ -11,11 +11,11 @@ import { assessCluster } from '../../../../src/health/cluster-health.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
 import { systemRandom } from '../../../../src/platform/random.js'
 import type { Clock } from '../../../../src/platform/time/clock.js'
-import { frozenClock, longTimeoutClock } from '../../../connection/timeout-clocks.js'
-import { type MemberReport, memberViews } from '../../../health/member-reports.js'
+import { run } from '../../../support/cli/run.js'
+import { frozenClock, longTimeoutClock } from '../../../support/clocks/timeout-clocks.js'
+import { type MemberReport, memberViews } from '../../../support/health/member-reports.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
-import { run } from '../../framework/run.js'
 
 /** The members are healthy, dead, a healthy learner, and the leader of another cluster. */
 const reportsByLetter: Record<string, MemberReport> = {

@@ -1,10 +1,10 @@
 // Tests `member remove HOST --if-present` on real clusters.
 import { describe, expect, test } from 'vitest'
+import { run } from '../../../support/cli/run.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import { longElectionTimeoutFlag, waitForLeader } from '../../../support/servers/cluster.js'
 import { startCluster } from '../../../support/servers/embedded-cluster.js'
 import { needsEtcdIf } from '../../../support/servers/real-etcd.js'
-import { run } from '../../framework/run.js'
 
 ignoreStalls()
 

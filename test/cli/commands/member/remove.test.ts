@@ -4,11 +4,11 @@ import { describe, expect, test } from 'vitest'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import { MemberListResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
-import { connected } from '../../../connection/connecting.js'
+import { run } from '../../../support/cli/run.js'
+import { connected } from '../../../support/clients/connecting.js'
 import { startDroppingProxy } from '../../../support/network/dropping-proxy.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
-import { run } from '../../framework/run.js'
 
 describe('if the member responds that it has stopped', () => {
   const listOf = (cluster_id: string, ids: readonly string[]) =>

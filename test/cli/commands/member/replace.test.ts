@@ -10,6 +10,8 @@ import { afterEach, expect, test } from 'vitest'
 import type { ConnectOptions } from '../../../../src/connection/connect.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import { RangeResponse, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
+import { lastLine, type Run, run } from '../../../support/cli/run.js'
+import { withContexts } from '../../../support/cli/with-contexts.js'
 import { skippingClock } from '../../../support/clocks/skipping-clock.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
 import { freePorts } from '../../../support/network/free-ports.js'
@@ -23,8 +25,6 @@ import {
   waitForLeader,
 } from '../../../support/servers/cluster.js'
 import { needsEtcd, needsEtcdIf } from '../../../support/servers/real-etcd.js'
-import { withContexts } from '../../framework/contexts/with-contexts.js'
-import { lastLine, type Run, run } from '../../framework/run.js'
 
 let cluster: ProcessCluster | undefined
 let newMemberProcess: ChildProcess | undefined

@@ -1,9 +1,9 @@
 // Tests that the advice of the `mirror` commands, and their dry runs, hold for the contexts,
 // credentials and guards that the operator has.
 import { expect, test } from 'vitest'
-import { startMirroredServers } from '../../../data/mirror/mirrored-servers.js'
+import { run } from '../../../support/cli/run.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
-import { run } from '../../framework/run.js'
+import { startMirroredServers } from '../../../support/servers/mirrored-servers.js'
 
 /** Starts a mirror from the context prod to the context dr. */
 async function startMirror(resetFlags = '') {

@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest'
 import { type Connection, connect } from '../../../../src/connection/connect.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
-import { startMirroredServers } from '../../../data/mirror/mirrored-servers.js'
-import type { RunOptions } from '../../framework/run.js'
+import type { RunOptions } from '../../../support/cli/run.js'
+import { startMirroredServers } from '../../../support/servers/mirrored-servers.js'
 
 const positionKey = '/.tsctl/mirror//app'
 

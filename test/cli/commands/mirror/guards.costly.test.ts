@@ -1,9 +1,9 @@
 // Tests that the `mirror` commands protect the only copy of data from an operator's mistake.
 import { expect, test } from 'vitest'
-import { longTimeoutClock } from '../../../connection/timeout-clocks.js'
-import { startMirroredServers } from '../../../data/mirror/mirrored-servers.js'
+import { run } from '../../../support/cli/run.js'
+import { longTimeoutClock } from '../../../support/clocks/timeout-clocks.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
-import { run } from '../../framework/run.js'
+import { startMirroredServers } from '../../../support/servers/mirrored-servers.js'
 
 async function startMirror(...args: Parameters<typeof startMirroredServers>) {
   const servers = await startMirroredServers(...args)

@@ -1,10 +1,10 @@
 // Tests the arguments, output and exit codes of the `mirror` commands.
 import { expect, test } from 'vitest'
 import { systemClock } from '../../../../src/platform/time/clock.js'
-import { frozenClock } from '../../../connection/timeout-clocks.js'
-import { startMirroredServers } from '../../../data/mirror/mirrored-servers.js'
+import { run } from '../../../support/cli/run.js'
+import { frozenClock } from '../../../support/clocks/timeout-clocks.js'
 import { freePorts } from '../../../support/network/free-ports.js'
-import { run } from '../../framework/run.js'
+import { startMirroredServers } from '../../../support/servers/mirrored-servers.js'
 
 test.each([
   ['follow /app', '--to is required'],

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import { MemberListResponse, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
-import { lastLine, run } from '../../framework/run.js'
+import { lastLine, run } from '../../../support/cli/run.js'
 
 const members = ['1', '2', '3'].map((ID) => ({ ID, clientURLs: [`http://127.0.0.1:${ID}`] }))
 

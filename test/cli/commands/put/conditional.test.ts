@@ -1,7 +1,7 @@
 // Tests `put` with conditions (--if-absent, --if-value, --if-rev) and with its own lease (--ttl).
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { liveTsctl } from '../../../support/cli/live-tsctl.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { liveTsctl } from '../../framework/live-tsctl.js'
 
 let server: EmbeddedServer
 beforeAll(async () => {

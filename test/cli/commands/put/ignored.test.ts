@@ -1,9 +1,9 @@
 // `put greeting hello world` stores only `hello`, as etcdctl does. This tests that an interactive
 // user is warned.
 import { expect, test } from 'vitest'
+import { liveRun } from '../../../support/cli/live-run.js'
+import { run } from '../../../support/cli/run.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
-import { liveRun } from '../../framework/live-run.js'
-import { run } from '../../framework/run.js'
 
 test('put warns about extra arguments only on a terminal', async () => {
   await using server = await startEmbedded({ storage: 'memory' })

@@ -1,9 +1,9 @@
 // Tests `put --while`: the key exists while the command runs, is rewritten whenever it is lost, and
 // is deleted when the command exits.
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { liveRun } from '../../../support/cli/live-run.js'
+import { liveTsctl } from '../../../support/cli/live-tsctl.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { liveRun } from '../../framework/live-run.js'
-import { liveTsctl } from '../../framework/live-tsctl.js'
 
 let server: EmbeddedServer
 beforeAll(async () => {

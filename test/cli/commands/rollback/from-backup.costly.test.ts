@@ -4,11 +4,11 @@ import { expect, test } from 'vitest'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
 import { type Files, systemFiles } from '../../../../src/platform/files/files.js'
 import { prefixRange } from '../../../../src/protocol/etcd/key-range.js'
-import { open } from '../../../connection/connecting.js'
-import { startTestAgent } from '../../../data/backup/test-agent.js'
+import { startTestAgent } from '../../../support/backups/test-agent.js'
+import { run } from '../../../support/cli/run.js'
+import { open } from '../../../support/clients/connecting.js'
 import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
-import { run } from '../../framework/run.js'
 
 const spanCount = 30
 

@@ -4,9 +4,9 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import {
   type BackedUpCluster,
   startBackedUpCluster,
-} from '../../../data/keyspace/deleted/backed-up-cluster.js'
+} from '../../../support/backups/backed-up-cluster.js'
+import { type RunOptions, run } from '../../../support/cli/run.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
-import { type RunOptions, run } from '../../framework/run.js'
 
 let cluster: BackedUpCluster
 

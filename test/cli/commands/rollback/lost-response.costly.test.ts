@@ -3,6 +3,7 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { TxnRequest } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { openEnd } from '../../../../src/protocol/etcd/key-order.js'
+import { type Run, run } from '../../../support/cli/run.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import {
   type Drop,
@@ -12,7 +13,6 @@ import {
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { withMember } from '../../../support/servers/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { type Run, run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 let proxy: DroppingProxy

@@ -1,7 +1,7 @@
 // Tests `rollback KEY` without a moment, which prints the command that restores the previous value.
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { lastLine, run } from '../../../support/cli/run.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { lastLine, run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 beforeEach(async () => {

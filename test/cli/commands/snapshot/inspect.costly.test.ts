@@ -3,19 +3,19 @@
 import { readFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
 import type { Files, OpenMode } from '../../../../src/platform/files/files.js'
+import { lastLine, type Run, run } from '../../../support/cli/run.js'
+import { FakeFiles } from '../../../support/disks/fake-files.js'
+import { inMemoryFiles } from '../../../support/disks/in-memory-files.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
 import {
   database,
   readRecordedResults,
   record,
   recordedFile,
   snapshotOf,
-} from '../../../data/snapshot/snapshot-files.js'
-import { seededRandom } from '../../../server/raft/seeded-random.js'
-import { FakeFiles } from '../../../support/disks/fake-files.js'
-import { inMemoryFiles } from '../../../support/disks/in-memory-files.js'
-import { repetitions } from '../../../support/runner/repetitions.js'
-import { startEmbedded } from '../../../support/servers/embedded.js'
-import { lastLine, type Run, run } from '../../framework/run.js'
+} from '../../../support/storage/snapshot-files.js'
+import { seededRandom } from '../../../support/values/seeded-random.js'
 
 const snapshot = (...args: string[]): Promise<Run> => run(['snapshot', ...args])
 

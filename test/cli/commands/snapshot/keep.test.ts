@@ -8,18 +8,18 @@ import { ContextError } from '../../../../src/platform/abort/context-error.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
 import { type DeepPartial, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
-import { blobsOf, database, record, snapshotOf } from '../../../data/snapshot/snapshot-files.js'
-import { createManualClock } from '../../../support/clocks/manual-clock.js'
-import { testDir } from '../../../support/disks/test-dirs.js'
-import { startEmbedded } from '../../../support/servers/embedded.js'
-import { liveTsctl } from '../../framework/live-tsctl.js'
+import { liveTsctl } from '../../../support/cli/live-tsctl.js'
 import {
   type ConnectionStub,
   failing,
   lastLine,
   type RunOptions,
   run,
-} from '../../framework/run.js'
+} from '../../../support/cli/run.js'
+import { createManualClock } from '../../../support/clocks/manual-clock.js'
+import { testDir } from '../../../support/disks/test-dirs.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
+import { blobsOf, database, record, snapshotOf } from '../../../support/storage/snapshot-files.js'
 
 const oldName = 'etcd-ab-20200101T000000Z-r5.db'
 const newName = 'etcd-ab-19700101T000000Z-r9.db'

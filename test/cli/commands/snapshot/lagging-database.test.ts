@@ -4,11 +4,11 @@ import { cp, mkdir, readFile, rename, symlink, writeFile } from 'node:fs/promise
 import path from 'node:path'
 import { promisify } from 'node:util'
 import { beforeAll, expect, test } from 'vitest'
-import { recordedFile } from '../../../data/snapshot/snapshot-files.js'
+import { lastLine, type RunOptions, run } from '../../../support/cli/run.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { programCommand } from '../../../support/programs/program.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
-import { lastLine, type RunOptions, run } from '../../framework/run.js'
+import { recordedFile } from '../../../support/storage/snapshot-files.js'
 
 const root = suiteDir()
 let data: string

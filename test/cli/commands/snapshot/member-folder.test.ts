@@ -2,9 +2,9 @@
 import { cp, mkdir, readdir, realpath, rename, rm, symlink } from 'node:fs/promises'
 import path from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
-import { recordedFile } from '../../../data/snapshot/snapshot-files.js'
+import { lastLine, run } from '../../../support/cli/run.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
-import { lastLine, run } from '../../framework/run.js'
+import { recordedFile } from '../../../support/storage/snapshot-files.js'
 
 let root: string
 let data: string

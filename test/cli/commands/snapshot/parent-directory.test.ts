@@ -2,11 +2,11 @@
 import { mkdir, readdir, rename, symlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
-import { recordedFile } from '../../../data/snapshot/snapshot-files.js'
+import { lastLine, run } from '../../../support/cli/run.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
-import { lastLine, run } from '../../framework/run.js'
+import { recordedFile } from '../../../support/storage/snapshot-files.js'
 
 let parent: string
 let nested: string

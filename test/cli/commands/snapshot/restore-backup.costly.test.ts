@@ -10,11 +10,11 @@ import type { AuthState } from '../../../../src/data/backup/format/segment-heade
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
-import { addSnapshot, changesFrom } from '../../../data/backup/changes.js'
-import { recordedFile } from '../../../data/snapshot/snapshot-files.js'
+import { addSnapshot, changesFrom } from '../../../support/backups/changes.js'
+import { type RunOptions, run } from '../../../support/cli/run.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
-import { type RunOptions, run } from '../../framework/run.js'
+import { recordedFile } from '../../../support/storage/snapshot-files.js'
 
 const start = Date.parse('2026-12-23T14:00:00Z')
 const minuteMs = 60_000

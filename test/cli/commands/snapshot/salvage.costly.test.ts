@@ -5,6 +5,8 @@ import { readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { quoteForLocalShell as quote } from '../../../../src/cli/framework/hints/suggested-command.js'
+import { lastLine, run } from '../../../support/cli/run.js'
+import { isWindows, symlinkOrSkip } from '../../../support/programs/other-systems.js'
 import {
   createMember,
   editFile,
@@ -14,9 +16,7 @@ import {
   puts,
   readSnapshot,
   zeroAround,
-} from '../../../data/salvage/member.js'
-import { isWindows, symlinkOrSkip } from '../../../support/programs/other-systems.js'
-import { lastLine, run } from '../../framework/run.js'
+} from '../../../support/storage/member-directory.js'
 
 const salvage = (target: string, from: string, ...flags: string[]) =>
   run(['snapshot', 'save', target, '--from', from, '--salvage', ...flags])

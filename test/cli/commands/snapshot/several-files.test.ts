@@ -1,9 +1,9 @@
 // Tests `snapshot status` and `snapshot verify` with several files, and their column `file`.
 import { beforeAll, describe, expect, test } from 'vitest'
-import { database, record, snapshotOf } from '../../../data/snapshot/snapshot-files.js'
-import { seededRandom } from '../../../server/raft/seeded-random.js'
+import { lastLine, run } from '../../../support/cli/run.js'
 import { FakeFiles } from '../../../support/disks/fake-files.js'
-import { lastLine, run } from '../../framework/run.js'
+import { database, record, snapshotOf } from '../../../support/storage/snapshot-files.js'
+import { seededRandom } from '../../../support/values/seeded-random.js'
 
 const files = new FakeFiles({ random: seededRandom(1) })
 const snapshot = (line: string) => run(['snapshot', ...line.split(' ')], { files })

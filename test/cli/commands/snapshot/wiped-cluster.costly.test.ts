@@ -5,11 +5,11 @@ import path from 'node:path'
 import { expect, test } from 'vitest'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
-import { connected } from '../../../connection/connecting.js'
-import { startTestAgent } from '../../../data/backup/test-agent.js'
+import { startTestAgent } from '../../../support/backups/test-agent.js'
+import { run } from '../../../support/cli/run.js'
+import { connected } from '../../../support/clients/connecting.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
-import { run } from '../../framework/run.js'
 
 test('rollback and copy need a history after a wipe, but not after a restore', async () => {
   const dir = testDir()

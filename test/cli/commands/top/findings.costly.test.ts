@@ -11,8 +11,8 @@ import { assessCluster } from '../../../../src/health/cluster-health.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import type { Change } from '../../../../src/protocol/etcd/key-value-view.js'
 import { change, grouping } from '../../../data/keyspace/writes/sample-changes.js'
-import { memberViews } from '../../../health/member-reports.js'
 import { periodsOf } from '../../../health/metrics/sample-metrics.js'
+import { memberViews } from '../../../support/health/member-reports.js'
 
 // The findings need only the clock, and the settings that a suggested command repeats.
 const parsed = { explicitFlags: new Set(['endpoints']), values: { endpoints: ['a:1'] } }

@@ -1,10 +1,10 @@
 // Tests `tsctl top --from` on a backup whose changes have known times.
 import { beforeAll, expect, test } from 'vitest'
+import { startSyntheticBackup } from '../../../support/backups/synthetic-backup.js'
+import { run } from '../../../support/cli/run.js'
 import { suiteDir, testDir } from '../../../support/disks/test-dirs.js'
 import { withMember } from '../../../support/servers/cluster.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
-import { startSyntheticBackup } from '../../../support/synthetic-backup.js'
-import { run } from '../../framework/run.js'
 
 const folder = suiteDir()
 const at = (second: number): string => new Date(Date.UTC(2020, 0, 1, 2, 0, second)).toISOString()

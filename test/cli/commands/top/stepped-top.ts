@@ -1,7 +1,7 @@
 // This helper runs `tsctl top` on a clock whose seconds a test ends one by one, so that rates are
 // exact and no real time is spent. Short timers, such as those of reconnects, run in real time.
 import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
-import { run } from '../../framework/run.js'
+import { run } from '../../../support/cli/run.js'
 
 export interface SteppedClock extends Clock {
   /** Resolves when the command has taken a sample and waits for the next. */

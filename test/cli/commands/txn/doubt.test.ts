@@ -6,7 +6,7 @@ import {
   findOperationWarning,
 } from '../../../../src/cli/commands/txn/operation.js'
 import { TxnResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
-import { run } from '../../framework/run.js'
+import { run } from '../../../support/cli/run.js'
 
 test.each([
   ['val("k") = "v"', undefined],

@@ -3,6 +3,8 @@
 // touched.
 import { readFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
+import { run } from '../../../support/cli/run.js'
+import { withContexts } from '../../../support/cli/with-contexts.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { tlsFixture } from '../../../support/network/tls-fixture.js'
@@ -10,8 +12,6 @@ import { eventually } from '../../../support/servers/cluster.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { startEmbeddedCluster } from '../../../support/servers/embedded-cluster.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
-import { withContexts } from '../../framework/contexts/with-contexts.js'
-import { run } from '../../framework/run.js'
 
 const passwd = (dataDir: string, user = 'root', more: readonly string[] = []) =>
   run(['user', 'passwd', user, '--interactive=false', '--data-dir', dataDir, ...more], {

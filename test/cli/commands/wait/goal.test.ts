@@ -1,8 +1,8 @@
 // Tests `wait` with --where and --prefix, on scripted reads and events.
 import { expect, test } from 'vitest'
 import { RangeResponse, WatchResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
+import { lastLine, run } from '../../../support/cli/run.js'
 import { skippingClock } from '../../../support/clocks/skipping-clock.js'
-import { lastLine, run } from '../../framework/run.js'
 
 /** The state of each key. In a transaction, null deletes the key. */
 type States = Record<string, string | null>

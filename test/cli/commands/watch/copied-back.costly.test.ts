@@ -3,9 +3,9 @@
 // key reveals the restore.
 import { cp } from 'node:fs/promises'
 import { expect, test } from 'vitest'
+import { liveTsctl } from '../../../support/cli/live-tsctl.js'
 import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
-import { liveTsctl } from '../../framework/live-tsctl.js'
 
 test.each([
   ['a watched key', 'w/a', /^1 .*it has other keys at revision 4/s],

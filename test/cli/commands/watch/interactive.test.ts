@@ -6,7 +6,7 @@ import type { Flag } from '../../../../src/cli/framework/arguments/parse.js'
 import { collectFlags } from '../../../../src/cli/framework/arguments/resolve-command.js'
 import type { ProgramName } from '../../../../src/cli/framework/process/program.js'
 import type { WatchCreate } from '../../../../src/connection/connect.js'
-import { run } from '../../framework/run.js'
+import { run } from '../../../support/cli/run.js'
 
 async function runSession(args: readonly string[], line: string, program: ProgramName = 'tsctl') {
   const requests: WatchCreate[] = []

@@ -4,13 +4,13 @@ import { existsSync } from 'node:fs'
 import { readFile, writeFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
 import { hexId } from '../../../../src/protocol/etcd/ids.js'
+import { liveRun } from '../../../support/cli/live-run.js'
+import { run } from '../../../support/cli/run.js'
 import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
-import { liveRun } from '../../framework/live-run.js'
-import { run } from '../../framework/run.js'
 
 type StartServer = () => Promise<AsyncDisposable & { endpoint: string }>
 

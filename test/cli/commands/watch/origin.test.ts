@@ -6,12 +6,12 @@ import { StateFile } from '../../../../src/cli/commands/watch/state-file.js'
 import { startOfListing } from '../../../../src/connection/watch/live/watch-checkpoint.js'
 import { type Files, systemFiles } from '../../../../src/platform/files/files.js'
 import { prefixRange } from '../../../../src/protocol/etcd/key-range.js'
-import { connected } from '../../../connection/connecting.js'
+import { liveTsctl } from '../../../support/cli/live-tsctl.js'
+import { longTimeoutEnv, run } from '../../../support/cli/run.js'
+import { connected } from '../../../support/clients/connecting.js'
 import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { liveTsctl } from '../../framework/live-tsctl.js'
-import { longTimeoutEnv, run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 const tsctl = liveTsctl(() => server)

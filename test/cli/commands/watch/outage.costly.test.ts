@@ -1,10 +1,10 @@
 // Tests which watches outlast a lost quorum and the restart of their cluster.
 import { writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
+import { liveRun } from '../../../support/cli/live-run.js'
+import { run } from '../../../support/cli/run.js'
 import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { startEmbeddedCluster } from '../../../support/servers/embedded-cluster.js'
-import { liveRun } from '../../framework/live-run.js'
-import { run } from '../../framework/run.js'
 
 test('a watch with --state reports the outage and resumes, and other watches end', async () => {
   await using dir = temporaryDir()

@@ -9,8 +9,8 @@ import { Subscription } from '../../../../src/connection/watch/stream/subscripti
 import { Event } from '../../../../src/protocol/etcd/gen/kv.js'
 import { WatchResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { decodeLazyWatchResponse } from '../../../../src/protocol/etcd/watch-response.js'
+import { type RunOptions, run } from '../../../support/cli/run.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
-import { type RunOptions, run } from '../../framework/run.js'
 import { loadFormat } from '../../output/planned.js'
 
 const unit = fc.constantFrom(...'ab "\\|\n\t\x1b宽é\u200b')

@@ -4,10 +4,10 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { ReaderCheck } from '../../../../src/cli/commands/watch/reader.js'
 import { WatchResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
+import { type RunOptions, run } from '../../../support/cli/run.js'
 import { createManualClock } from '../../../support/clocks/manual-clock.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { type RunOptions, run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 const dir = suiteDir()

@@ -1,10 +1,10 @@
 // Tests what running commands do when they reconnect to a restored cluster. A second server with
 // the same ID stands for it, and has already passed the revision of the first.
 import { expect, test } from 'vitest'
+import { liveRun } from '../../../support/cli/live-run.js'
+import { run } from '../../../support/cli/run.js'
 import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
-import { liveRun } from '../../framework/live-run.js'
-import { run } from '../../framework/run.js'
 
 /** Each line of a history is one transaction, such as `put a 1 + del b`. */
 async function apply({ endpoint }: { endpoint: string }, history: readonly string[]) {

@@ -5,10 +5,10 @@ import { copyFile, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { hexId } from '../../../../src/protocol/etcd/ids.js'
+import { run } from '../../../support/cli/run.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
-import { run } from '../../framework/run.js'
 
 const dir = suiteDir()
 let state = ''

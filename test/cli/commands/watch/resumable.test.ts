@@ -6,11 +6,11 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { type Connection, connect } from '../../../../src/connection/connect.js'
 import type { WatchResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { Etcd } from '../../../../src/sdk/client/client.js'
+import { liveTsctl } from '../../../support/cli/live-tsctl.js'
+import { longTimeoutEnv, run } from '../../../support/cli/run.js'
 import { createManualClock } from '../../../support/clocks/manual-clock.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { liveTsctl } from '../../framework/live-tsctl.js'
-import { longTimeoutEnv, run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 let etcd: Etcd

@@ -2,14 +2,14 @@
 // do not show such events, and that must not be taken for a restore.
 import { writeFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
-import { open } from '../../../connection/connecting.js'
-import { seededRandom } from '../../../server/raft/seeded-random.js'
+import { liveRun } from '../../../support/cli/live-run.js'
+import { run } from '../../../support/cli/run.js'
+import { open } from '../../../support/clients/connecting.js'
 import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { needsEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
-import { liveRun } from '../../framework/live-run.js'
-import { run } from '../../framework/run.js'
+import { seededRandom } from '../../../support/values/seeded-random.js'
 
 const put = (key, value) => ({ request_put: { key: Buffer.from(key), value: Buffer.from(value) } })
 /** etcd's check for duplicate keys does not cover a range without an end. */

@@ -1,6 +1,6 @@
 // Tests that a space after the `=` of a flag is named as the cause, and only where it can be one.
 import { expect, test } from 'vitest'
-import { run } from '../run.js'
+import { run } from '../../../support/cli/run.js'
 
 /** A command that gets as far as connecting fails there, because it has no connection. */
 const stderrOf = async (line: string): Promise<string> =>

@@ -1,7 +1,7 @@
 // Tests that the advice for --recursive and its relatives selects a directory, and no sibling.
 import { expect, test } from 'vitest'
+import { run } from '../../../support/cli/run.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
-import { run } from '../run.js'
 
 const suggestionFor = async (argv: readonly string[]): Promise<string | undefined> =>
   /Did you mean this\?\n\t(.*)/.exec((await run(argv)).stderr)?.[1]?.replaceAll("'", '')

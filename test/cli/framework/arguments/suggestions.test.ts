@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { registry } from '../../../../src/cli/commands/registry.js'
 import { resolveCommand } from '../../../../src/cli/framework/arguments/resolve-command.js'
 import { counterparts } from '../../../../src/cli/framework/arguments/suggestions.js'
-import { run } from '../run.js'
+import { run } from '../../../support/cli/run.js'
 
 const stderrOf = async (line: string): Promise<string> => (await run(line.split(' '))).stderr
 

@@ -5,7 +5,7 @@ import { loginNameOf, userNameOf } from '../../../../src/cli/framework/cluster/c
 import { UserArg } from '../../../../src/cli/framework/flags/user-arg.js'
 import { noSecret, Secret } from '../../../../src/platform/secret.js'
 import { RangeResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
-import { run } from '../run.js'
+import { run } from '../../../support/cli/run.js'
 
 const emptyResponse = Buffer.from(RangeResponse.encode(RangeResponse.fromPartial({})).finish())
 const connection = () => ({ rangeRaw: async () => emptyResponse })

@@ -6,10 +6,10 @@ import { ConnectionError } from '../../../../src/connection/errors.js'
 import { ContextError } from '../../../../src/platform/abort/context-error.js'
 import { MemberListResponse, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
+import { longTimeoutEnv, type RunOptions, run } from '../../../support/cli/run.js'
 import { skippingClock } from '../../../support/clocks/skipping-clock.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
-import { longTimeoutEnv, type RunOptions, run } from '../run.js'
 
 ignoreStalls()
 

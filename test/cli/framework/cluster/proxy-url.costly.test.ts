@@ -7,6 +7,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parseFastCommand } from '../../../../src/cli/fast-path/commands.js'
 import { Etcd } from '../../../../src/sdk/client/etcd.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
+import { type RunOptions, run } from '../../../support/cli/run.js'
+import { withContexts } from '../../../support/cli/with-contexts.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import {
   type ForwardProxyServer,
@@ -15,8 +17,6 @@ import {
 } from '../../../support/network/forward-proxies.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { tlsFixture } from '../../../support/network/tls-fixture.js'
-import { withContexts } from '../contexts/with-contexts.js'
-import { type RunOptions, run } from '../run.js'
 
 ignoreStalls()
 

@@ -6,11 +6,11 @@ import tls from 'node:tls'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parseFastCommand } from '../../../../src/cli/fast-path/commands.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
+import { type RunOptions, run } from '../../../support/cli/run.js'
+import { withContexts } from '../../../support/cli/with-contexts.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import { tlsFixture } from '../../../support/network/tls-fixture.js'
 import { splitWithShell } from '../../../support/programs/split-with-shell.js'
-import { withContexts } from '../contexts/with-contexts.js'
-import { type RunOptions, run } from '../run.js'
 
 ignoreStalls()
 

@@ -5,10 +5,10 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { connect } from '../../../../src/connection/connect.js'
 import type { Channel } from '../../../../src/protocol/grpc/client/channel.js'
-import { frozenClock } from '../../../connection/timeout-clocks.js'
+import { longTimeoutEnv, type RunOptions, run } from '../../../support/cli/run.js'
+import { frozenClock } from '../../../support/clocks/timeout-clocks.js'
 import { openPlainChannel } from '../../../support/network/open-plain-channel.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { longTimeoutEnv, type RunOptions, run } from '../run.js'
 
 /** The probes that compare the clusters have a built-in timeout of one second. */
 const probing = { connection: 'real', clock: frozenClock } as const

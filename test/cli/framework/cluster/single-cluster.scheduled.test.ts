@@ -1,10 +1,10 @@
 // This test checks that real etcd members are not mistaken for two clusters, under concurrent
 // writes and a partition.
 import { expect, test } from 'vitest'
+import { longTimeoutEnv, run } from '../../../support/cli/run.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import { PartitionableCluster } from '../../../support/health/partitionable-cluster.js'
 import { describeWithEtcd } from '../../../support/servers/real-etcd.js'
-import { longTimeoutEnv, run } from '../run.js'
 
 ignoreStalls()
 

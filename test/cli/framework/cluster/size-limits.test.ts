@@ -1,7 +1,7 @@
 // These tests check that a negative size limit means the default, as in etcdctl.
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { run } from '../../../support/cli/run.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { run } from '../run.js'
 
 let server: EmbeddedServer
 beforeAll(async () => {

@@ -1,7 +1,7 @@
 // Tests where a command prints the password prompt.
 import { expect, test } from 'vitest'
+import { run } from '../../../support/cli/run.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
-import { run } from '../run.js'
 
 test.each([
   { args: ['get', 'a'], stream: 'stdout' },

@@ -10,12 +10,12 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { registry } from '../../../../src/cli/commands/registry.js'
 import { shellNames } from '../../../../src/cli/framework/completion/typed-line.js'
 import { formatNames } from '../../../../src/cli/output/format-traits.js'
+import { run } from '../../../support/cli/run.js'
 import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { programFile } from '../../../support/programs/program.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { needsInstalled, skipWhen } from '../../../support/runner/skipping.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { run } from '../run.js'
 
 test.each([
   [[], 'accepts 1 arg(s), received 0'],

@@ -6,12 +6,12 @@ import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
+import { run } from '../../../support/cli/run.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { startDelayingProxy } from '../../../support/network/delaying-proxy.js'
 import { programFile } from '../../../support/programs/program.js'
 import { needsInstalled, needsLinux } from '../../../support/runner/skipping.js'
 import { eventually } from '../../../support/servers/cluster.js'
-import { run } from '../run.js'
 
 const hostile = `/x/$(id) \`id\` !1 'a' "b" \\ *;&~#`
 const keys = ['/app/mode', '/my dir/a b', '/tag/env=prod', '/tag/zone:é 1', '/mail/a@b', hostile]

@@ -2,10 +2,10 @@
 import { mkdir, stat, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { lastLine, run } from '../../../support/cli/run.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { lastLine, run } from '../run.js'
 
 let server: EmbeddedServer
 const folder = suiteDir()

@@ -5,11 +5,15 @@ import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { applyContextEdit } from '../../../../src/cli/framework/contexts/edit.js'
 import {
+  type ContextsFixture,
+  connectOptionsFor,
+  withContexts,
+} from '../../../support/cli/with-contexts.js'
+import {
   isWindows,
   privateFileMode,
   symlinkOrSkip,
 } from '../../../support/programs/other-systems.js'
-import { type ContextsFixture, connectOptionsFor, withContexts } from './with-contexts.js'
 
 const unixText = `# ours
 current: prod   # the real one

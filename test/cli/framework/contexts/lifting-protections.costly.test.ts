@@ -1,7 +1,7 @@
 // Tests that the hint after a refused deletion lifts exactly the protections that refuse it.
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { withContexts } from '../../../support/cli/with-contexts.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { withContexts } from './with-contexts.js'
 
 let server: EmbeddedServer
 beforeAll(async () => {

@@ -1,12 +1,12 @@
 // Tests the warnings and the question for a protected prefix that is a pattern or a list.
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { type Connection, connect } from '../../../../src/connection/connect.js'
-import { frozenClock } from '../../../connection/timeout-clocks.js'
+import { liveRun } from '../../../support/cli/live-run.js'
+import type { RunOptions } from '../../../support/cli/run.js'
+import { type ContextsFixture, withContexts } from '../../../support/cli/with-contexts.js'
+import { frozenClock } from '../../../support/clocks/timeout-clocks.js'
 import { eventually } from '../../../support/servers/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { liveRun } from '../live-run.js'
-import type { RunOptions } from '../run.js'
-import { type ContextsFixture, withContexts } from './with-contexts.js'
 
 let server: EmbeddedServer
 let source: EmbeddedServer

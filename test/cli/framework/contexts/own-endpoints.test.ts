@@ -10,10 +10,10 @@ import {
   formatCommandAtEndpoint,
   formatSuggestedCommand,
 } from '../../../../src/cli/framework/hints/suggested-command.js'
+import { run } from '../../../support/cli/run.js'
+import { withContexts } from '../../../support/cli/with-contexts.js'
 import { tlsFixture } from '../../../support/network/tls-fixture.js'
 import { isWindows } from '../../../support/programs/other-systems.js'
-import { run } from '../run.js'
-import { withContexts } from './with-contexts.js'
 
 const cacert = tlsFixture('ca.crt')
 const proxyUrl = 'socks5://me:pw@bastion:1080'

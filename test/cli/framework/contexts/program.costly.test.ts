@@ -4,9 +4,9 @@ import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
+import { longTimeoutEnv } from '../../../support/cli/run.js'
+import { withContexts } from '../../../support/cli/with-contexts.js'
 import { programArgv } from '../../../support/programs/program.js'
-import { longTimeoutEnv } from '../run.js'
-import { withContexts } from './with-contexts.js'
 
 async function tsctl(line: string, env: Record<string, string>): Promise<string> {
   const [program, ...args] = [...programArgv(), ...line.split(' ')]

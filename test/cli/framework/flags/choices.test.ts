@@ -8,7 +8,7 @@ import { collectFlags } from '../../../../src/cli/framework/arguments/resolve-co
 import { findCompletions } from '../../../../src/cli/framework/completion/completion-candidates.js'
 import { globalFlags } from '../../../../src/cli/framework/flags/global-flags.js'
 import { describeOption } from '../../../../src/cli/framework/manual/help.js'
-import { lastLine, run } from '../run.js'
+import { lastLine, run } from '../../../support/cli/run.js'
 
 const commands = []
 for (const { name, load } of registry) {

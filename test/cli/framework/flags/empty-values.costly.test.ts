@@ -5,9 +5,13 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { registry } from '../../../../src/cli/commands/registry.js'
 import { resolveCommand } from '../../../../src/cli/framework/arguments/resolve-command.js'
 import { globalFlags } from '../../../../src/cli/framework/flags/global-flags.js'
+import {
+  type ContextsFixture,
+  connectOptionsFor,
+  withContexts,
+} from '../../../support/cli/with-contexts.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { readStoredState } from '../../../support/servers/stored-state.js'
-import { type ContextsFixture, connectOptionsFor, withContexts } from '../contexts/with-contexts.js'
 
 /** Valid arguments, where `x` for each of them is not. DIR is a temporary folder. */
 const sampleArgs: Record<string, string> = {

@@ -11,8 +11,8 @@ import {
 } from '../../../../src/cli/framework/flags/global-flags.js'
 import { resolveSettings } from '../../../../src/cli/framework/flags/settings.js'
 import { RangeResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
-import { connectOptionsFor, withContexts } from '../contexts/with-contexts.js'
-import { run } from '../run.js'
+import { run } from '../../../support/cli/run.js'
+import { connectOptionsFor, withContexts } from '../../../support/cli/with-contexts.js'
 
 const contexts = await withContexts(`current: dev
 contexts:

@@ -1,6 +1,6 @@
 // Tests that the error for an unknown column names the flag with which that column exists.
 import { expect, test } from 'vitest'
-import { run } from '../run.js'
+import { run } from '../../../support/cli/run.js'
 
 test.each([
   ['watch k --columns time', '--time'],

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import { StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
-import { run } from '../run.js'
+import { run } from '../../../support/cli/run.js'
 
 test('a leader that misses the first probe is not reported as lost', async () => {
   const members = ['1', '2', '3'].map((ID) => ({

@@ -1,9 +1,9 @@
 // Tests the advice about permissions: after a denial, and after a grant that takes access away.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { type RunOptions, run } from '../../../support/cli/run.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { needsEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
-import { type RunOptions, run } from '../run.js'
 
 ignoreStalls()
 

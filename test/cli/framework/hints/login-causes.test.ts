@@ -3,8 +3,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
 import { Etcd } from '../../../../src/sdk/client/etcd.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
-import { withContexts } from '../contexts/with-contexts.js'
-import { longTimeoutEnv, run } from '../run.js'
+import { longTimeoutEnv, run } from '../../../support/cli/run.js'
+import { withContexts } from '../../../support/cli/with-contexts.js'
 
 let server: Awaited<ReturnType<typeof startServer>>
 

@@ -9,13 +9,13 @@ import {
   RangeResponse,
   TxnResponse,
 } from '../../../../src/protocol/etcd/gen/rpc.js'
-import { connected } from '../../../connection/connecting.js'
-import { respondInOrder, startFakeServer, status } from '../../../connection/fake-server.js'
+import { liveRun } from '../../../support/cli/live-run.js'
+import { connected } from '../../../support/clients/connecting.js'
 import { createManualClock } from '../../../support/clocks/manual-clock.js'
 import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
-import { liveRun } from '../live-run.js'
+import { respondInOrder, startFakeServer, status } from '../../../support/servers/fake-server.js'
 
 /** Runs periodic checks a hundred times as often. */
 const fastClock: Clock = {

@@ -1,9 +1,9 @@
 // These tests cover the hints that `get` and `del` add to a result on a terminal.
 import { Writable } from 'node:stream'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { type RunOptions, run } from '../../../support/cli/run.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { runWithFastPath } from '../../fast-path/run.js'
-import { type RunOptions, run } from '../run.js'
 
 let server: EmbeddedServer
 const terminal = { columns: 200 }

@@ -6,8 +6,8 @@ import { assessCluster } from '../../../../src/health/cluster-health.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import { MemberListResponse, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
-import { type MemberReport, memberViews } from '../../../health/member-reports.js'
-import { run } from '../run.js'
+import { run } from '../../../support/cli/run.js'
+import { type MemberReport, memberViews } from '../../../support/health/member-reports.js'
 
 const members = ['1', '2', '3'].map((ID) => ({
   ID,

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { explainForSecondCluster } from '../../../../src/cli/framework/hints/second-cluster.js'
 import { formatExplanation } from '../../../../src/connection/diagnosis/diagnosis.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
-import { longTimeoutEnv, run } from '../run.js'
+import { longTimeoutEnv, run } from '../../../support/cli/run.js'
 
 const tsctl = async ({ endpoint }: { endpoint: string }, ...args: string[]): Promise<string> =>
   (await run([...args, '--endpoints', endpoint], { connection: 'real', env: longTimeoutEnv }))

@@ -21,8 +21,8 @@ import {
   settingsAsUser,
 } from '../../../../src/cli/framework/hints/suggested-command.js'
 import type { ConnectOptions } from '../../../../src/connection/connect.js'
+import { withContexts } from '../../../support/cli/with-contexts.js'
 import { splitWithShell } from '../../../support/programs/split-with-shell.js'
-import { withContexts } from '../contexts/with-contexts.js'
 
 const contexts = await withContexts(`current: dev
 contexts:

@@ -1,7 +1,7 @@
 // Tests the explanation of a login that fails because the password was given in two places.
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { longTimeoutEnv, run } from '../../../support/cli/run.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
-import { longTimeoutEnv, run } from '../run.js'
 
 let server: Awaited<ReturnType<typeof startEmbedded>>
 

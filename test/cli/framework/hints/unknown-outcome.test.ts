@@ -6,7 +6,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { describeOutcome } from '../../../../src/cli/framework/hints/unknown-outcome.js'
 import { withUnknownOutcome } from '../../../../src/connection/errors.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
-import { run } from '../run.js'
+import { run } from '../../../support/cli/run.js'
 
 test('a write to a full database may have been applied only if it filled the database', () => {
   expect(describeOutcome(new EtcdError('noSpace'))).toBe('')

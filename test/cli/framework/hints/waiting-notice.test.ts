@@ -1,10 +1,10 @@
 // These tests check the notices that a command prints when it has no result or is waiting. Only
 // interactive users may see them.
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { liveRun } from '../../../support/cli/live-run.js'
+import { run } from '../../../support/cli/run.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { runWithFastPath } from '../../fast-path/run.js'
-import { liveRun } from '../live-run.js'
-import { run } from '../run.js'
 
 let server: EmbeddedServer
 let env: Record<string, string>

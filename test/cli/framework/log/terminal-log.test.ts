@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest'
 import { formatReadyMessage } from '../../../../src/cli/commands/server.js'
 import { formatTerminalLogLine } from '../../../../src/cli/framework/log/terminal-log.js'
+import { liveRun } from '../../../support/cli/live-run.js'
 import { freePorts } from '../../../support/network/free-ports.js'
-import { liveRun } from '../../framework/live-run.js'
 
 test('formats a log line in the short form', () => {
   const ts = new Date(2026, 0, 2, 3, 4, 5).toISOString()

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { registry } from '../../../../src/cli/commands/registry.js'
 import { resolveCommand } from '../../../../src/cli/framework/arguments/resolve-command.js'
 import { pages } from '../../../../src/cli/framework/manual/pages.js'
-import { type RunOptions, run } from '../run.js'
+import { type RunOptions, run } from '../../../support/cli/run.js'
 
 async function helpOf(name: string, options: RunOptions = {}): Promise<string> {
   const args = ['help', ...name.split(' ').filter((arg) => arg !== '')]

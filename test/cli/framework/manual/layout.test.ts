@@ -1,7 +1,7 @@
 // These tests check how lists of flags are wrapped on a terminal, and that a pipe gets whole lines.
 import { expect, test } from 'vitest'
 import { globalFlags } from '../../../../src/cli/framework/flags/global-flags.js'
-import { run } from '../run.js'
+import { run } from '../../../support/cli/run.js'
 
 const outputOf = async (args: readonly string[], columns?: number): Promise<string> => {
   const terminal = columns === undefined ? {} : { terminal: { columns } }

@@ -6,7 +6,7 @@ import { registry } from '../../../../src/cli/commands/registry.js'
 import { findCompletions } from '../../../../src/cli/framework/completion/completion-candidates.js'
 import { envVariableName, globalFlags } from '../../../../src/cli/framework/flags/global-flags.js'
 import { ExitCode } from '../../../../src/platform/process/exit-codes.js'
-import { run } from '../run.js'
+import { run } from '../../../support/cli/run.js'
 
 const topics = ['environment', 'exit-codes', 'formatting', 'sources']
 

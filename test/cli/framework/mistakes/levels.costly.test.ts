@@ -2,12 +2,12 @@
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { liveRun } from '../../../support/cli/live-run.js'
+import { lastLine, type RunOptions } from '../../../support/cli/run.js'
+import { type ContextsFixture, withContexts } from '../../../support/cli/with-contexts.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { readStoredState } from '../../../support/servers/stored-state.js'
 import { runWithFastPath } from '../../fast-path/run.js'
-import { type ContextsFixture, withContexts } from '../contexts/with-contexts.js'
-import { liveRun } from '../live-run.js'
-import { lastLine, type RunOptions } from '../run.js'
 
 let server: EmbeddedServer
 let contexts: ContextsFixture

@@ -4,9 +4,9 @@ import { writeFileSync } from 'node:fs'
 import path from 'node:path'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { withContexts } from '../../../support/cli/with-contexts.js'
 import { firstSeeds, repetitions } from '../../../support/runner/repetitions.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
-import { withContexts } from '../contexts/with-contexts.js'
 
 interface Job {
   /** Runs a line whose arguments have no spaces, and requires one of the exit `codes`. */

@@ -1,8 +1,8 @@
 // Tests the --exit-code of `rollback`, `copy` and `import`, and that the advice for leased keys
 // says when it would delete a lock.
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { run } from '../../../support/cli/run.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { run } from '../run.js'
 
 let server: EmbeddedServer
 beforeAll(async () => {

@@ -16,10 +16,10 @@ import { startServer } from '../../../../src/sdk/test-server/library.js'
 import {
   type BackedUpCluster,
   startBackedUpCluster,
-} from '../../../data/keyspace/deleted/backed-up-cluster.js'
+} from '../../../support/backups/backed-up-cluster.js'
+import { type RunOptions, run } from '../../../support/cli/run.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { type RunOptions, run } from '../run.js'
 
 let cluster: BackedUpCluster
 let other: EmbeddedServer

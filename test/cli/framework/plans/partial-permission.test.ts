@@ -3,11 +3,11 @@
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import type { Connection } from '../../../../src/connection/connect.js'
 import { openEnd } from '../../../../src/protocol/etcd/key-order.js'
-import { connected } from '../../../connection/connecting.js'
+import { longTimeoutEnv, type Run } from '../../../support/cli/run.js'
+import { type ContextsFixture, withContexts } from '../../../support/cli/with-contexts.js'
+import { connected } from '../../../support/clients/connecting.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { startWebUiServer } from '../../../support/servers/web-ui-server.js'
-import { type ContextsFixture, withContexts } from '../contexts/with-contexts.js'
-import { longTimeoutEnv, type Run } from '../run.js'
 
 let server: EmbeddedServer
 let root: Connection

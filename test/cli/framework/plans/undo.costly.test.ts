@@ -6,10 +6,10 @@ import { mkdir, readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { openEnd } from '../../../../src/protocol/etcd/key-order.js'
+import { run } from '../../../support/cli/run.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { withMember } from '../../../support/servers/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { run } from '../run.js'
 
 const folder = mkdtempSync('/tmp/tsctl-undo-')
 const env = { XDG_CONFIG_HOME: folder, XDG_STATE_HOME: `${folder}/state` }

@@ -4,11 +4,11 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { shellQuote } from '../../../../src/cli/framework/hints/shell-quote.js'
+import { liveTsctl } from '../../../support/cli/live-tsctl.js'
 import { binary, programArgv } from '../../../support/programs/program.js'
 import { needsScript } from '../../../support/programs/system-programs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { liveTsctl } from '../live-tsctl.js'
 
 let server: EmbeddedServer
 beforeAll(async () => {

@@ -4,6 +4,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { liveTsctl } from '../../../support/cli/live-tsctl.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { programArgv } from '../../../support/programs/program.js'
@@ -13,7 +14,6 @@ import { repetitions } from '../../../support/runner/repetitions.js'
 import { needsLinux } from '../../../support/runner/skipping.js'
 import { eventually } from '../../../support/servers/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { liveTsctl } from '../live-tsctl.js'
 
 let server: EmbeddedServer
 let destination: EmbeddedServer

@@ -8,13 +8,13 @@ import { listProcesses } from '../../../../src/platform/process/process-list.js'
 import { processExists } from '../../../../src/platform/process/process-state.js'
 import { systemRandom } from '../../../../src/platform/random.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
+import { liveTsctl } from '../../../support/cli/live-tsctl.js'
 import { programArgv } from '../../../support/programs/program.js'
 import { needsScript } from '../../../support/programs/system-programs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { needsLinux } from '../../../support/runner/skipping.js'
 import { eventually } from '../../../support/servers/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { liveTsctl } from '../live-tsctl.js'
 
 let server: EmbeddedServer
 beforeAll(async () => {

@@ -4,12 +4,15 @@ import path from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { systemFiles } from '../../../../src/platform/files/files.js'
 import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
-import { frozenClock } from '../../../connection/timeout-clocks.js'
+import {
+  type SyntheticBackup,
+  startSyntheticBackup,
+} from '../../../support/backups/synthetic-backup.js'
+import { liveRun } from '../../../support/cli/live-run.js'
+import type { RunOptions } from '../../../support/cli/run.js'
+import { type ContextsFixture, withContexts } from '../../../support/cli/with-contexts.js'
+import { frozenClock } from '../../../support/clocks/timeout-clocks.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { type SyntheticBackup, startSyntheticBackup } from '../../../support/synthetic-backup.js'
-import { type ContextsFixture, withContexts } from '../contexts/with-contexts.js'
-import { liveRun } from '../live-run.js'
-import type { RunOptions } from '../run.js'
 
 let server: EmbeddedServer
 let contexts: ContextsFixture

@@ -1,8 +1,8 @@
 // Tests that the readers of a data directory warn exactly when they leave out writes of its WAL.
 import { expect, test } from 'vitest'
-import { createMember, grant, puts } from '../../../data/salvage/member.js'
+import { run } from '../../../support/cli/run.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
-import { run } from '../run.js'
+import { createMember, grant, puts } from '../../../support/storage/member-directory.js'
 
 const addRole = { auth_role_add: { name: 'reader' } }
 const crashed = { voters: 3, stored: 2, committed: 3 }

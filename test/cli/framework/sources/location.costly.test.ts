@@ -18,11 +18,11 @@ import { prefixRange } from '../../../../src/protocol/etcd/key-range.js'
 import {
   type BackedUpCluster,
   startBackedUpCluster,
-} from '../../../data/keyspace/deleted/backed-up-cluster.js'
+} from '../../../support/backups/backed-up-cluster.js'
+import { liveRun } from '../../../support/cli/live-run.js'
+import { type ContextsFixture, withContexts } from '../../../support/cli/with-contexts.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { eventually } from '../../../support/servers/cluster.js'
-import { type ContextsFixture, withContexts } from '../contexts/with-contexts.js'
-import { liveRun } from '../live-run.js'
 
 type State = 'past' | 'present' | 'former' | 'remote'
 type Kind = 'live' | 'revision' | 'time' | 'snapshot' | 'member' | 'export' | 'backup' | 'invalid'

@@ -5,9 +5,9 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { showDelayMs } from '../../../../src/cli/framework/terminal/progress-line.js'
 import { type Files, systemFiles } from '../../../../src/platform/files/files.js'
 import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
+import { type RunOptions, run } from '../../../support/cli/run.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { type RunOptions, run } from '../run.js'
 
 let server: EmbeddedServer
 const dir = suiteDir()

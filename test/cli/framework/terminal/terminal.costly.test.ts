@@ -6,12 +6,12 @@ import { once } from 'node:events'
 import { access } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { run } from '../../../support/cli/run.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { programCommand } from '../../../support/programs/program.js'
 import { needsScript } from '../../../support/programs/system-programs.js'
 import { eventually } from '../../../support/servers/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { run } from '../run.js'
 
 const ctrlS = '\x13'
 

@@ -7,8 +7,8 @@ import {
 } from '../../../../src/cli/output/changes/change-rows.js'
 import { createValueComparer } from '../../../../src/cli/output/changes/value-comparer.js'
 import { decodeValue } from '../../../../src/cli/output/text/decode.js'
-import { jsonTexts } from '../../../support/json-texts.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
+import { jsonTexts } from '../../../support/values/json-texts.js'
 import { formatRowList } from '../planned.js'
 
 /** Many of these look like another one, or like the escape of another one. */

@@ -3,11 +3,11 @@
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { encryptValue } from '../../../data/kubernetes/encrypted.js'
-import { encodeDataObject } from '../../../data/kubernetes/objects.js'
+import { lastLine, type RunOptions, run } from '../../../support/cli/run.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { lastLine, type RunOptions, run } from '../../framework/run.js'
+import { encryptValue } from '../../../support/values/kubernetes-encryption.js'
+import { encodeDataObject } from '../../../support/values/kubernetes-objects.js'
 
 const secret = Buffer.alloc(32, 1)
 const plain = encodeDataObject('Secret', { name: 'a', data: { color: 'green' } })

@@ -4,8 +4,8 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 import type { Value } from '../../../../src/cli/output/columns/value.js'
-import { anyCharacter } from '../../../data/documents/generated-text.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
+import { anyCharacter } from '../../../support/values/generated-text.js'
 import { bytes, formatAsRows } from '../rows.js'
 
 async function readBack(values: readonly Value[]): Promise<unknown[][]> {

@@ -12,11 +12,11 @@ import { loadDeclaredColumns } from '../../../../src/cli/framework/flags/row-fla
 import { columnTitle } from '../../../../src/cli/output/columns/column.js'
 import { resultColumns } from '../../../../src/cli/output/columns/result-columns.js'
 import { validNames } from '../../../../src/cli/output/selection/select-rows.js'
+import { startSyntheticBackup } from '../../../support/backups/synthetic-backup.js'
+import { lastLine, run } from '../../../support/cli/run.js'
 import { expectLineForEach, listCommandNames } from '../../../support/command-names.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { startSyntheticBackup } from '../../../support/synthetic-backup.js'
-import { lastLine, run } from '../../framework/run.js'
 import { loadFormat } from '../planned.js'
 import { samples } from '../samples.js'
 

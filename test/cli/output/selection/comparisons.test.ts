@@ -2,10 +2,10 @@
 import fc from 'fast-check'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
+import { liveTsctl } from '../../../support/cli/live-tsctl.js'
+import { run } from '../../../support/cli/run.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { liveTsctl } from '../../framework/live-tsctl.js'
-import { run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 let etcd: Etcd

@@ -4,11 +4,11 @@ import { Writable } from 'node:stream'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { replaceCalls } from '../../../../src/connection/channel/replace-calls.js'
 import { connect } from '../../../../src/connection/connect.js'
+import { liveRun } from '../../../support/cli/live-run.js'
+import { liveTsctl } from '../../../support/cli/live-tsctl.js'
+import { run } from '../../../support/cli/run.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { liveRun } from '../../framework/live-run.js'
-import { liveTsctl } from '../../framework/live-tsctl.js'
-import { run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 const summarize = liveTsctl(() => server)

@@ -1,7 +1,7 @@
 // Tests that a path in the syntax of kubectl or jq gets a message with the path that works.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { run } from '../../../support/cli/run.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 

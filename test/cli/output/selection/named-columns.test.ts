@@ -1,7 +1,7 @@
 // Tests the columns `name` and `clusterId`, which appear only if they are named.
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { liveTsctl } from '../../../support/cli/live-tsctl.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { liveTsctl } from '../../framework/live-tsctl.js'
 
 let server: EmbeddedServer
 const tsctl = (line: string) => liveTsctl(() => server)(...line.split(' '))

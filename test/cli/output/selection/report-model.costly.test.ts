@@ -4,10 +4,10 @@ import { mkdirSync } from 'node:fs'
 import path from 'node:path'
 import fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { startSyntheticBackup } from '../../../support/backups/synthetic-backup.js'
+import { run } from '../../../support/cli/run.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { startSyntheticBackup } from '../../../support/synthetic-backup.js'
-import { run } from '../../framework/run.js'
 
 /** A field as JSON, and what it is to the model. `rank` is in tenths or in milliseconds. */
 type Field = { json: string | undefined } & (

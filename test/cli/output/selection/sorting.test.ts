@@ -1,9 +1,9 @@
 // Tests --sort-by, --order, --limit and --expect-count where a command has rules of its own.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { RowSorter } from '../../../../src/cli/output/selection/sort-rows.js'
+import { liveTsctl } from '../../../support/cli/live-tsctl.js'
+import { lastLine, run } from '../../../support/cli/run.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { liveTsctl } from '../../framework/live-tsctl.js'
-import { lastLine, run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 const summarize = liveTsctl(() => server)

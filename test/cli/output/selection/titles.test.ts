@@ -1,9 +1,9 @@
 // Tests `--columns TITLE:FIELD`.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { parse as parseYaml } from 'yaml'
+import { liveTsctl } from '../../../support/cli/live-tsctl.js'
+import { type RunOptions, run } from '../../../support/cli/run.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { liveTsctl } from '../../framework/live-tsctl.js'
-import { type RunOptions, run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 const summarize = liveTsctl(() => server)

@@ -4,8 +4,8 @@ import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { keyValueColumns } from '../../../../src/cli/output/columns/key-value-columns.js'
 import { createRowQuery } from '../../../../src/cli/output/selection/row-query.js'
-import { jsonTexts } from '../../../support/json-texts.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
+import { jsonTexts } from '../../../support/values/json-texts.js'
 import { formatRowList } from '../planned.js'
 
 async function print(values: readonly string[], format: string, columns: string[], where = '') {

@@ -19,9 +19,9 @@ import { loadTerminal } from '../../../../src/cli/output/terminal.js'
 import { noPaint } from '../../../../src/cli/output/text/colors.js'
 import { textWidth, truncateText, wrapText } from '../../../../src/cli/output/text/text-width.js'
 import { KeyValue } from '../../../../src/protocol/etcd/gen/kv.js'
-import { frozenClock, longTimeoutClock } from '../../../connection/timeout-clocks.js'
+import { type RunOptions, run } from '../../../support/cli/run.js'
+import { frozenClock, longTimeoutClock } from '../../../support/clocks/timeout-clocks.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { type RunOptions, run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 const longValue = 'a long value with 漢字 in it '.repeat(9).trim()

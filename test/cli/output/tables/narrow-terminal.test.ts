@@ -1,8 +1,8 @@
 // Tests commands on a narrow terminal: a table keeps what a flag has asked for, and text wraps.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { frozenClock } from '../../../connection/timeout-clocks.js'
+import { run } from '../../../support/cli/run.js'
+import { frozenClock } from '../../../support/clocks/timeout-clocks.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 

@@ -2,10 +2,10 @@
 // files fixtures/golden/screens/tables-WIDTH.txt. UPDATE_GOLDEN=1 rewrites the files.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { textWidth } from '../../../../src/cli/output/text/text-measure.js'
-import { frozenClock, longTimeoutClock } from '../../../connection/timeout-clocks.js'
+import { type RunOptions, run } from '../../../support/cli/run.js'
+import { frozenClock, longTimeoutClock } from '../../../support/clocks/timeout-clocks.js'
 import { expectGolden } from '../../../support/runner/golden.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { type RunOptions, run } from '../../framework/run.js'
 
 const services = ['accounts', 'billing', 'cart', 'catalog', 'checkout', 'delivery']
 

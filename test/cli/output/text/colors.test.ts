@@ -1,9 +1,9 @@
 // These tests check that output is colored on a terminal, but not with NO_COLOR, with --color never
 // or when invoked as etcdctl. Color is never the only carrier of information.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { frozenClock } from '../../../connection/timeout-clocks.js'
+import { run } from '../../../support/cli/run.js'
+import { frozenClock } from '../../../support/clocks/timeout-clocks.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { run } from '../../framework/run.js'
 
 let server: EmbeddedServer
 beforeAll(async () => {

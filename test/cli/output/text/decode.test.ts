@@ -9,8 +9,8 @@ import type { FormatSettings } from '../../../../src/cli/output/result.js'
 import { createValueDecoder, decodeValue } from '../../../../src/cli/output/text/decode.js'
 import { RangeResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { bytes } from '../../../support/bytes.js'
-import { jsonTexts, withoutLayout } from '../../../support/json-texts.js'
-import { run } from '../../framework/run.js'
+import { run } from '../../../support/cli/run.js'
+import { jsonTexts, withoutLayout } from '../../../support/values/json-texts.js'
 import { loadFormat } from '../planned.js'
 
 const fixtures = path.join(import.meta.dirname, '../../../../fixtures/kubernetes')

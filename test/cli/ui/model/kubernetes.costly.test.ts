@@ -4,11 +4,11 @@ import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
-import { encryptValue } from '../../../data/kubernetes/encrypted.js'
-import { encodeDataObject, jsonObject } from '../../../data/kubernetes/objects.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { startWebUiServer, type WebUiServer } from '../../../support/servers/web-ui-server.js'
+import { encryptValue } from '../../../support/values/kubernetes-encryption.js'
+import { encodeDataObject, jsonObject } from '../../../support/values/kubernetes-objects.js'
 
 const encryptionKey = { provider: 'aesgcm', name: 'one', secret: Buffer.alloc(32, 7) } as const
 

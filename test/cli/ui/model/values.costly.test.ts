@@ -2,9 +2,9 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { escapeInvisible } from '../../../../src/cli/ui/model/format.js'
 import { Etcd } from '../../../../src/sdk/client/client.js'
-import { realisticValues } from '../../../support/realistic-values.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { startWebUiServer, type WebUiServer } from '../../../support/servers/web-ui-server.js'
+import { realisticValues } from '../../../support/values/realistic-values.js'
 
 let server: EmbeddedServer
 let etcd: Etcd

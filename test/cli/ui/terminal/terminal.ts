@@ -6,8 +6,8 @@ import { textWidth } from '../../../../src/cli/output/text/text-width.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
 import { systemRandom } from '../../../../src/platform/random.js'
 import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
+import { longTimeoutEnv } from '../../../support/cli/run.js'
 import { eventually } from '../../../support/servers/cluster.js'
-import { longTimeoutEnv } from '../../framework/run.js'
 
 export interface Size {
   readonly columns: number

@@ -4,12 +4,12 @@ import { mkdir } from 'node:fs/promises'
 import path from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, beforeEach, expect } from 'vitest'
-import { tsctl } from '../../../conformance/tools.js'
+import { startSyntheticBackup } from '../../../support/backups/synthetic-backup.js'
+import { tsctl } from '../../../support/cli/tools.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
 import { newPage, startBrowser } from '../../../support/programs/browser.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 import { startWebUiServer, type WebUiServer } from '../../../support/servers/web-ui-server.js'
-import { startSyntheticBackup } from '../../../support/synthetic-backup.js'
 
 /**
  * Gives each test of the calling suite the same keys, and a page that shows them. With

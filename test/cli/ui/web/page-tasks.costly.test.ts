@@ -3,7 +3,7 @@
 import axe from 'axe-core'
 import { describe, expect, test } from 'vitest'
 import type { Row, RowsParams } from '../../../../src/cli/ui/model/protocol.js'
-import { tsctl } from '../../../conformance/tools.js'
+import { tsctl } from '../../../support/cli/tools.js'
 import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
 import { describeWithBrowser } from '../../../support/programs/browser.js'
 import { startWebUiServer } from '../../../support/servers/web-ui-server.js'

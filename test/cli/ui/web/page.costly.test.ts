@@ -1,8 +1,8 @@
 // These tests run the web UI (`tsctl ui`) in a real browser. They cover the main user task and the
 // safety of the page. page-tasks.costly.test.ts covers the other tasks.
 import { describe, expect, test } from 'vitest'
-import { connected } from '../../../connection/connecting.js'
 import { put } from '../../../data/backup/random-writes.js'
+import { connected } from '../../../support/clients/connecting.js'
 import { describeWithBrowser } from '../../../support/programs/browser.js'
 import { useWebPage } from './page-fixture.js'
 

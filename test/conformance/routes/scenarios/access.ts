@@ -1,7 +1,7 @@
 // The scenarios of the commands that manage users, roles and authentication.
 import { writeFile } from 'node:fs/promises'
 import { expect } from 'vitest'
-import { connected } from '../../../connection/connecting.js'
+import { connected } from '../../../support/clients/connecting.js'
 import { noLogin } from '../logins.js'
 import { oldGrpcProxy, type Scenario } from '../scenario.js'
 import type { Trial } from '../trial.js'

@@ -1,7 +1,7 @@
 // The scenarios of snapshots, and of the agents that keep a backup or a mirror.
 import { expect } from 'vitest'
 import type { Connection } from '../../../../src/connection/connect.js'
-import { connected } from '../../../connection/connecting.js'
+import { connected } from '../../../support/clients/connecting.js'
 import { eventually } from '../../../support/servers/cluster.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { root } from '../logins.js'

@@ -12,9 +12,14 @@ import {
   WatchResponse,
 } from '../../../../src/protocol/etcd/gen/rpc.js'
 import type { ServerStream } from '../../../../src/protocol/grpc/server/server.js'
+import { connected, onManualClock } from '../../../support/clients/connecting.js'
 import { loopbackTurn } from '../../../support/network/loopback-turn.js'
-import { connected, onManualClock } from '../../connecting.js'
-import { respondInOrder, startFakeServer, status, untilAborted } from '../../fake-server.js'
+import {
+  respondInOrder,
+  startFakeServer,
+  status,
+  untilAborted,
+} from '../../../support/servers/fake-server.js'
 
 const key = Buffer.from('k')
 const created = (revision: string) => ({ header: { revision }, created: true })

@@ -21,12 +21,12 @@ import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
 import type { ClientStream } from '../../../../src/protocol/grpc/client/channel.js'
 import { MessageQueue } from '../../../../src/protocol/grpc/message-queue.js'
 import { RpcError, Status } from '../../../../src/protocol/grpc/status.js'
+import { open } from '../../../support/clients/connecting.js'
 import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
+import { startFakeServer } from '../../../support/servers/fake-server.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
-import { open } from '../../connecting.js'
-import { startFakeServer } from '../../fake-server.js'
 
 const key = Buffer.from('k')
 const singleKey: KeyRange = { key, range_end: Buffer.alloc(0) }

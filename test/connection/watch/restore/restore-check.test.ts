@@ -3,8 +3,8 @@
 import { expect, test } from 'vitest'
 import { findRestore } from '../../../../src/connection/watch/restore/restore-check.js'
 import { prefixRange } from '../../../../src/protocol/etcd/key-range.js'
+import { connected } from '../../../support/clients/connecting.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
-import { connected } from '../../connecting.js'
 
 test.each([
   ["kine's own key is no evidence", 'compact_rev_key', undefined],

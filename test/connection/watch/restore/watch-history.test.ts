@@ -10,9 +10,9 @@ import {
   WatchResponse,
 } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { prefixRange } from '../../../../src/protocol/etcd/key-range.js'
+import { connected } from '../../../support/clients/connecting.js'
 import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
-import { connected } from '../../connecting.js'
 
 const watched = prefixRange(Buffer.from('w'))
 

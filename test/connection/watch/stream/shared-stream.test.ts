@@ -3,8 +3,8 @@ import { expect, test } from 'vitest'
 import type { Connection, ConnectOptions, Watch } from '../../../../src/connection/connect.js'
 import { isCausedBySlowReader } from '../../../../src/connection/watch/live/slow-reader.js'
 import { WatchRequest, WatchResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
+import { connected } from '../../../support/clients/connecting.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
-import { connected } from '../../connecting.js'
 
 /** Opens a connection that counts streams and responses, and records where each watch starts. */
 async function observed(endpoint: string, options: Partial<ConnectOptions> = {}) {

@@ -10,10 +10,10 @@ import {
 import { RangeRequest, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
 import { type StartServer, startBundled, startReal } from '../../../sdk/client/on-both-servers.js'
+import { connected } from '../../../support/clients/connecting.js'
 import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
 import { isEtcdSince } from '../../../support/servers/etcd-version.js'
 import { describeWithEtcd } from '../../../support/servers/real-etcd.js'
-import { connected } from '../../connecting.js'
 
 const key = Buffer.from('k')
 

@@ -5,10 +5,10 @@ import {
   MemberListResponse,
   WatchResponse,
 } from '../../../../src/protocol/etcd/gen/rpc.js'
+import { onManualClock } from '../../../support/clients/connecting.js'
 import { createManualClock } from '../../../support/clocks/manual-clock.js'
 import { loopbackTurn } from '../../../support/network/loopback-turn.js'
-import { onManualClock } from '../../connecting.js'
-import { startFakeServer, status, untilAborted } from '../../fake-server.js'
+import { startFakeServer, status, untilAborted } from '../../../support/servers/fake-server.js'
 
 const user = { name: 'root', password: 'pw' }
 const token = AuthenticateResponse.encode(AuthenticateResponse.fromPartial({ token: 'a.b.c' }))

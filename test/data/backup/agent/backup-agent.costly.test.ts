@@ -9,17 +9,17 @@ import { createFolderStore, type Store } from '../../../../src/data/backup/store
 import { openBackupSource } from '../../../../src/data/keyspace/backups/backup-source.js'
 import { hashRecords } from '../../../../src/data/snapshot/checks/hashkv.js'
 import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
-import { connected, open } from '../../../connection/connecting.js'
-import { seededRandom } from '../../../server/raft/seeded-random.js'
+import { formatRecords } from '../../../support/backups/changes.js'
+import { startTestAgent } from '../../../support/backups/test-agent.js'
+import { connected, open } from '../../../support/clients/connecting.js'
 import { FakeFiles } from '../../../support/disks/fake-files.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { noBucket } from '../../../support/s3/fake-bucket.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
-import { formatRecords } from '../changes.js'
+import { seededRandom } from '../../../support/values/seeded-random.js'
 import { clusterChanges, put, writeRandom } from '../random-writes.js'
-import { startTestAgent } from '../test-agent.js'
 
 async function createStore() {
   const files = new FakeFiles({ random: seededRandom(1) })

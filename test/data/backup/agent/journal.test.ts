@@ -15,11 +15,11 @@ import { silentLog } from '../../../../src/platform/log.js'
 import { systemRandom } from '../../../../src/platform/random.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import type { Change } from '../../../../src/protocol/etcd/key-value-view.js'
-import { seededRandom } from '../../../server/raft/seeded-random.js'
 import { createBucket, stallable } from '../../../simulation/backup/storage.js'
+import { changesFrom } from '../../../support/backups/changes.js'
 import { FakeFiles } from '../../../support/disks/fake-files.js'
 import { FakeBucket } from '../../../support/s3/fake-bucket.js'
-import { changesFrom } from '../changes.js'
+import { seededRandom } from '../../../support/values/seeded-random.js'
 
 test('a fragmented revision counts once it is complete or the next one arrives, and a gap is detected', async () => {
   const files = new FakeFiles({ random: seededRandom(1) })

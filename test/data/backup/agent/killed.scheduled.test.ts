@@ -13,14 +13,14 @@ import { systemFiles as files } from '../../../../src/platform/files/files.js'
 import { silentLog } from '../../../../src/platform/log.js'
 import { systemRandom } from '../../../../src/platform/random.js'
 import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
-import { open } from '../../../connection/connecting.js'
-import { seededRandom } from '../../../server/raft/seeded-random.js'
+import { formatRecords } from '../../../support/backups/changes.js'
+import { startTestAgent } from '../../../support/backups/test-agent.js'
+import { open } from '../../../support/clients/connecting.js'
 import { type FaultyS3, startFaultyS3 } from '../../../support/s3/faulty-s3.js'
 import { describeWithS3, type S3Server, startS3Server } from '../../../support/s3/s3-server.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
-import { formatRecords } from '../changes.js'
+import { seededRandom } from '../../../support/values/seeded-random.js'
 import { clusterChanges, writeRandom } from '../random-writes.js'
-import { startTestAgent } from '../test-agent.js'
 
 /**
  * A clock that shortens all waits for the bucket, especially the 12 s after an agent was killed.

@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest'
 import { Login, type LoginDeps } from '../../../../src/connection/auth/login.js'
 import type { BackupConnection } from '../../../../src/data/backup/cluster/cluster-queries.js'
-import { status } from '../../../connection/fake-server.js'
 import { createFolder } from '../../../simulation/backup/storage.js'
+import { status } from '../../../support/servers/fake-server.js'
 import { simulateAgent } from '../simulated-agent.js'
 
 const errors = {

@@ -6,14 +6,14 @@ import path from 'node:path'
 import { expect, test } from 'vitest'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
 import { systemFiles as files } from '../../../../src/platform/files/files.js'
-import { run } from '../../../cli/framework/run.js'
 import { credentials, fillEverything, readWholeState } from '../../../conformance/whole-state.js'
-import { connected } from '../../../connection/connecting.js'
+import { startTestAgent } from '../../../support/backups/test-agent.js'
+import { run } from '../../../support/cli/run.js'
+import { connected } from '../../../support/clients/connecting.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
 import { tlsFixture } from '../../../support/network/tls-fixture.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
-import { startTestAgent } from '../test-agent.js'
 
 /** Returns the flags for TLS and for JWT tokens that are valid for two seconds. */
 async function serverFlags(dir: string): Promise<string[]> {

@@ -6,13 +6,13 @@ import { lockStore } from '../../../../src/data/backup/store/lock.js'
 import { openStore } from '../../../../src/data/backup/store/open-store.js'
 import { BucketError } from '../../../../src/data/s3/errors.js'
 import { systemRandom } from '../../../../src/platform/random.js'
-import { seededRandom } from '../../../server/raft/seeded-random.js'
 import { ModelCluster } from '../../../simulation/backup/model-cluster.js'
 import { connectToModel } from '../../../simulation/backup/model-connection.js'
 import { SimulatedProcess } from '../../../simulation/backup/process.js'
 import { createBucket, stallable } from '../../../simulation/backup/storage.js'
 import { VirtualTime } from '../../../simulation/virtual-time.js'
 import { captureLog } from '../../../support/capture-log.js'
+import { seededRandom } from '../../../support/values/seeded-random.js'
 
 const outage = new BucketError('the bucket is down', { code: 'EAGAIN', isTransient: true })
 

@@ -24,11 +24,16 @@ import { openBackupSource } from '../../../../src/data/keyspace/backups/backup-s
 import { KeyReader } from '../../../../src/data/snapshot/keys/key-reader.js'
 import { silentLog } from '../../../../src/platform/log.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
-import { seededRandom } from '../../../server/raft/seeded-random.js'
+import {
+  addSnapshot,
+  change,
+  changesFrom,
+  formatRecords,
+} from '../../../support/backups/changes.js'
 import { FakeFiles, PowerFailure } from '../../../support/disks/fake-files.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { FakeBucket } from '../../../support/s3/fake-bucket.js'
-import { addSnapshot, change, changesFrom, formatRecords } from '../changes.js'
+import { seededRandom } from '../../../support/values/seeded-random.js'
 import '../../../support/runner/seed.js'
 
 const history = 'h1'

@@ -5,8 +5,8 @@ import { readChain } from '../../../../src/data/backup/chain/chain.js'
 import { findCertainAges, measurePauses } from '../../../../src/data/backup/chain/elapsed-time.js'
 import { segmentsOf } from '../../../../src/data/backup/chain/ranges.js'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
-import { seededRandom } from '../../../server/raft/seeded-random.js'
 import { FakeFiles } from '../../../support/disks/fake-files.js'
+import { seededRandom } from '../../../support/values/seeded-random.js'
 
 const now = 21_000
 

@@ -4,9 +4,9 @@ import { ChainWriter } from '../../../../src/data/backup/agent/chain-writer.js'
 import { readChain } from '../../../../src/data/backup/chain/chain.js'
 import { findWipedHistories } from '../../../../src/data/backup/chain/wiped-histories.js'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
-import { seededRandom } from '../../../server/raft/seeded-random.js'
+import { addSnapshot } from '../../../support/backups/changes.js'
 import { FakeFiles } from '../../../support/disks/fake-files.js'
-import { addSnapshot } from '../changes.js'
+import { seededRandom } from '../../../support/values/seeded-random.js'
 
 /** What the agent saw when it began a history. */
 interface Start {

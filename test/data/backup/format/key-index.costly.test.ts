@@ -20,10 +20,10 @@ import { KeyValue } from '../../../../src/protocol/etcd/gen/kv.js'
 import { type Change, KeyValueView } from '../../../../src/protocol/etcd/key-value-view.js'
 import { pageFlag, readPageHeader } from '../../../../src/storage/bbolt/page.js'
 import { encodeRevision } from '../../../../src/storage/schema.js'
-import { seededRandom } from '../../../server/raft/seeded-random.js'
 import { FakeFiles } from '../../../support/disks/fake-files.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
-import { database, snapshotOf, withDigest } from '../../snapshot/snapshot-files.js'
+import { database, snapshotOf, withDigest } from '../../../support/storage/snapshot-files.js'
+import { seededRandom } from '../../../support/values/seeded-random.js'
 import '../../../support/runner/seed.js'
 
 const identity = { history: 'h', clusterId: 'c' }

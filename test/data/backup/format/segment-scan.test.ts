@@ -6,9 +6,9 @@ import { encodeRecord } from '../../../../src/data/backup/format/records.js'
 import { encodeSample } from '../../../../src/data/backup/format/samples.js'
 import { scanSegment } from '../../../../src/data/backup/format/segment-scan.js'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
-import { seededRandom } from '../../../server/raft/seeded-random.js'
+import { change } from '../../../support/backups/changes.js'
 import { FakeFiles } from '../../../support/disks/fake-files.js'
-import { change } from '../changes.js'
+import { seededRandom } from '../../../support/values/seeded-random.js'
 
 const sample = (time, revision) =>
   encodeFrame(frameKind.sample, time, [encodeSample({ revision, compactRevision: -1 })])

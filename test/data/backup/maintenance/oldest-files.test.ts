@@ -6,9 +6,9 @@ import { writeIndex } from '../../../../src/data/backup/format/key-index.js'
 import { planPrune, removePrunedFiles } from '../../../../src/data/backup/maintenance/prune.js'
 import { verifyBackup } from '../../../../src/data/backup/maintenance/verify.js'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
-import { seededRandom } from '../../../server/raft/seeded-random.js'
+import { addSnapshot, changesFrom } from '../../../support/backups/changes.js'
 import { FakeFiles } from '../../../support/disks/fake-files.js'
-import { addSnapshot, changesFrom } from '../changes.js'
+import { seededRandom } from '../../../support/values/seeded-random.js'
 
 const ids = { history: 'h', clusterId: 'c' }
 const firstSegment = '00000001-19700101T000000Z.changes'

@@ -17,9 +17,9 @@ import { createFolderStore, type Store } from '../../../../src/data/backup/store
 import { openMoment } from '../../../../src/data/keyspace/backups/backup-moment.js'
 import { KeyReader } from '../../../../src/data/snapshot/keys/key-reader.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
-import { seededRandom } from '../../../server/raft/seeded-random.js'
+import { addSnapshot, changesFrom } from '../../../support/backups/changes.js'
 import { FakeFiles } from '../../../support/disks/fake-files.js'
-import { addSnapshot, changesFrom } from '../changes.js'
+import { seededRandom } from '../../../support/values/seeded-random.js'
 
 const [oldSnapshot, oldSegment, newSnapshot, newSegment] = [
   '00000001-19700101T000000Z.db',

@@ -10,10 +10,10 @@ import {
   segmentsBetween,
 } from '../../../../src/data/backup/read/changed-keys.js'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
-import { seededRandom } from '../../../server/raft/seeded-random.js'
+import { changesFrom } from '../../../support/backups/changes.js'
 import { FakeFiles } from '../../../support/disks/fake-files.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
-import { changesFrom } from '../changes.js'
+import { seededRandom } from '../../../support/values/seeded-random.js'
 
 const seeds = repetitions({ always: [3], all: [1, 2, 3] })
 

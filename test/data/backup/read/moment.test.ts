@@ -4,10 +4,10 @@ import { readChain } from '../../../../src/data/backup/chain/chain.js'
 import { newestMoment, openMomentRecords } from '../../../../src/data/backup/read/moment.js'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
+import { startSyntheticBackup } from '../../../support/backups/synthetic-backup.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
 import { withMember } from '../../../support/servers/cluster.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
-import { startSyntheticBackup } from '../../../support/synthetic-backup.js'
 
 test('a segment that is pruned during a read fails that read, but not the close', async () => {
   const folder = testDir()

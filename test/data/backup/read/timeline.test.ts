@@ -5,10 +5,10 @@ import { readChain, toChain, verifyFiles } from '../../../../src/data/backup/cha
 import type { RevisionSample } from '../../../../src/data/backup/format/segment-header.js'
 import { revisionAtTime } from '../../../../src/data/backup/read/timeline.js'
 import { createFolderStore } from '../../../../src/data/backup/store/store.js'
-import { seededRandom } from '../../../server/raft/seeded-random.js'
+import { changesFrom } from '../../../support/backups/changes.js'
 import { FakeFiles } from '../../../support/disks/fake-files.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
-import { changesFrom } from '../changes.js'
+import { seededRandom } from '../../../support/values/seeded-random.js'
 
 const [history, cluster] = ['h1', 'c1']
 const compacted = -1

@@ -17,11 +17,11 @@ import {
 } from '../../../../src/data/backup/store/store.js'
 import { silentLog } from '../../../../src/platform/log.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
-import { seededRandom } from '../../../server/raft/seeded-random.js'
+import { changesFrom } from '../../../support/backups/changes.js'
 import { captureLog } from '../../../support/capture-log.js'
 import { createManualClock } from '../../../support/clocks/manual-clock.js'
 import { FakeBucket } from '../../../support/s3/fake-bucket.js'
-import { changesFrom } from '../changes.js'
+import { seededRandom } from '../../../support/values/seeded-random.js'
 
 const [history, cluster] = ['h1', 'c1']
 const { signal } = new AbortController()

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { readBackupHealth } from '../../../../src/data/keyspace/backups/backup-health.js'
 import { systemFiles as files } from '../../../../src/platform/files/files.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
-import { startBackedUpCluster } from '../deleted/backed-up-cluster.js'
+import { startBackedUpCluster } from '../../../support/backups/backed-up-cluster.js'
 
 test('a backup is current until it falls behind, is overtaken or loses its snapshot', async () => {
   await using cluster = await startBackedUpCluster()

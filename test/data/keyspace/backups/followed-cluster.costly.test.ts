@@ -15,10 +15,10 @@ import type { ComparableSource, Source } from '../../../../src/data/keyspace/sou
 import { systemClock as clock } from '../../../../src/platform/time/clock.js'
 import { openEnd } from '../../../../src/protocol/etcd/key-order.js'
 import { prefixRange } from '../../../../src/protocol/etcd/key-range.js'
-import { open } from '../../../connection/connecting.js'
-import { seededRandom } from '../../../server/raft/seeded-random.js'
+import { open } from '../../../support/clients/connecting.js'
 import { FakeFiles } from '../../../support/disks/fake-files.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
+import { seededRandom } from '../../../support/values/seeded-random.js'
 import { writeRandom } from '../../backup/random-writes.js'
 import { countingConnection } from '../counting-connection.js'
 

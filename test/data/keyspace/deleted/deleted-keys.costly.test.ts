@@ -14,8 +14,11 @@ import {
 import type { SourceSpec } from '../../../../src/data/keyspace/sources/source-spec.js'
 import { systemFiles as files } from '../../../../src/platform/files/files.js'
 import { systemClock as clock } from '../../../../src/platform/time/clock.js'
+import {
+  type BackedUpCluster,
+  startBackedUpCluster,
+} from '../../../support/backups/backed-up-cluster.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
-import { type BackedUpCluster, startBackedUpCluster } from './backed-up-cluster.js'
 
 let cluster: BackedUpCluster
 /** The keys and values at each revision. */

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test, vi } from 'vitest'
 import { findDeletedKeys } from '../../../../src/data/keyspace/deleted/deleted-keys.js'
 import { createClusterSource } from '../../../../src/data/keyspace/sources/cluster-source.js'
 import { systemClock as clock } from '../../../../src/platform/time/clock.js'
-import { open } from '../../../connection/connecting.js'
+import { open } from '../../../support/clients/connecting.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 
 const keyOf = (index: number): Buffer => Buffer.from(`/app/${1000 + index}`)

@@ -9,7 +9,7 @@ import {
   keyToFileNames,
 } from '../../../../src/data/keyspace/export/file-names.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
-import { anyCharacter } from '../../documents/generated-text.js'
+import { anyCharacter } from '../../../support/values/generated-text.js'
 
 const separator = Buffer.from('/')
 const level = { keyPrefix: Buffer.from('app/'), separator }

@@ -9,7 +9,7 @@ import {
 import { createKeyValue } from '../../../../src/data/keyspace/key-values.js'
 import { createClusterSource } from '../../../../src/data/keyspace/sources/cluster-source.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
-import { open } from '../../../connection/connecting.js'
+import { open } from '../../../support/clients/connecting.js'
 import { createManualClock } from '../../../support/clocks/manual-clock.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'

@@ -8,7 +8,7 @@ import {
   useKubernetesStore,
 } from '../../../cli/commands/export/manifest/kubernetes-store.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
-import { jsonObject } from '../../kubernetes/objects.js'
+import { jsonObject } from '../../../support/values/kubernetes-objects.js'
 
 const { tsctl, exportManifest, currentRevision, put, putValue, remove } = useKubernetesStore()
 

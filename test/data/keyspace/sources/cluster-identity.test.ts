@@ -1,7 +1,7 @@
 // Tests how two connections are found to reach the same cluster.
 import { expect, test } from 'vitest'
 import { reachSameCluster } from '../../../../src/data/keyspace/sources/cluster-identity.js'
-import { connected, open } from '../../../connection/connecting.js'
+import { connected, open } from '../../../support/clients/connecting.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import {
   describeWithEtcd,

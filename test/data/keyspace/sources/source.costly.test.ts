@@ -19,14 +19,14 @@ import { systemClock as clock } from '../../../../src/platform/time/clock.js'
 import { openEnd } from '../../../../src/protocol/etcd/key-order.js'
 import { type KeyRange, prefixRange } from '../../../../src/protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../../../src/protocol/etcd/key-value-view.js'
-import { run } from '../../../cli/framework/run.js'
-import { open } from '../../../connection/connecting.js'
+import { startTestAgent } from '../../../support/backups/test-agent.js'
+import { run } from '../../../support/cli/run.js'
+import { open } from '../../../support/clients/connecting.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { noBucket } from '../../../support/s3/fake-bucket.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
-import { startTestAgent } from '../../backup/test-agent.js'
 import {
   type KeyChange,
   type KeyState,

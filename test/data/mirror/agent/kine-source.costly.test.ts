@@ -1,8 +1,8 @@
 // Tests mirrors whose source is kine, which refuses some requests, always has the same cluster ID,
 // and has no Raft index.
 import { expect, test } from 'vitest'
-import { liveRun } from '../../../cli/framework/live-run.js'
-import { run } from '../../../cli/framework/run.js'
+import { liveRun } from '../../../support/cli/live-run.js'
+import { run } from '../../../support/cli/run.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { describeWithKine, startKine } from '../../../support/servers/real-kine.js'

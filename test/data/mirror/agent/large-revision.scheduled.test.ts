@@ -1,8 +1,8 @@
 // Tests the mirror agent at the limit of the changes that one transaction can copy.
 import { expect, test } from 'vitest'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
+import { startMirroredServers } from '../../../support/servers/mirrored-servers.js'
 import { put } from '../../backup/random-writes.js'
-import { startMirroredServers } from '../mirrored-servers.js'
 
 ignoreStalls()
 

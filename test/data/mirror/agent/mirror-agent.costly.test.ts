@@ -1,8 +1,8 @@
 // Tests the mirror agent on real connections. test/simulation/mirror/ covers its races and faults.
 import { expect, test } from 'vitest'
-import { liveRun } from '../../../cli/framework/live-run.js'
+import { liveRun } from '../../../support/cli/live-run.js'
 import { startDelayingProxy } from '../../../support/network/delaying-proxy.js'
-import { startMirroredServers } from '../mirrored-servers.js'
+import { startMirroredServers } from '../../../support/servers/mirrored-servers.js'
 
 test.each([false, true])('a restart copies deletions (compacted: %s)', async (isCompacted) => {
   const { source, destination, follow } = await startMirroredServers()

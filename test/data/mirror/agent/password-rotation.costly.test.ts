@@ -2,8 +2,8 @@
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { expect, test } from 'vitest'
-import { liveRun } from '../../../cli/framework/live-run.js'
-import { run } from '../../../cli/framework/run.js'
+import { liveRun } from '../../../support/cli/live-run.js'
+import { run } from '../../../support/cli/run.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
 

@@ -2,10 +2,10 @@
 // still between steps, so no heartbeat is ever due.
 import { expect, onTestFinished, test } from 'vitest'
 import { systemClock } from '../../../../src/platform/time/clock.js'
-import { liveRun } from '../../../cli/framework/live-run.js'
+import { liveRun } from '../../../support/cli/live-run.js'
 import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
 import { eventually } from '../../../support/servers/cluster.js'
-import { startMirroredServers } from '../mirrored-servers.js'
+import { startMirroredServers } from '../../../support/servers/mirrored-servers.js'
 
 const hourMs = 3_600_000
 const startMs = 100 * hourMs

@@ -3,8 +3,8 @@
 import assert from 'node:assert'
 import { readFileSync } from 'node:fs'
 import path from 'node:path'
-import { run } from '../../../cli/framework/run.js'
-import { connected, defaults } from '../../../connection/connecting.js'
+import { run } from '../../../support/cli/run.js'
+import { connected, defaults } from '../../../support/clients/connecting.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 import { eventually, startProcessCluster } from '../../../support/servers/cluster.js'
 

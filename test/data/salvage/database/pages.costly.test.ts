@@ -13,7 +13,7 @@ import {
   puts,
   zeroAround,
   zeroBranches,
-} from '../member.js'
+} from '../../../support/storage/member-directory.js'
 
 test('a lost leaf is reported as exactly its revisions', async () => {
   const member = await createMember(puts(40), { purged: 30 })

@@ -1,7 +1,14 @@
 // Tests the salvage of members whose log is damaged, ends early or is not known to be committed.
 import { rm, writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
-import { createMember, editFile, noLosses, overwrite, puts, zeroAround } from '../member.js'
+import {
+  createMember,
+  editFile,
+  noLosses,
+  overwrite,
+  puts,
+  zeroAround,
+} from '../../../support/storage/member-directory.js'
 
 const lostAfter = (revision: number) => ({
   revisions: [{ from: revision + 1, to: Infinity }],

@@ -10,7 +10,7 @@ import { systemFiles as files } from '../../../../src/platform/files/files.js'
 import { systemRandom } from '../../../../src/platform/random.js'
 import { InternalRaftRequest } from '../../../../src/protocol/etcd/gen/raft_internal.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
-import { createMember, del, grant, put, puts } from '../member.js'
+import { createMember, del, grant, put, puts } from '../../../support/storage/member-directory.js'
 
 const ifModRevision = (key: string, revision: number, operation: object) => ({
   txn: {

@@ -11,7 +11,7 @@ import {
   put,
   puts,
   zeroAround,
-} from '../member.js'
+} from '../../../support/storage/member-directory.js'
 
 const key = Buffer.from('k9')
 const ifValue = {

@@ -1,7 +1,14 @@
 // Tests the salvage of users, roles and leases.
 import { describe, expect, test } from 'vitest'
 import { encodeLease } from '../../../../src/storage/schema.js'
-import { createMember, grant, noLosses, put, puts, zeroAround } from '../member.js'
+import {
+  createMember,
+  grant,
+  noLosses,
+  put,
+  puts,
+  zeroAround,
+} from '../../../support/storage/member-directory.js'
 
 const hashedPassword = Buffer.from('$2a$04$'.padEnd(60, 'h')).toString('base64')
 const addUser = (name: string) => ({ auth_user_add: { name, hashedPassword } })

@@ -2,8 +2,16 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { repetitions } from '../../../support/runner/repetitions.js'
+import {
+  alarm,
+  compact,
+  createMember,
+  del,
+  grant,
+  put,
+  puts,
+} from '../../../support/storage/member-directory.js'
 import { compare, from, noDifference } from '../compare.js'
-import { alarm, compact, createMember, del, grant, put, puts } from '../member.js'
 
 const txn = (key: string, version: number, value: string) => ({
   txn: {

@@ -9,7 +9,6 @@ import { systemFiles } from '../../../../src/platform/files/files.js'
 import type { Bucket, Item } from '../../../../src/storage/bbolt/writer.js'
 import { crc32c } from '../../../../src/storage/crc32c.js'
 import { bucketNames, encodeRevision, metaKey } from '../../../../src/storage/schema.js'
-import { sweepOffsets } from '../../../storage/sweep.js'
 import { inMemoryFiles } from '../../../support/disks/in-memory-files.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import {
@@ -18,7 +17,8 @@ import {
   record,
   recordedFile,
   snapshotOf,
-} from '../snapshot-files.js'
+} from '../../../support/storage/snapshot-files.js'
+import { sweepOffsets } from '../../../support/storage/sweep.js'
 
 const files = systemFiles
 

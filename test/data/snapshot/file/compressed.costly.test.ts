@@ -7,12 +7,12 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { unpackSnapshot } from '../../../../src/data/snapshot/file/compressed.js'
 import * as library from '../../../../src/data/snapshot/public-api.js'
 import { type FileHandle, type Files, systemFiles } from '../../../../src/platform/files/files.js'
-import { lastLine, run } from '../../../cli/framework/run.js'
+import { lastLine, run } from '../../../support/cli/run.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { startScriptedS3 } from '../../../support/s3/scripted-s3.js'
-import { madeUpKeys } from '../../s3/test-settings.js'
-import { database, record, snapshotOf } from '../snapshot-files.js'
+import { madeUpKeys } from '../../../support/s3/test-settings.js'
+import { database, record, snapshotOf } from '../../../support/storage/snapshot-files.js'
 
 /** Encodes little-endian integers, each given as its size in bytes and its value. */
 function integers(...fields: [size: number, value: number][]): Buffer {

@@ -5,9 +5,9 @@ import path from 'node:path'
 import { beforeAll, expect, test } from 'vitest'
 import { systemFiles } from '../../../../src/platform/files/files.js'
 import { createDatabase } from '../../../../src/storage/bbolt/writer.js'
-import { run } from '../../../cli/framework/run.js'
+import { run } from '../../../support/cli/run.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
-import { recordedFile } from '../snapshot-files.js'
+import { recordedFile } from '../../../support/storage/snapshot-files.js'
 
 const dir = suiteDir()
 let snapshotBytes: Buffer

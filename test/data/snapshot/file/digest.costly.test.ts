@@ -6,11 +6,11 @@ import { expect, test } from 'vitest'
 import { readDigest } from '../../../../src/data/snapshot/file/digest.js'
 import { hashOnThread } from '../../../../src/data/snapshot/file/hash-thread.js'
 import type { FileHandle } from '../../../../src/platform/files/files.js'
-import { files } from '../../../storage/bbolt/databases.js'
 import { inMemoryFiles } from '../../../support/disks/in-memory-files.js'
 import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
-import { withDigest } from '../snapshot-files.js'
+import { files } from '../../../support/storage/bbolt-databases.js'
+import { withDigest } from '../../../support/storage/snapshot-files.js'
 
 const mebibyte = 1024 * 1024
 const noise = Buffer.alloc(2 * mebibyte, 'some bytes that repeat only after a while ')

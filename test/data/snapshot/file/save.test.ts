@@ -11,7 +11,7 @@ import {
 import { type FileHandle, type Files, systemFiles } from '../../../../src/platform/files/files.js'
 import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { privateFileMode, symlinkOrSkip } from '../../../support/programs/other-systems.js'
-import { blobsOf, withDigest } from '../snapshot-files.js'
+import { blobsOf, withDigest } from '../../../support/storage/snapshot-files.js'
 
 const files = systemFiles
 /** The content repeats with an odd period, so that a write at the wrong offset changes it. */

@@ -10,7 +10,7 @@ import type { Item } from '../../../../src/storage/bbolt/writer.js'
 import { encodeRevision } from '../../../../src/storage/schema.js'
 import { inMemoryFiles } from '../../../support/disks/in-memory-files.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
-import { database, record, snapshotOf } from '../snapshot-files.js'
+import { database, record, snapshotOf } from '../../../support/storage/snapshot-files.js'
 
 const key = fc.oneof(
   fc.string({ minLength: 1, maxLength: 4 }),

@@ -8,7 +8,7 @@ import type { Item } from '../../../../src/storage/bbolt/writer.js'
 import { encodeRevision, metaKey } from '../../../../src/storage/schema.js'
 import { inMemoryFiles } from '../../../support/disks/in-memory-files.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
-import { database, record, snapshotOf } from '../snapshot-files.js'
+import { database, record, snapshotOf } from '../../../support/storage/snapshot-files.js'
 
 interface Change {
   readonly key: string

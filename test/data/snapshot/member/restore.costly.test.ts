@@ -22,11 +22,15 @@ import {
 } from '../../../../src/storage/schema.js'
 import { readNewestSnapFile } from '../../../../src/storage/snap-file.js'
 import { readWalSnapshots } from '../../../../src/storage/wal/reader.js'
-import { type Contents, numberedItems, readContents } from '../../../storage/bbolt/databases.js'
-import { reopenWal } from '../../../storage/wal/small-log.js'
 import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
-import { recordedFile, snapshotOf } from '../snapshot-files.js'
+import {
+  type Contents,
+  numberedItems,
+  readContents,
+} from '../../../support/storage/bbolt-databases.js'
+import { reopenWal } from '../../../support/storage/small-log.js'
+import { recordedFile, snapshotOf } from '../../../support/storage/snapshot-files.js'
 
 const deps = { files: systemFiles, log: silentLog }
 

@@ -12,9 +12,9 @@ import { systemClock as clock } from '../../../../src/platform/time/clock.js'
 import { Permission_Type } from '../../../../src/protocol/etcd/gen/auth.js'
 import type { DeepPartial, TxnRequest } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { openEnd } from '../../../../src/protocol/etcd/key-order.js'
-import { open } from '../../../connection/connecting.js'
-import { TokenClient } from '../../../server/token-client.js'
 import { bytes } from '../../../support/bytes.js'
+import { open } from '../../../support/clients/connecting.js'
+import { TokenClient } from '../../../support/clients/token-client.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import {
   copyLiveDataDir,

@@ -3,8 +3,8 @@ import { constants, type ServerHttp2Stream } from 'node:http2'
 import { describe, expect, test } from 'vitest'
 import { frameMessage } from '../../../../src/protocol/grpc/message-framing.js'
 import { createManualClock } from '../../../support/clocks/manual-clock.js'
-import { collect, failure, gate, open } from '../harness.js'
-import { bareServer, sendResponse } from '../http2-server.js'
+import { collect, failure, gate, open } from '../../../support/grpc/harness.js'
+import { bareServer, sendResponse } from '../../../support/grpc/http2-server.js'
 
 const hello = Buffer.from('hello')
 const ok = { ':status': 200, 'content-type': 'application/grpc' }

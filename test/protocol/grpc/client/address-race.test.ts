@@ -10,8 +10,17 @@ import { routeThrough } from '../../../../src/connection/proxy/tunnel.js'
 import { dial } from '../../../../src/protocol/grpc/client/dial.js'
 import { toDialError } from '../../../../src/protocol/grpc/client/dial-error.js'
 import { createManualClock } from '../../../support/clocks/manual-clock.js'
+import {
+  clientTls,
+  deadPort,
+  echo,
+  open,
+  portOf,
+  rawServer,
+  serve,
+  serverTls,
+} from '../../../support/grpc/harness.js'
 import { startSocksProxy } from '../../../support/network/forward-proxies.js'
-import { clientTls, deadPort, echo, open, portOf, rawServer, serve, serverTls } from '../harness.js'
 
 const addresses = [
   { address: '::1', family: 6 },

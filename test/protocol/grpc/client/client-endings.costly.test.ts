@@ -6,10 +6,10 @@ import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { frameMessage } from '../../../../src/protocol/grpc/message-framing.js'
 import type { RpcError } from '../../../../src/protocol/grpc/status.js'
-import { sweepOffsets } from '../../../storage/sweep.js'
+import { failure, open, rawServer } from '../../../support/grpc/harness.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
+import { sweepOffsets } from '../../../support/storage/sweep.js'
 import { frameBytes, literals, preface, readFrames } from '../h2/raw-peer.js'
-import { failure, open, rawServer } from '../harness.js'
 
 const hello = Buffer.from('hello')
 const type = { data: 0, headers: 1, reset: 3, settings: 4, goaway: 7 }

@@ -5,9 +5,9 @@ import type net from 'node:net'
 import { expect, test } from 'vitest'
 import { frameMessage } from '../../../../src/protocol/grpc/message-framing.js'
 import type { Handler } from '../../../../src/protocol/grpc/server/server.js'
+import { collect, gate, open, rawServer, serve } from '../../../support/grpc/harness.js'
+import { bareServer } from '../../../support/grpc/http2-server.js'
 import { frameBytes, literals, preface, readFrames, settingsBytes } from '../h2/raw-peer.js'
-import { collect, gate, open, rawServer, serve } from '../harness.js'
-import { bareServer } from '../http2-server.js'
 
 const count: Handler = {
   kind: 'stream',

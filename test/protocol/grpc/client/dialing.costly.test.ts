@@ -8,8 +8,6 @@ import { describe, expect, test } from 'vitest'
 import { afterPendingInput } from '../../../../src/platform/time/pending-input.js'
 import { createManualClock } from '../../../support/clocks/manual-clock.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
-import { freePorts } from '../../../support/network/free-ports.js'
-import { settingsBytes } from '../h2/raw-peer.js'
 import {
   clientTls,
   collect,
@@ -22,8 +20,10 @@ import {
   rawServer,
   serve,
   serverTls,
-} from '../harness.js'
-import { bareServer, sendResponse } from '../http2-server.js'
+} from '../../../support/grpc/harness.js'
+import { bareServer, sendResponse } from '../../../support/grpc/http2-server.js'
+import { freePorts } from '../../../support/network/free-ports.js'
+import { settingsBytes } from '../h2/raw-peer.js'
 
 const hello = Buffer.from('hello')
 const host = '127.0.0.1'

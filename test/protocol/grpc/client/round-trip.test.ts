@@ -1,7 +1,7 @@
 // Tests what a channel reports as its round trip before the server has sent anything.
 import { expect, test } from 'vitest'
 import { createManualClock } from '../../../support/clocks/manual-clock.js'
-import { open, rawServer } from '../harness.js'
+import { open, rawServer } from '../../../support/grpc/harness.js'
 
 test.each([
   [50, undefined],

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import http2 from 'node:http2'
 import { expect, onTestFinished, test } from 'vitest'
-import { gate, serve } from '../harness.js'
+import { gate, serve } from '../../../support/grpc/harness.js'
 
 async function connectToServer(
   http1: (request: IncomingMessage, response: ServerResponse) => void,

@@ -10,9 +10,9 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import type { ServerStream } from '../../../../src/protocol/grpc/server/server.js'
 import { createManualClock } from '../../../support/clocks/manual-clock.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
+import { echo, gate, serve } from '../../../support/grpc/harness.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { describeWithEtcd } from '../../../support/servers/real-etcd.js'
-import { echo, gate, serve } from '../harness.js'
 
 const host = '127.0.0.1'
 const opening = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0', 'latin1')

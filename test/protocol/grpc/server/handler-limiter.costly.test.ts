@@ -3,6 +3,7 @@
 import { expect, test } from 'vitest'
 import { maxAbandonedHandlers } from '../../../../src/protocol/grpc/server/handler-limiter.js'
 import type { GrpcServerOptions } from '../../../../src/protocol/grpc/server/server.js'
+import { echo, echoStream, gate, serve } from '../../../support/grpc/harness.js'
 import {
   callHeadersFrame,
   endHeaders,
@@ -13,7 +14,6 @@ import {
   RawHttp2,
 } from '../../../support/network/raw-http2.js'
 import { code, data, uint32Frame, windowUpdate } from '../h2/wire.js'
-import { echo, echoStream, gate, serve } from '../harness.js'
 
 const message = Buffer.from([0, 0, 0, 0, 1, 65])
 const call = (path: string) => (id: number) => [

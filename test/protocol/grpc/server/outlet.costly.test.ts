@@ -2,13 +2,13 @@
 // idle.
 import { expect, onTestFinished, test } from 'vitest'
 import { createManualClock } from '../../../support/clocks/manual-clock.js'
+import { gate, serve, keepalive as usual } from '../../../support/grpc/harness.js'
 import {
   callHeadersFrame,
   frameBytes,
   frameType,
   RawHttp2,
 } from '../../../support/network/raw-http2.js'
-import { gate, serve, keepalive as usual } from '../harness.js'
 
 const { ping, goaway } = frameType
 

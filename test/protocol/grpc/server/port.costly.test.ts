@@ -10,7 +10,6 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import type { Log } from '../../../../src/platform/log.js'
 import type { ServerStream } from '../../../../src/protocol/grpc/server/server.js'
 import { createManualClock } from '../../../support/clocks/manual-clock.js'
-import { callHeadersFrame, frameBytes, frameType } from '../../../support/network/raw-http2.js'
 import {
   ca,
   clientTls,
@@ -23,7 +22,8 @@ import {
   open,
   serve,
   serverTls,
-} from '../harness.js'
+} from '../../../support/grpc/harness.js'
+import { callHeadersFrame, frameBytes, frameType } from '../../../support/network/raw-http2.js'
 
 const hello = Buffer.from('hello')
 const host = '127.0.0.1'

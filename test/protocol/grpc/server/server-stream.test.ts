@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { frameMessage } from '../../../../src/protocol/grpc/message-framing.js'
 import type { StreamHandler } from '../../../../src/protocol/grpc/server/server.js'
-import { collect, open, serve } from '../harness.js'
+import { collect, open, serve } from '../../../support/grpc/harness.js'
 
 test('framed messages arrive intact and in order, whether they are sent at once or queued', async () => {
   // The largest message exceeds the socket's limit, so the small one after it has to wait.

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import path from 'node:path'
 import { expect, test } from 'vitest'
 import { systemClock } from '../../../../src/platform/time/clock.js'
-import { echo, failure, open, serve } from '../harness.js'
+import { echo, failure, open, serve } from '../../../support/grpc/harness.js'
 
 const chain = path.join(import.meta.dirname, '../../../../fixtures/tls/chain')
 const pem = (...names: readonly string[]): string =>

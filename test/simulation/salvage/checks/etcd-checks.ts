@@ -4,7 +4,7 @@ import { systemFiles } from '../../../../src/platform/files/files.js'
 import { systemRandom } from '../../../../src/platform/random.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import type { KeyValue } from '../../../../src/protocol/etcd/gen/kv.js'
-import { run } from '../../../cli/framework/run.js'
+import { run } from '../../../support/cli/run.js'
 import type { Scenario } from '../damage/scenario.js'
 import { writeDirectory } from '../directory.js'
 import {

@@ -2,9 +2,9 @@
 import { afterAll, beforeAll } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import { Etcd } from '../../../../../src/sdk/client/client.js'
-import { jsonObject, type ObjectFields } from '../../../../data/kubernetes/objects.js'
+import { run } from '../../../../support/cli/run.js'
 import { type EmbeddedServer, startEmbedded } from '../../../../support/servers/embedded.js'
-import { run } from '../../../framework/run.js'
+import { jsonObject, type ObjectFields } from '../../../../support/values/kubernetes-objects.js'
 
 /** Starts a server for the tests of the calling file. */
 export function useKubernetesStore() {

@@ -10,8 +10,8 @@ import {
   errorTable,
 } from '../../../../../src/protocol/etcd/rpc-errors.js'
 import { RpcError } from '../../../../../src/protocol/grpc/status.js'
+import { failing, type RunOptions, run } from '../../../../support/cli/run.js'
 import { skippingClock } from '../../../../support/clocks/skipping-clock.js'
-import { failing, type RunOptions, run } from '../../run.js'
 
 const codes = Object.keys(errorTable) as EtcdErrorCode[]
 const terminal = { terminal: { columns: 500 }, env: { NO_COLOR: '1' } }

@@ -1,11 +1,11 @@
 // Tests the remedies for refused changes of membership and leadership on real clusters, and follows
 // each of them.
 import { describe, expect, test } from 'vitest'
+import { run } from '../../../../support/cli/run.js'
 import { ignoreStalls } from '../../../../support/clocks/stalls.js'
 import { eventually, waitForLeader } from '../../../../support/servers/cluster.js'
 import { startCluster } from '../../../../support/servers/embedded-cluster.js'
 import { needsEtcdIf } from '../../../../support/servers/real-etcd.js'
-import { run } from '../../run.js'
 import { commandsFor, paste } from './pasting.js'
 
 ignoreStalls()

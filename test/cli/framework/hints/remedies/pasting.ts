@@ -1,7 +1,7 @@
 // This helper provokes an error on a terminal, and pastes the command of its remedy.
 import { expect } from 'vitest'
+import { lastLine, type RunOptions, run } from '../../../../support/cli/run.js'
 import { splitWithShell } from '../../../../support/programs/split-with-shell.js'
-import { lastLine, type RunOptions, run } from '../../run.js'
 
 const real = { connection: 'real', env: { NO_COLOR: '1' } } as const
 const terminal = { ...real, terminal: { columns: 500 } }

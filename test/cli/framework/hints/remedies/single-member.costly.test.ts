@@ -1,11 +1,11 @@
 // Tests the remedies for errors about keys, leases, users and roles on real servers, and follows
 // each of them.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { run } from '../../../../support/cli/run.js'
 import { ignoreStalls } from '../../../../support/clocks/stalls.js'
 import { startEmbedded } from '../../../../support/servers/embedded.js'
 import { isEtcdSince } from '../../../../support/servers/etcd-version.js'
 import { needsEtcd, startRealEtcd } from '../../../../support/servers/real-etcd.js'
-import { run } from '../../run.js'
 import { commandsFor, paste } from './pasting.js'
 
 ignoreStalls()

@@ -8,7 +8,7 @@ import {
 import { TimelineLoader } from '../../../../../src/cli/ui/model/history/timeline-loader.js'
 import { createFolderStore } from '../../../../../src/data/backup/store/store.js'
 import { systemFiles } from '../../../../../src/platform/files/files.js'
-import { writeAgedBackup } from '../../../../support/aged-backup.js'
+import { writeAgedBackup } from '../../../../support/backups/aged-backup.js'
 import { temporaryDir } from '../../../../support/disks/temporary-dir.js'
 
 /** Returns a loader for which opening a file takes 20 seconds. */

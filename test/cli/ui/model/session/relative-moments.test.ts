@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { SourceCache } from '../../../../../src/cli/ui/model/session/source-cache.js'
 import { createFolderStore } from '../../../../../src/data/backup/store/store.js'
 import { systemFiles as files } from '../../../../../src/platform/files/files.js'
-import { writeAgedBackup } from '../../../../support/aged-backup.js'
+import { writeAgedBackup } from '../../../../support/backups/aged-backup.js'
 import { temporaryDir } from '../../../../support/disks/temporary-dir.js'
 
 test('the same text gives a later revision after some time', async () => {

@@ -14,13 +14,13 @@ import type { ChangeIntent, WriteResult } from '../../../../../src/cli/ui/model/
 import type { Connection } from '../../../../../src/connection/connect.js'
 import type { Source } from '../../../../../src/data/keyspace/sources/source.js'
 import { openEnd } from '../../../../../src/protocol/etcd/key-order.js'
-import { tsctl } from '../../../../conformance/tools.js'
-import { connected } from '../../../../connection/connecting.js'
 import { put } from '../../../../data/backup/random-writes.js'
+import { startSyntheticBackup } from '../../../../support/backups/synthetic-backup.js'
+import { tsctl } from '../../../../support/cli/tools.js'
+import { connected } from '../../../../support/clients/connecting.js'
 import { suiteDir, testDir } from '../../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../../support/servers/embedded.js'
 import { startWebUiServer, type WebUiServer } from '../../../../support/servers/web-ui-server.js'
-import { startSyntheticBackup } from '../../../../support/synthetic-backup.js'
 
 let server: EmbeddedServer
 let connection: Connection

@@ -3,9 +3,9 @@
 import { mkdtemp, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
+import { startSyntheticBackup } from '../../../../../support/backups/synthetic-backup.js'
+import { run } from '../../../../../support/cli/run.js'
 import { suiteDir } from '../../../../../support/disks/test-dirs.js'
-import { startSyntheticBackup } from '../../../../../support/synthetic-backup.js'
-import { run } from '../../../../framework/run.js'
 import { ownedBy, terminating, useKubernetesStore } from '../kubernetes-store.js'
 
 const { tsctl, exportManifest, currentRevision, put, remove, endpoint } = useKubernetesStore()

@@ -1,10 +1,13 @@
 // Tests how `export --manifest` brings back a namespace with state: what it keeps and leaves out,
 // what it says about volumes, and which moment --deleted chooses.
 import { beforeAll, describe, expect, test } from 'vitest'
-import { encodeDataObject, protobufField } from '../../../../../data/kubernetes/objects.js'
+import { startSyntheticBackup } from '../../../../../support/backups/synthetic-backup.js'
+import { run } from '../../../../../support/cli/run.js'
 import { suiteDir } from '../../../../../support/disks/test-dirs.js'
-import { startSyntheticBackup } from '../../../../../support/synthetic-backup.js'
-import { run } from '../../../../framework/run.js'
+import {
+  encodeDataObject,
+  protobufField,
+} from '../../../../../support/values/kubernetes-objects.js'
 import { ownedBy, terminating, useKubernetesStore } from '../kubernetes-store.js'
 
 const { tsctl, exportManifest, currentRevision, put, putValue, remove, endpoint } =

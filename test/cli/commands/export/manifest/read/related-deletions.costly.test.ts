@@ -1,8 +1,8 @@
 // Tests what `export --manifest --deleted` does about objects that were deleted with or just before
 // the selected ones.
 import { expect, test } from 'vitest'
+import { startSyntheticBackup } from '../../../../../support/backups/synthetic-backup.js'
 import { testDir } from '../../../../../support/disks/test-dirs.js'
-import { startSyntheticBackup } from '../../../../../support/synthetic-backup.js'
 import { ownedBy, terminating, useKubernetesStore } from '../kubernetes-store.js'
 
 const { exportManifest, put, putValue, remove, currentRevision, endpoint } = useKubernetesStore()

@@ -10,7 +10,7 @@ import { readChain } from '../../../src/data/backup/chain/chain.js'
 import type { Store } from '../../../src/data/backup/store/store.js'
 import { systemRandom } from '../../../src/platform/random.js'
 import { systemClock } from '../../../src/platform/time/clock.js'
-import { captureLog } from '../../support/capture-log.js'
+import { captureLog } from '../capture-log.js'
 
 const dayMs = 24 * 60 * 60 * 1000
 

@@ -1,6 +1,6 @@
 // These clocks keep the short built-in timeouts of commands and connections from expiring on a busy
 // machine. Unlike a manual clock, they let the delays between retries and polls pass by themselves.
-import { type Clock, systemClock } from '../../src/platform/time/clock.js'
+import { type Clock, systemClock } from '../../../src/platform/time/clock.js'
 
 const longTimeoutMs = 60_000
 

@@ -3,10 +3,10 @@
 import { readFileSync } from 'node:fs'
 import { mkdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import type { ConnectOptions } from '../../../../src/connection/connect.js'
-import { RangeResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
-import { temporaryDir } from '../../../support/disks/temporary-dir.js'
-import { type Run, type RunOptions, run } from '../run.js'
+import type { ConnectOptions } from '../../../src/connection/connect.js'
+import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
+import { temporaryDir } from '../disks/temporary-dir.js'
+import { type Run, type RunOptions, run } from './run.js'
 
 export interface ContextsFixture {
   readonly folder: string

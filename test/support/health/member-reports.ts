@@ -1,6 +1,6 @@
 // This module builds the reports of a cluster for tests of `assessCluster` and of its callers.
-import type { MemberView } from '../../src/health/cluster-view.js'
-import { Member, StatusResponse } from '../../src/protocol/etcd/gen/rpc.js'
+import type { MemberView } from '../../../src/health/cluster-view.js'
+import { Member, StatusResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 
 /** How a member differs from a healthy follower of member 1 at index 100 and revision 50. */
 export interface MemberReport {

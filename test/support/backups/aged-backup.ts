@@ -2,13 +2,13 @@
 // benchmark. It has a sample for each second, and regular snapshots with their key indexes.
 //
 // /app/old is deleted in the first second. In a busy backup, /app/mode then changes each second.
-import { ChainWriter } from '../../src/data/backup/agent/chain-writer.js'
-import { maxSegmentBytes } from '../../src/data/backup/agent/journal.js'
-import { finishedFiles, readChain } from '../../src/data/backup/chain/chain.js'
-import { writeIndex } from '../../src/data/backup/format/key-index.js'
-import type { Store } from '../../src/data/backup/store/store.js'
-import type { Change } from '../../src/protocol/etcd/key-value-view.js'
-import { addSnapshot, change } from '../data/backup/changes.js'
+import { ChainWriter } from '../../../src/data/backup/agent/chain-writer.js'
+import { maxSegmentBytes } from '../../../src/data/backup/agent/journal.js'
+import { finishedFiles, readChain } from '../../../src/data/backup/chain/chain.js'
+import { writeIndex } from '../../../src/data/backup/format/key-index.js'
+import type { Store } from '../../../src/data/backup/store/store.js'
+import type { Change } from '../../../src/protocol/etcd/key-value-view.js'
+import { addSnapshot, change } from './changes.js'
 
 export const daySeconds = 86_400
 

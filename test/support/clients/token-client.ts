@@ -1,9 +1,9 @@
 // A gRPC test client that sends an explicit auth token, or none, with each call. It never retries a
 // call or renews a token, so a test sees exactly what the server returned.
-import * as rpc from '../../src/protocol/etcd/gen/rpc.js'
-import type { Channel, ClientStream } from '../../src/protocol/grpc/client/channel.js'
-import { RpcError, statusName } from '../../src/protocol/grpc/status.js'
-import { openPlainChannel } from '../support/network/open-plain-channel.js'
+import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
+import type { Channel, ClientStream } from '../../../src/protocol/grpc/client/channel.js'
+import { RpcError, statusName } from '../../../src/protocol/grpc/status.js'
+import { openPlainChannel } from '../network/open-plain-channel.js'
 
 /**
  * The path, request type and response type of each unary method that the authentication tests call.

@@ -1,5 +1,5 @@
 // This module selects the offsets at which a test damages a file, or interrupts a series of steps.
-import { isScheduledTier } from '../support/runner/repetitions.js'
+import { isScheduledTier } from '../runner/repetitions.js'
 
 interface Sweep {
   from?: number

@@ -13,7 +13,7 @@ import {
   encodeUint64,
   metaKey,
 } from '../../../src/storage/schema.js'
-import { database, record, snapshotOf } from '../snapshot/snapshot-files.js'
+import { database, record, snapshotOf } from '../storage/snapshot-files.js'
 
 /** Returns a put of `value`, or a deletion if `value` is undefined. */
 export function change(

@@ -2,12 +2,12 @@
 import { onTestFinished } from 'vitest'
 import { prefixRange } from '../../../src/protocol/etcd/key-range.js'
 import type { ServerConfig } from '../../../src/server/config.js'
-import { liveRun } from '../../cli/framework/live-run.js'
-import { type RunOptions, run } from '../../cli/framework/run.js'
-import { connected } from '../../connection/connecting.js'
-import { frozenClock, longTimeoutClock } from '../../connection/timeout-clocks.js'
-import { eventually } from '../../support/servers/cluster.js'
-import { startEmbedded } from '../../support/servers/embedded.js'
+import { liveRun } from '../cli/live-run.js'
+import { type RunOptions, run } from '../cli/run.js'
+import { connected } from '../clients/connecting.js'
+import { frozenClock, longTimeoutClock } from '../clocks/timeout-clocks.js'
+import { eventually } from './cluster.js'
+import { startEmbedded } from './embedded.js'
 
 async function startSide(config: Partial<ServerConfig> = {}) {
   const server = await startEmbedded({ storage: 'memory', config, clock: longTimeoutClock })

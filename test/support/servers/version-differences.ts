@@ -2,7 +2,7 @@
 // that tests compare it with. This is the only such table for tests that use gRPC or HTTP directly;
 // the golden conformance tests have their own for etcdctl's output. Each row gives the release that
 // changed the behavior, and the section and keyword in the API reference.
-import { isEtcdSince } from '../support/servers/etcd-version.js'
+import { isEtcdSince } from './etcd-version.js'
 
 export interface VersionDifference<T> {
   /** The release that introduced the change, such as 3.6. */

@@ -1,10 +1,10 @@
 // This module opens connections for tests. They use the default values of the flags, except for a
 // long dial timeout that lets a busy machine log in.
-import { type ConnectDeps, type Connection, connect } from '../../src/connection/connect.js'
-import { systemRandom } from '../../src/platform/random.js'
-import { systemClock } from '../../src/platform/time/clock.js'
-import { type ConnectOptions, withSecrets } from '../../src/sdk/client/connect.js'
-import { createManualClock, type ManualClock } from '../support/clocks/manual-clock.js'
+import { type ConnectDeps, type Connection, connect } from '../../../src/connection/connect.js'
+import { systemRandom } from '../../../src/platform/random.js'
+import { systemClock } from '../../../src/platform/time/clock.js'
+import { type ConnectOptions, withSecrets } from '../../../src/sdk/client/connect.js'
+import { createManualClock, type ManualClock } from '../clocks/manual-clock.js'
 
 export const defaults: Omit<ConnectOptions, 'endpoints'> = {
   dialTimeoutMs: 60_000,

@@ -7,8 +7,8 @@ import { readWal } from '../../../src/storage/wal/reader.js'
 import { readFrameHeader } from '../../../src/storage/wal/record.js'
 import type { WalOptions } from '../../../src/storage/wal/segment.js'
 import { withTail } from '../../../src/storage/wal/tail.js'
-import { seededRandom } from '../../server/raft/seeded-random.js'
-import { FakeFiles } from '../../support/disks/fake-files.js'
+import { FakeFiles } from '../disks/fake-files.js'
+import { seededRandom } from '../values/seeded-random.js'
 
 export const dir = '/data/member/wal'
 export const metadata = { nodeId: 0x8e9e05c52164694dn, clusterId: 0xcdf818194e3a8c32n }

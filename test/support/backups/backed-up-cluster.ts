@@ -1,12 +1,12 @@
 // A test helper: an embedded server with a backup whose agent the test starts and stops.
 import { mkdir } from 'node:fs/promises'
 import path from 'node:path'
-import { createFolderStore } from '../../../../src/data/backup/store/store.js'
-import { systemFiles } from '../../../../src/platform/files/files.js'
-import { open } from '../../../connection/connecting.js'
-import { temporaryDir } from '../../../support/disks/temporary-dir.js'
-import { startEmbedded } from '../../../support/servers/embedded.js'
-import { startTestAgent } from '../../backup/test-agent.js'
+import { createFolderStore } from '../../../src/data/backup/store/store.js'
+import { systemFiles } from '../../../src/platform/files/files.js'
+import { open } from '../clients/connecting.js'
+import { temporaryDir } from '../disks/temporary-dir.js'
+import { startEmbedded } from '../servers/embedded.js'
+import { startTestAgent } from './test-agent.js'
 
 export type BackedUpCluster = Awaited<ReturnType<typeof startBackedUpCluster>>
 

@@ -14,8 +14,8 @@ import {
 import { type Files, systemFiles } from '../../../src/platform/files/files.js'
 import { systemRandom } from '../../../src/platform/random.js'
 import { type Clock, systemClock } from '../../../src/platform/time/clock.js'
-import { findUnfilledPlaceholder } from '../../connection/diagnosis/unfilled-placeholders.js'
-import { allAbilities } from '../../support/all-abilities.js'
+import { allAbilities } from '../all-abilities.js'
+import { findUnfilledPlaceholder } from './unfilled-placeholders.js'
 
 export interface Run {
   readonly code: number

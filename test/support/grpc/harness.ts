@@ -13,8 +13,8 @@ import {
   type Handler,
 } from '../../../src/protocol/grpc/server/server.js'
 import { RpcError } from '../../../src/protocol/grpc/status.js'
-import { freePorts } from '../../support/network/free-ports.js'
-import { openPlainChannel } from '../../support/network/open-plain-channel.js'
+import { freePorts } from '../network/free-ports.js'
+import { openPlainChannel } from '../network/open-plain-channel.js'
 
 const fixture = (name: string): string =>
   readFileSync(new URL(`../../../fixtures/tls/${name}`, import.meta.url), 'utf8')

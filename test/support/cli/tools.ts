@@ -4,12 +4,12 @@
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { PassThrough, Writable } from 'node:stream'
-import { main } from '../../src/cli/main.js'
-import { systemFiles } from '../../src/platform/files/files.js'
-import { systemRandom } from '../../src/platform/random.js'
-import { systemClock } from '../../src/platform/time/clock.js'
-import { longTimeoutEnv, run } from '../cli/framework/run.js'
-import { binary } from '../support/programs/program.js'
+import { main } from '../../../src/cli/main.js'
+import { systemFiles } from '../../../src/platform/files/files.js'
+import { systemRandom } from '../../../src/platform/random.js'
+import { systemClock } from '../../../src/platform/time/clock.js'
+import { binary } from '../programs/program.js'
+import { longTimeoutEnv, run } from './run.js'
 
 export interface CommandResult {
   code: number

@@ -1,16 +1,16 @@
 // This module provides a gRPC server with scripted responses, for behavior that a real etcd cannot
 // produce on demand.
 
-import { probes } from '../../src/connection/channel/probes.js'
-import { silentLog } from '../../src/platform/log.js'
-import { type Clock, systemClock } from '../../src/platform/time/clock.js'
-import { Listener } from '../../src/protocol/grpc/server/listener.js'
+import { probes } from '../../../src/connection/channel/probes.js'
+import { silentLog } from '../../../src/platform/log.js'
+import { type Clock, systemClock } from '../../../src/platform/time/clock.js'
+import { Listener } from '../../../src/protocol/grpc/server/listener.js'
 import {
   createGrpcServer,
   type ServerCall,
   type ServerStream,
-} from '../../src/protocol/grpc/server/server.js'
-import { RpcError, Status, type StatusCode } from '../../src/protocol/grpc/status.js'
+} from '../../../src/protocol/grpc/server/server.js'
+import { RpcError, Status, type StatusCode } from '../../../src/protocol/grpc/status.js'
 
 export interface FakeServer extends AsyncDisposable {
   /** The address of the server, in the form 127.0.0.1:PORT. */

@@ -6,16 +6,11 @@ import { afterAll, beforeAll, describe } from 'vitest'
 import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
 import type { Channel, ClientStream } from '../../../src/protocol/grpc/client/channel.js'
 import type { ServerConfig } from '../../../src/server/config.js'
-import { TokenClient } from '../../server/token-client.js'
-import { byVersion, type VersionDifference } from '../../server/version-differences.js'
-import { openPlainChannel } from '../../support/network/open-plain-channel.js'
-import { startEmbedded } from '../../support/servers/embedded.js'
-import {
-  defaultTimingFlags,
-  describeWithEtcd,
-  freePorts,
-  startRealEtcd,
-} from '../../support/servers/real-etcd.js'
+import { TokenClient } from '../clients/token-client.js'
+import { openPlainChannel } from '../network/open-plain-channel.js'
+import { startEmbedded } from './embedded.js'
+import { defaultTimingFlags, describeWithEtcd, freePorts, startRealEtcd } from './real-etcd.js'
+import { byVersion, type VersionDifference } from './version-differences.js'
 
 /** The settings with which both servers are started. */
 export interface ServerOptions {

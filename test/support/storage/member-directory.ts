@@ -20,8 +20,8 @@ import { bootstrapEntries } from '../../../src/storage/initial-cluster.js'
 import * as schema from '../../../src/storage/schema.js'
 import { RecordWriter } from '../../../src/storage/wal/record.js'
 import { describeSegment } from '../../../src/storage/wal/segment.js'
-import { framesOf } from '../../storage/wal/small-log.js'
-import { testDir } from '../../support/disks/test-dirs.js'
+import { testDir } from '../disks/test-dirs.js'
+import { framesOf } from './small-log.js'
 
 export const pageBytes = 4096
 const bytes = (text: string) => Buffer.from(text)

@@ -1,16 +1,16 @@
 // This module writes a backup of a running server as the backup agent would, but with timestamps
 // chosen by a test or a screenshot script.
 
-import { ChainWriter } from '../../src/data/backup/agent/chain-writer.js'
-import { takeSnapshot } from '../../src/data/backup/agent/take-snapshot.js'
-import { readChain } from '../../src/data/backup/chain/chain.js'
-import { fetchClusterPosition } from '../../src/data/backup/cluster/history-checks.js'
-import { createFolderStore } from '../../src/data/backup/store/store.js'
-import { createClusterSource } from '../../src/data/keyspace/sources/cluster-source.js'
-import { systemFiles } from '../../src/platform/files/files.js'
-import { systemClock } from '../../src/platform/time/clock.js'
-import { openEnd } from '../../src/protocol/etcd/key-order.js'
-import { open } from '../connection/connecting.js'
+import { ChainWriter } from '../../../src/data/backup/agent/chain-writer.js'
+import { takeSnapshot } from '../../../src/data/backup/agent/take-snapshot.js'
+import { readChain } from '../../../src/data/backup/chain/chain.js'
+import { fetchClusterPosition } from '../../../src/data/backup/cluster/history-checks.js'
+import { createFolderStore } from '../../../src/data/backup/store/store.js'
+import { createClusterSource } from '../../../src/data/keyspace/sources/cluster-source.js'
+import { systemFiles } from '../../../src/platform/files/files.js'
+import { systemClock } from '../../../src/platform/time/clock.js'
+import { openEnd } from '../../../src/protocol/etcd/key-order.js'
+import { open } from '../clients/connecting.js'
 
 export interface SyntheticBackup {
   /**
