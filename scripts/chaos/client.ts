@@ -26,7 +26,7 @@ import {
   type Round,
   runClientChaos,
 } from '../../test/sdk/client/chaos/run.js'
-import { seededRandom } from '../../test/support/network/cutting-proxy.js'
+import { seededRandom } from '../../test/support/values/seeded-random.js'
 
 const { values } = parseArgs({
   options: {

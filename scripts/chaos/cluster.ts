@@ -12,8 +12,8 @@
 // they checked `lock.lost`.
 import '../../test/support/s3/aws-isolation.mjs'
 import { parseArgs } from 'node:util'
-import { seededRandom } from '../../test/support/network/cutting-proxy.js'
 import { startProcessCluster } from '../../test/support/servers/cluster.js'
+import { seededRandom } from '../../test/support/values/seeded-random.js'
 import { runChaos } from '../../test/support/workloads/chaos.js'
 
 const { values } = parseArgs({

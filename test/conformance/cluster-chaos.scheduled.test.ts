@@ -1,8 +1,8 @@
 // This test runs six rounds of the chaos test on three real processes. `npx tsx
 // scripts/chaos/cluster.ts` runs it for longer.
 import { expect, test } from 'vitest'
-import { seededRandom } from '../support/network/cutting-proxy.js'
 import { startProcessCluster } from '../support/servers/cluster.js'
+import { seededRandom } from '../support/values/seeded-random.js'
 import { runChaos } from '../support/workloads/chaos.js'
 
 test('responses stay linearizable while members and clients are killed, suspended and lose disks', async () => {

@@ -10,7 +10,6 @@ import { enums, messages, methods } from '../../src/protocol/etcd/gen/schema.js'
 import { frameMessage } from '../../src/protocol/grpc/message-framing.js'
 import { encodeFromJson } from '../../src/server/http/json.js'
 import { outcomeOf } from '../support/clients/token-client.js'
-import { seededRandom } from '../support/network/cutting-proxy.js'
 import { firstSeeds, repetitions } from '../support/runner/repetitions.js'
 import {
   connectToServer,
@@ -20,6 +19,7 @@ import {
 import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
 import { isEtcdSince } from '../support/servers/etcd-version.js'
 import { versionDifferences } from '../support/servers/version-differences.js'
+import { seededRandom } from '../support/values/seeded-random.js'
 
 const range = '/etcdserverpb.KV/Range'
 const watch = '/etcdserverpb.Watch/Watch'

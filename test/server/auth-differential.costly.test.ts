@@ -13,10 +13,10 @@ import {
   outcomeOf,
   TokenClient,
 } from '../support/clients/token-client.js'
-import { seededRandom } from '../support/network/cutting-proxy.js'
 import { firstSeeds, repetitions } from '../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
+import { seededRandom } from '../support/values/seeded-random.js'
 
 const callsPerSeed = repetitions({ always: 200, all: 300 })
 const users = ['root', 'ann', 'bob', 'carl']

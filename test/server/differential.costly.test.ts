@@ -4,11 +4,11 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Connection } from '../../src/connection/connect.js'
 import { connected, type Disposable } from '../support/clients/connecting.js'
-import { seededRandom } from '../support/network/cutting-proxy.js'
 import { firstSeeds, repetitions } from '../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
 import { differByCheckOrder, responseDifferences } from '../support/servers/version-differences.js'
+import { seededRandom } from '../support/values/seeded-random.js'
 import { type KnownState, type RandomRequest, randomRequest } from './random-requests.js'
 
 const requestsPerSeed = repetitions({ always: 250, all: 400 })

@@ -3,8 +3,8 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { type CacheChange, ValueError } from '../../../src/sdk/client/client.js'
-import { seededRandom } from '../../support/network/cutting-proxy.js'
 import { repetitions } from '../../support/runner/repetitions.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 import { onBundledServerFirst } from './on-both-servers.js'
 import { verifyCache } from './verify-cache.js'
 

@@ -11,9 +11,10 @@ import { expect, test } from 'vitest'
 import { Etcd, TimeoutError } from '../../../src/sdk/client/client.js'
 import { ignoreStalls } from '../../support/clocks/stalls.js'
 import { suiteDir } from '../../support/disks/test-dirs.js'
-import { seededRandom, startCuttingProxy } from '../../support/network/cutting-proxy.js'
+import { startCuttingProxy } from '../../support/network/cutting-proxy.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { describeWithEtcd } from '../../support/servers/real-etcd.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 import { onBundledServerFirst, untilQueued } from './on-both-servers.js'
 
 ignoreStalls()

@@ -3,11 +3,7 @@
 // unknown. The client must retry what is safe to retry, and must never apply a write twice.
 import { describe, expect, test } from 'vitest'
 import { ConnectionError, Etcd, EtcdError, TimeoutError } from '../../../src/sdk/client/client.js'
-import {
-  type CuttingProxy,
-  seededRandom,
-  startCuttingProxy,
-} from '../../support/network/cutting-proxy.js'
+import { type CuttingProxy, startCuttingProxy } from '../../support/network/cutting-proxy.js'
 import {
   type ClusterMember,
   type ProcessCluster,
@@ -16,6 +12,7 @@ import {
   waitForLeader,
 } from '../../support/servers/cluster.js'
 import { describeWithEtcd } from '../../support/servers/real-etcd.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 
 const callCount = 1000
 const concurrency = 20

@@ -2,9 +2,10 @@
 import { describe, expect, test } from 'vitest'
 import { type Message, MessageType } from '../../../src/protocol/etcd/gen/raft.js'
 import type { SnapshotBody } from '../../../src/server/peer/transport.js'
-import { seededRandom, startCuttingProxy } from '../../support/network/cutting-proxy.js'
+import { startCuttingProxy } from '../../support/network/cutting-proxy.js'
 import { freePorts } from '../../support/network/free-ports.js'
 import { firstSeeds, repetitions } from '../../support/runner/repetitions.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 import {
   connect,
   postMessage,

@@ -8,8 +8,8 @@ import type { Connection } from '../../../src/connection/connect.js'
 import { connected } from '../../support/clients/connecting.js'
 import { isInterruptedCall } from '../../support/clients/interrupted-call.js'
 import { suiteDir } from '../../support/disks/test-dirs.js'
-import { seededRandom } from '../../support/network/cutting-proxy.js'
 import { type ServerProcess, startServerProcess } from '../../support/servers/server-process.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 
 const rounds = 12
 const writerCount = 8

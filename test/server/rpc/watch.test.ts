@@ -13,10 +13,11 @@ import {
 import type { Channel, ClientStream } from '../../../src/protocol/grpc/client/channel.js'
 import { bytes } from '../../support/bytes.js'
 import { connected, type Disposable } from '../../support/clients/connecting.js'
-import { seededRandom, startCuttingProxy } from '../../support/network/cutting-proxy.js'
+import { startCuttingProxy } from '../../support/network/cutting-proxy.js'
 import { openPlainChannel } from '../../support/network/open-plain-channel.js'
 import { firstSeeds, repetitions } from '../../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 
 let server: EmbeddedServer
 let client: Disposable<Connection>

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { InternalRaftRequest } from '../../../src/protocol/etcd/gen/raft_internal.js'
 import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
 import { findWireError } from '../../../src/server/rpc/well-formed.js'
-import { seededRandom } from '../../support/network/cutting-proxy.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 
 test.each([
   ['PutRequest', '0a016b', undefined],

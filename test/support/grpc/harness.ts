@@ -91,7 +91,7 @@ export async function rawServer(onSocket: (socket: net.Socket) => void): Promise
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   onTestFinished(() => {
     for (const socket of sockets) socket.destroy()
-    return new Promise((resolve) => server.close(resolve))
+    return new Promise<void>((resolve) => server.close(() => resolve()))
   })
   return portOf(server)
 }

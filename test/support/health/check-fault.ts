@@ -4,13 +4,13 @@
 import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { startTcpBalancer } from '../network/balancers.js'
-import { seededRandom } from '../network/cutting-proxy.js'
 import {
   type ClusterMember,
   waitForLeader,
   waitForSameHash,
   withMember,
 } from '../servers/cluster.js'
+import { seededRandom } from '../values/seeded-random.js'
 import { type Fault, initialKeys } from './faults.js'
 import { callOptions, PartitionableCluster } from './partitionable-cluster.js'
 import { runDoctor, runStatus, runTop } from './verdicts.js'
@@ -41,7 +41,8 @@ export async function checkFault(fault: Fault, options: CheckOptions): Promise<s
   const [follower, bystander] = random(2) === 0 ? followers : followers.toReversed()
   assert(follower && bystander)
   const hasAllEndpoints = random(2) === 0
-  await using balancer = fault.isBalanced && (await startTcpBalancer(cluster.endpoints))
+  const targets = cluster.members.map(({ endpoint }) => endpoint)
+  await using balancer = fault.isBalanced && (await startTcpBalancer(targets))
   const given = balancer ? [balancer] : hasAllEndpoints ? cluster.members : [bystander]
   await fault.create({ cluster, leader, follower, bystander })
 

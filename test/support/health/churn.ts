@@ -7,8 +7,8 @@
 // and every other failure or health warning of `doctor`, is a false alarm.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connected } from '../clients/connecting.js'
-import { seededRandom } from '../network/cutting-proxy.js'
 import { type ClusterMember, waitForLeader, withMember } from '../servers/cluster.js'
+import { seededRandom } from '../values/seeded-random.js'
 import { callOptions, PartitionableCluster } from './partitionable-cluster.js'
 import { runDoctor, runStatus } from './verdicts.js'
 

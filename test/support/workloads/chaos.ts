@@ -17,7 +17,6 @@ import { History } from '../../simulation/history.js'
 import type { Call, CallResult } from '../../simulation/linearizable.js'
 import { connected } from '../clients/connecting.js'
 import { isInterruptedCall } from '../clients/interrupted-call.js'
-import { seededRandom } from '../network/cutting-proxy.js'
 import {
   type ClusterMember,
   eventually,
@@ -26,6 +25,7 @@ import {
   withMember,
 } from '../servers/cluster.js'
 import { getMemberId } from '../servers/cluster-calls.js'
+import { seededRandom } from '../values/seeded-random.js'
 import { LockHolders } from './lock-holders.js'
 
 type Random = (limit: number) => number

@@ -9,7 +9,7 @@ import { existsSync } from 'node:fs'
 import { appendFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
-import { seededRandom, startCuttingProxy } from '../../../support/network/cutting-proxy.js'
+import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
 import { programArgv } from '../../../support/programs/program.js'
 import {
   isBlocking,
@@ -17,6 +17,7 @@ import {
   stalledOutputKinds,
 } from '../../../support/programs/stalled-output.js'
 import { eventually } from '../../../support/servers/cluster.js'
+import { seededRandom } from '../../../support/values/seeded-random.js'
 import { queueKeys } from '../queue-keys.js'
 
 /** Each worker reports that it runs, and then works until the directory of the run is removed. */

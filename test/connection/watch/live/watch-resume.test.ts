@@ -5,10 +5,11 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Connection } from '../../../../src/connection/connect.js'
 import { connected, type Disposable } from '../../../support/clients/connecting.js'
-import { seededRandom, startCuttingProxy } from '../../../support/network/cutting-proxy.js'
+import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
 import { firstSeeds, repetitions } from '../../../support/runner/repetitions.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
+import { seededRandom } from '../../../support/values/seeded-random.js'
 
 /**
  * The number of single puts, each with its own revision. The server sends at most 1000 revisions

@@ -2,9 +2,9 @@
 import assert from 'node:assert'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { seededRandom } from '../../../support/network/cutting-proxy.js'
 import { programArgv } from '../../../support/programs/program.js'
 import { eventually } from '../../../support/servers/cluster.js'
+import { seededRandom } from '../../../support/values/seeded-random.js'
 import { checkRecordings, Recorder } from './recorder.js'
 import { cacert, call, type SecureCluster } from './secure-cluster.js'
 

@@ -24,7 +24,7 @@ async function connectRawClient() {
     { clock, keepalive },
   )
   const client = await RawHttp2.connect(port)
-  onTestFinished(() => client.socket.destroy())
+  onTestFinished(() => void client.socket.destroy())
   await client.settled()
   return { clock, server, client }
 }

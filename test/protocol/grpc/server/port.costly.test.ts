@@ -64,7 +64,7 @@ function recordingLog() {
 async function dial(port: number): Promise<net.Socket> {
   const socket = net.connect(port, host)
   socket.on('error', () => {})
-  onTestFinished(() => socket.destroy())
+  onTestFinished(() => void socket.destroy())
   await once(socket, 'connect')
   return socket
 }
@@ -114,7 +114,7 @@ describe('plaintext', () => {
       clientSocket.on('close', () => serverSocket.destroy())
     })
     await new Promise<void>((resolve) => relay.listen(0, host, resolve))
-    onTestFinished(() => relay.close())
+    onTestFinished(() => void relay.close())
     const address = relay.address()
     if (address === null || typeof address === 'string') throw new Error('no port')
     const channel = open({ host, port: address.port })

@@ -3,7 +3,7 @@
 // them recover by themselves, and checks what they have reported against the records in `records/`.
 import { EtcdError } from '../../../../src/sdk/client/client.js'
 import { temporaryDir } from '../../../support/disks/temporary-dir.js'
-import { seededRandom } from '../../../support/network/cutting-proxy.js'
+import { seededRandom } from '../../../support/values/seeded-random.js'
 import { ChaosCluster, type ChaosClusterOptions } from './cluster.js'
 import { certificate, password, permission } from './faults/access.js'
 import { compaction } from './faults/compaction.js'
