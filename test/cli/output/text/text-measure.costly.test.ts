@@ -2,7 +2,7 @@
 import stringWidth from 'string-width'
 import { expect, test } from 'vitest'
 import { textWidth } from '../../../../src/cli/output/text/text-measure.js'
-import { seededRandom } from '../../../support/disks/fake-files.js'
+import { seededRandom } from '../../../support/values/seeded-random.js'
 
 test('every character, and every emoji in its forms, is as wide as string-width says', () => {
   const characters = Array.from({ length: 0x20000 }, (_, code) => String.fromCodePoint(code))
