@@ -8,8 +8,11 @@ export const budgets = {
   heldRate: { atLeast: 0.9 },
   /** The executable's time for a short command on loopback, without TLS, a context or a login. */
   shortCommands: { oneKey: { atMost: 0.9 }, others: { atMost: 1.3 } },
-  /** The same for a command of the full CLI with a context and TLS. */
-  productionCommand: { atMost: 1.25 },
+  /**
+   * `get --prefix` of the package on another Node than its builder's, relative to the later runs of
+   * the last release that had no cache in the user's folder.
+   */
+  userCache: { release: '6eb7df21', firstRun: { atMost: 1.2 }, laterRuns: { atMost: 0.8 } },
   /** What a context and TLS add to a command of the full CLI, relative to the fast path. */
   contextAndTls: { atMost: 1.5 },
   /** The executable's time at 30 ms of latency, and the round trips on both runtimes. */

@@ -10,6 +10,7 @@
 // The baselines are the last release and the first etcd on the PATH. NEWER_ETCDCTL=FILE adds a
 // second etcdctl. TSCTL_CHECKOUT=FOLDER measures the build of another checkout. OTHER_TSCTL=FOLDER
 // names such a build that replaces the last release, and leaves out etcd in most rows.
+// OTHER_NODE=FILE names the Node on which short commands run the packed tarball.
 //
 // Most benchmarks run tsctl on Node, and some on both runtimes. BENCH_RUNTIME=executable or node
 // selects one. `get` and `short-commands` always run the executable, and `latency` and `watch-exec`

@@ -18,6 +18,7 @@ import { compareSamples, type Goal } from '../harness/comparison.js'
 import { loadDataset } from '../harness/dataset.js'
 import { findExecutable } from '../harness/last-release.js'
 import { timeCommandsMs } from '../harness/launcher.js'
+import { cacheEnv, unpackPackage } from '../harness/packed-build.js'
 import {
   clientEnv,
   etcdctl,
@@ -147,12 +148,14 @@ function findPrograms({ print }: BenchContext): Programs {
 
 async function compareEverydayCommands(
   { dir, print }: BenchContext,
-  { ours, theirs }: Programs,
+  { ours: builds, theirs }: Programs,
   setting: Setting,
 ): Promise<void> {
   const { timed } = setting
-  const executables = ours.flatMap((program) => (program === tsctlOn.node ? [] : program.argv))
-  const options = { env: timed.env, dir, executables }
+  const onNode = unpackPackage({ name: '', folder: checkout }, dir) ?? tsctlOn.node
+  const ours = builds.map((program) => (program === tsctlOn.node ? onNode : program))
+  const executables = ours.flatMap((program) => (program === onNode ? [] : program.argv))
+  const options = { env: { ...timed.env, ...cacheEnv(dir) }, dir, executables }
   for (const { label: name, commandLine, goal: goalWithoutLogin } of everydayCommands) {
     const label = name + setting.suffix
     const goal = setting.hasLogin ? budgets.latency.withLogin : goalWithoutLogin
@@ -171,7 +174,7 @@ async function compareEverydayCommands(
       print(
         compare(ourMs[index] ?? [], theirMs, {
           unit: 'ms',
-          ...(program !== tsctlOn.node && { goal }),
+          ...(program !== onNode && { goal }),
         }),
       )
       const count = await countRoundTrips(program, commandLine, setting)

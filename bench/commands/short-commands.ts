@@ -1,7 +1,7 @@
 // This benchmark measures the total run time of short commands, which is what a user or a script
-// waits for. It compares tsctl (as the single executable and on Node) with its last release, with
-// etcdctl, and with a second etcdctl if NEWER_ETCDCTL names one. The programs take turns against
-// one server. It needs hyperfine.
+// waits for. It compares tsctl (as the single executable, as a build on Node, and as the package on
+// another Node) with its last release, with etcdctl, and with a second etcdctl if NEWER_ETCDCTL
+// names one. The programs take turns against one server. It needs hyperfine.
 //
 // To profile a command, set BUN_OPTIONS=--cpu-prof-md for the executable, or run it with
 // `node --cpu-prof`.
@@ -21,6 +21,7 @@ import {
 } from '../harness/comparison.js'
 import { findExecutable, findLastRelease } from '../harness/last-release.js'
 import { timeCommandsMs } from '../harness/launcher.js'
+import { cacheEnv, unpackPackage } from '../harness/packed-build.js'
 import {
   argvOfBuild,
   bareNode,
@@ -32,6 +33,7 @@ import {
 } from '../harness/processes.js'
 import { bundledServer, startServer, tlsFlags, withTls } from '../harness/servers.js'
 import { benchFloor } from './floor.js'
+import { benchUserCache } from './user-cache.js'
 
 const get = ['get', 'bench/first']
 const getPrefix = [...get, '--prefix']
@@ -129,16 +131,23 @@ export async function benchShortCommands(
     name: `Node ${name}`.trim(),
     argv: argvOfBuild(folder, 'node'),
   }))
+  const [packaged, releasedPackage] = nodeBuilds.map((build) => unpackPackage(build, dir))
+  if (onNode && !packaged)
+    print('package: SKIPPED, OTHER_NODE names no other major version of Node')
   const etcdctls = theirs.map((program) => ({
     ...program,
     argsOf: (row: Row) => row.etcdctlArgs ?? row.args,
   }))
   const lineup: Lineup = {
-    held: [...pairOf(executable, releasedExecutable), ...pairOf(onNode, releasedOnNode)],
+    held: [
+      ...pairOf(executable, releasedExecutable),
+      ...pairOf(onNode, releasedOnNode),
+      ...pairOf(packaged, releasedPackage),
+    ],
     others: [
       ...etcdctls.flatMap((etcdctl) => [
         ...pairOf(executable, etcdctl),
-        ...pairOf(onNode, etcdctl),
+        ...pairOf(packaged ?? onNode, etcdctl),
       ]),
       ...pairOf(onNode, { ...bareNode, argsOf: () => [] }),
     ],
@@ -162,10 +171,10 @@ export async function benchShortCommands(
     })),
     ...createContextRows('a context', plainContext, dir),
     ...createTlsRows(tlsServer.tlsPort),
-    productionRows[0],
-    { ...productionRows[1], goal: budgets.productionCommand },
+    ...productionRows,
   ]
 
+  if (packaged) await benchUserCache(bench, { args: getPrefix, env })
   if (extent === 'sample') {
     for (const row of rows.filter(({ label }) => sampleLabels.includes(label)))
       await benchRow(bench, row, lineup)
@@ -188,7 +197,7 @@ async function benchRow(
 ): Promise<void> {
   const { label, args, env } = row
   const options = {
-    env,
+    env: { ...env, ...cacheEnv(dir) },
     dir,
     executables,
     endsAtFirstOutput: args[0] === 'watch',

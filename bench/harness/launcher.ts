@@ -25,6 +25,8 @@ export interface LaunchOptions {
    * of a file in the page cache changes a short command's time by up to a fifth.
    */
   readonly executables?: readonly string[]
+  /** A command that runs before each run, and is not timed. */
+  readonly prepare?: readonly string[]
   readonly roundsMin?: number
   /** Returns whether the samples so far are too few. It is called after the minimum of rounds. */
   needsMore?(samples: readonly (readonly number[])[]): boolean
@@ -85,15 +87,17 @@ const closedOutputExitCodes: readonly number[] = [0, 141]
 
 async function runHyperfine(
   commands: readonly (readonly string[])[],
-  { env, dir, endsAtFirstOutput }: LaunchOptions,
+  { env, dir, endsAtFirstOutput, prepare }: LaunchOptions,
 ): Promise<readonly HyperfineResult[]> {
   const report = path.join(dir, 'hyperfine.json')
   const output = path.join(dir, 'output')
   const stdout = endsAtFirstOutput ? openPipeWithoutReader(output) : openSync('/dev/null', 'w')
+  const lineOf = (argv: readonly string[]): string => argv.map((arg) => shellQuote(arg)).join(' ')
   const args = [
     ...['--shell=none', '--style=none', '--output=inherit', '--ignore-failure'],
     ...['--runs=1', `--export-json=${report}`],
-    ...commands.map((argv) => argv.map((arg) => shellQuote(arg)).join(' ')),
+    ...(prepare ? [`--prepare=${lineOf(prepare)}`] : []),
+    ...commands.map(lineOf),
   ]
   const child = spawn('hyperfine', args, {
     env,
