@@ -65,7 +65,7 @@ function createRecorder(folder, label) {
   return {
     load: createChunkLoader(folder, {
       label,
-      onScript: (name, script) => scripts.set(name, script),
+      onChunk: (name, { script }) => scripts.set(name, script),
     }),
     writeMissingCaches() {
       for (const [name, script] of scripts) {

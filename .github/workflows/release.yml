@@ -26,7 +26,7 @@ jobs:
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with: { persist-credentials: false }
-      # The package has a code cache for the Node that builds it. Later versions keep their own.
+      # The package has a code cache for the Node that builds it. On others, tsctl makes one.
       - uses: ./.github/actions/setup-node
         with: { node-version: 20, check-latest: true }
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0

@@ -24,3 +24,6 @@ v8.setFlagsFromString = (flag) => {
   setFlagsFromString(flag)
   report({ flag })
 }
+
+// The user changes only now, because the other user may be unable to read this checkout or Node.
+if (process.env.RUN_AS) process.setuid(Number(process.env.RUN_AS))

@@ -13,8 +13,13 @@ export interface LoadedChunk {
   isAfterFlag: boolean
 }
 
-interface RecordingOptions {
+export interface RecordingOptions {
   endpoint?: string
+  env?: NodeJS.ProcessEnv
+  uid?: number
+  /** A command line that runs the arguments after it. */
+  launcher?: readonly string[]
+  allowsFailure?: boolean
   /** Called when the command sets a flag of V8 for the first time. */
   onFlag?(child: ChildProcess): void
   onOutput?(child: ChildProcess): void
@@ -24,19 +29,26 @@ interface RecordingOptions {
  * Runs `script`, which is a bin/tsctl.js, to its end.
  * @throws if the command fails
  */
-export async function recordChunks(
+export async function recordRun(
   script: string,
   args: readonly string[],
-  { endpoint, onFlag, onOutput }: RecordingOptions = {},
-): Promise<LoadedChunk[]> {
+  { endpoint, env, uid, launcher = [], allowsFailure, onFlag, onOutput }: RecordingOptions = {},
+): Promise<{ chunks: LoadedChunk[]; stdout: string; stderr: string }> {
   const recorder = path.join(import.meta.dirname, 'chunk-recorder.cjs')
-  const child = spawn(process.execPath, ['--require', recorder, script, ...args], {
-    env:
-      endpoint === undefined ? {} : { ETCDCTL_ENDPOINTS: endpoint, ETCDCTL_COMMAND_TIMEOUT: '1m' },
+  const [file = '', ...argv] = [...launcher, process.execPath, '-r', recorder, script, ...args]
+  const timeouts = { ETCDCTL_COMMAND_TIMEOUT: '1m', ETCDCTL_DIAL_TIMEOUT: '1m' }
+  const child = spawn(file, argv, {
+    env: {
+      ...(endpoint && { ETCDCTL_ENDPOINTS: endpoint, ...timeouts }),
+      ...env,
+      RUN_AS: uid?.toString(),
+    },
     stdio: ['pipe', 'pipe', 'pipe', 'pipe'],
   })
   const closed = once(child, 'close')
-  const stderr = child.stderr.toArray()
+  const output = { stdout: '', stderr: '' }
+  for (const name of ['stdout', 'stderr'] as const)
+    child[name].on('data', (text) => (output[name] += text))
   child.stdout.once('data', () => onOutput?.(child))
   const chunks: LoadedChunk[] = []
   let isAfterFlag = false
@@ -49,9 +61,13 @@ export async function recordChunks(
     }
   }
   const [code] = await closed
-  if (code !== 0) throw new Error(`${args.join(' ')} exited with ${code}: ${await stderr}`)
-  return chunks
+  if (code !== 0 && !allowsFailure)
+    throw new Error(`${args.join(' ')} exited with ${code}: ${output.stderr}`)
+  return { chunks, ...output }
 }
+
+export const recordChunks = async (...args: Parameters<typeof recordRun>): Promise<LoadedChunk[]> =>
+  (await recordRun(...args)).chunks
 
 export const withoutAcceptedCache = (chunks: readonly LoadedChunk[]): LoadedChunk[] =>
   chunks.filter(({ cache }) => cache !== 'accepted')

@@ -92,6 +92,11 @@ const fileVariables: VariableGroup = {
       'The files for undoing a change and the hashes of tokens are stored below this folder. ' +
         'The default is `~/.local/state`.',
     ],
+    [
+      ['XDG_CACHE_HOME', 'NODE_DISABLE_COMPILE_CACHE'],
+      'On Node, tsctl keeps compiled code below `XDG_CACHE_HOME`, so that it starts faster. The ' +
+        'default is `~/.cache`. `NODE_DISABLE_COMPILE_CACHE=1` turns that off.',
+    ],
     [['HOME', 'USERPROFILE'], '`~` stands for this folder. `HOME` takes precedence.'],
     [['TMPDIR'], 'Temporary files, such as an unpacked snapshot, are written to this folder.'],
     [

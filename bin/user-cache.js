@@ -1,0 +1,175 @@
+// Keeps V8's code caches in the user's cache folder, for a Node other than the one that built the
+// package. Node's own compile cache is taken before the code runs, so it lacks nearly all functions.
+//
+// V8 runs a cache without checking it, so a file holds the chunk's source and then its cache twice.
+// Comparing those detects another build and any damage, and is faster than loading a module with a
+// checksum. Every failure is silent, because the command works without a cache.
+'use strict'
+const fs = require('node:fs')
+const path = require('node:path')
+
+/** A file that was written longer ago is removed. If it is still needed, it is written again. */
+const maxAgeMs = 30 * 24 * 3600 * 1000
+
+/** Only the files with such a name are ever removed. */
+const fileNamePattern = /^node-v\d[^/]*\.code(\.\d+)?$/
+
+/** @typedef {{ source: Buffer, script: import('node:vm').Script, cacheBytes: number }} Chunk */
+
+/**
+ * Returns the caches for the chunks in `chunkFolder`, or undefined if the user has no safe folder.
+ * @param {string} chunkFolder
+ */
+function openUserCache(chunkFolder) {
+  const { NODE_DISABLE_COMPILE_CACHE, NODE_OPTIONS } = process.env
+  // Windows has no user IDs, so the owner of a file cannot be checked there.
+  if (NODE_DISABLE_COMPILE_CACHE || process.geteuid === undefined) return undefined
+  const folder = attempt(prepareFolder)
+  if (folder === undefined) return undefined
+  // V8 rejects a cache that was made with other flags, so each set of options has its own files.
+  const setting = hash([chunkFolder, process.execPath, NODE_OPTIONS, ...process.execArgv])
+  const fileOf = (/** @type {string} */ name) =>
+    `${folder}/node-${process.version}-${setting}-${name}.code`
+  /** @type {Map<string, Chunk>} */
+  const chunks = new Map()
+
+  /**
+   * A cache has only the functions that have run, and `get --help` runs others than `get`. So the
+   * first run with each combination of chunks adds its functions, and leaves a file that says so.
+   */
+  function update() {
+    const record = fileOf(`run-${hash([...chunks.keys()].sort())}`)
+    const hasAllCaches = [...chunks.values()].every(({ cacheBytes }) => cacheBytes > 0)
+    if (hasAllCaches && fs.existsSync(record)) return
+    // In a full or read-only folder, this fails before any time is spent on the caches.
+    replaceFile(record, [Buffer.from('\n')])
+    removeOldFiles(path.dirname(record))
+    for (const [name, { source, script, cacheBytes }] of chunks) {
+      const cache = script.createCachedData()
+      if (cache.length > cacheBytes) replaceFile(fileOf(name), [source, cache, cache])
+    }
+  }
+
+  return {
+    /** @type {(name: string, source: Buffer) => Buffer | undefined} */
+    read: (name, source) => attempt(() => readCache(fileOf(name), source)),
+    /**
+     * Notes a compiled chunk. `cacheBytes` is 0 unless V8 has accepted its cache.
+     * @type {(name: string, chunk: Chunk) => void}
+     */
+    add: (name, chunk) => void chunks.set(name, chunk),
+    /** Writes the caches that are missing or incomplete. V8 must have its default flags. */
+    update: () => attempt(update),
+  }
+}
+
+/**
+ * @template T
+ * @param {() => T} action
+ * @returns {T | undefined}
+ */
+function attempt(action) {
+  try {
+    return action()
+  } catch {
+    return undefined
+  }
+}
+
+/** @type {(stats: fs.Stats) => boolean} */
+const isPrivate = ({ uid, mode }) => uid === process.geteuid?.() && (mode & 0o022) === 0
+
+/** Returns the folder for the caches, which it creates if necessary, or undefined if it is unsafe. */
+function prepareFolder() {
+  const { XDG_CACHE_HOME = '', HOME = '' } = process.env
+  const cacheHome = XDG_CACHE_HOME.startsWith('/') ? XDG_CACHE_HOME : HOME && `${HOME}/.cache`
+  if (!cacheHome.startsWith('/')) return undefined
+  const folder = path.join(cacheHome, 'tsctl')
+  const parent = path.dirname(folder)
+  // Under sudo, HOME may be the caller's, where root must neither trust a file nor create one.
+  if (!hasNoOtherOwner(path.dirname(parent))) return undefined
+  if (!fs.existsSync(parent)) attempt(() => fs.mkdirSync(parent, 0o700))
+  if (!isOwnOrRoots(parent)) return undefined
+  if (!fs.existsSync(folder)) attempt(() => fs.mkdirSync(folder, 0o700))
+  const stats = fs.lstatSync(folder)
+  return stats.isDirectory() && isPrivate(stats) ? folder : undefined
+}
+
+/** @type {(folder: string) => boolean} */
+const isOwnOrRoots = (folder) => [0, process.geteuid?.()].includes(fs.statSync(folder).uid)
+
+/**
+ * Returns whether `folder` and all folders above it belong to this user or to root.
+ * @type {(folder: string) => boolean}
+ */
+const hasNoOtherOwner = (folder) =>
+  folder === '/' || (isOwnOrRoots(folder) && hasNoOtherOwner(path.dirname(folder)))
+
+/** @type {(file: string, source: Buffer) => Buffer | undefined} */
+function readCache(file, source) {
+  const { O_RDONLY, O_NOFOLLOW, O_NONBLOCK } = fs.constants
+  const descriptor = fs.openSync(file, O_RDONLY | O_NOFOLLOW | O_NONBLOCK)
+  try {
+    // The open file is checked, because its path may name another file by now.
+    const stats = fs.fstatSync(descriptor)
+    if (!isPrivate(stats)) return undefined
+    const cache = Buffer.allocUnsafeSlow((stats.size - source.length) >> 1)
+    const isIntact =
+      fs.readSync(descriptor, cache, 0, cache.length, source.length) === cache.length &&
+      hasBytesAt(descriptor, 0, source) &&
+      hasBytesAt(descriptor, source.length + cache.length, cache)
+    return isIntact && cache.length > 0 ? cache : undefined
+  } finally {
+    fs.closeSync(descriptor)
+  }
+}
+
+/** Reusing one small buffer is several times as fast as filling new memory. */
+const block = Buffer.allocUnsafeSlow(64 * 1024)
+
+/** @type {(descriptor: number, position: number, bytes: Buffer) => boolean} */
+function hasBytesAt(descriptor, position, bytes) {
+  for (let start = 0; start < bytes.length; start += block.length) {
+    const end = Math.min(start + block.length, bytes.length)
+    const count = fs.readSync(descriptor, block, 0, end - start, position + start)
+    if (block.compare(bytes, start, end, 0, count) !== 0) return false
+  }
+  return true
+}
+
+/**
+ * Other runs never see a part of the file. A process ID is not unique among containers, so the
+ * temporary name is random.
+ * @type {(file: string, parts: readonly Buffer[]) => void}
+ */
+function replaceFile(file, parts) {
+  const temporary = `${file}.${Math.floor(Math.random() * 2 ** 48)}`
+  try {
+    fs.writeFileSync(temporary, Buffer.concat(parts), { flag: 'wx', mode: 0o600 })
+    fs.renameSync(temporary, file)
+  } catch (error) {
+    fs.unlinkSync(temporary)
+    throw error
+  }
+}
+
+/** @type {(folder: string) => void} */
+function removeOldFiles(folder) {
+  for (const name of fs.readdirSync(folder).filter((it) => fileNamePattern.test(it))) {
+    const file = `${folder}/${name}`
+    // Another run may remove the file first.
+    attempt(() => Date.now() - fs.lstatSync(file).mtimeMs > maxAgeMs && fs.unlinkSync(file))
+  }
+}
+
+/**
+ * Returns the FNV-1a hash of the texts. A collision costs only time.
+ * @type {(texts: readonly (string | undefined)[]) => string}
+ */
+function hash(texts) {
+  let value = 0x811c9dc5
+  for (const byte of Buffer.from(texts.join('\0'))) value = Math.imul(value ^ byte, 0x01000193)
+  return (value >>> 0).toString(16)
+}
+
+module.exports = { openUserCache }

@@ -1,0 +1,260 @@
+// These tests cover the code caches in the user's cache folder. They run a copy of the build that
+// lacks its own caches, as the published package does on any other version of Node.
+import * as fs from 'node:fs'
+import path from 'node:path'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { suiteDir, testDir } from '../support/disks/test-dirs.js'
+import { checkout } from '../support/programs/program.js'
+import { type RecordingOptions, recordRun } from '../support/programs/recorded-start.js'
+import { needsRoot, skipWhen } from '../support/runner/skipping.js'
+import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
+
+const nobody = 65534
+const installations = suiteDir()
+let server: EmbeddedServer
+let script: string
+
+function install(name: string): string {
+  const filter = (file: string) => !path.basename(file).startsWith('cache-')
+  for (const folder of ['bin', 'dist/cli']) {
+    const target = path.join(installations, name, folder)
+    fs.cpSync(path.join(checkout, folder), target, { recursive: true, filter })
+  }
+  return path.join(installations, name, 'bin/tsctl.js')
+}
+
+/** Returns a new home directory, and the means to run `get --prefix` in it. */
+function createUser(ownScript = script) {
+  const home = testDir()
+  const folder = path.join(home, '.cache/tsctl')
+  const run = ({ env, ...options }: RecordingOptions = {}, line = 'get k --prefix') =>
+    recordRun(ownScript, line.split(' '), { ...server, env: { HOME: home, ...env }, ...options })
+  return {
+    home,
+    folder,
+    run,
+    /** Checks the result of a run, and returns what became of the cache of the largest chunk. */
+    async cacheState(options?: RecordingOptions) {
+      const { chunks, stdout, stderr } = await run(options)
+      expect({ stdout, stderr }).toEqual({ stdout: 'k\nv\n', stderr: '' })
+      return chunks.find(({ chunk }) => chunk === 'main.cjs')?.cache
+    },
+    mainFile: () =>
+      path.join(folder, fs.readdirSync(folder).find((it) => it.endsWith('main.cjs.code')) ?? ''),
+    /** A file that is written again gets another time. */
+    files: () =>
+      fs.readdirSync(folder).map((it) => [it, fs.lstatSync(path.join(folder, it)).ctimeMs]),
+  }
+}
+
+type User = ReturnType<typeof createUser>
+
+async function createUserWithCache(ownScript = script): Promise<User> {
+  const user = createUser(ownScript)
+  expect(await user.cacheState()).toBe('missing')
+  return user
+}
+
+/** Returns the offsets of the two copies of V8's data in a file. */
+function offsetsOfCopies(file: Buffer): [number, number] {
+  const { size } = fs.statSync(path.join(script, '../../dist/cli/main.cjs'))
+  return [size, (size + file.length) / 2]
+}
+
+const flipBytes = (file: Buffer, ...offsets: number[]): Buffer =>
+  file.map((byte, at) => (offsets.includes(at) ? byte ^ 1 : byte)) as Buffer
+
+describe('the cache', skipWhen(process.platform === 'win32', 'Windows has no such cache'), () => {
+  beforeAll(async () => {
+    server = await startEmbedded({ storage: 'memory' })
+    script = install('first')
+    await recordRun(script, ['put', 'k', 'v'], server)
+  })
+  afterAll(() => server.stop())
+
+  test('serves every chunk from the second run on, which writes nothing', async () => {
+    const user = await createUserWithCache()
+    const files = user.files()
+    const { chunks } = await user.run()
+    expect(new Set(chunks.map(({ cache }) => cache))).toEqual(new Set(['accepted']))
+    expect(user.files()).toEqual(files)
+    const modes = [user.folder, user.mainFile()].map((it) => fs.statSync(it).mode & 0o777)
+    expect(modes).toEqual([0o700, 0o600])
+  })
+
+  test('gains the functions of a command whose chunks it has from its help', async () => {
+    const user = createUser()
+    await user.run({}, 'get k --prefix --help')
+    await user.run({ allowsFailure: true }, 'get k --prefix --limit=many')
+    const { size } = fs.statSync(user.mainFile())
+    expect(await user.cacheState()).toBe('accepted')
+    expect(fs.statSync(user.mainFile()).size).toBeGreaterThan(size)
+    expect(await user.cacheState()).toBe('accepted')
+  })
+
+  test('is below XDG_CACHE_HOME, unless that is a relative path', async () => {
+    const { home, cacheState } = createUser()
+    await cacheState({ env: { XDG_CACHE_HOME: `${home}/other/` } })
+    expect(fs.readdirSync(home)).toEqual(['other'])
+    await cacheState({ env: { XDG_CACHE_HOME: 'relative' } })
+    expect(fs.readdirSync(home)).toEqual(['.cache', 'other'])
+  })
+
+  test('is kept apart for each set of options of Node', async () => {
+    const { cacheState } = await createUserWithCache()
+    const env = { NODE_OPTIONS: '--max-old-space-size=500' }
+    expect(await cacheState({ env })).toBe('missing')
+    expect([await cacheState(), await cacheState({ env })]).toEqual(['accepted', 'accepted'])
+  })
+
+  test.each<[string, (file: Buffer) => Buffer]>([
+    ['is empty', () => Buffer.alloc(0)],
+    ['ends within the source', (file) => file.subarray(0, 1000)],
+    ['ends after the source', (file) => file.subarray(0, offsetsOfCopies(file)[0])],
+    ['ends after the first copy', (file) => file.subarray(0, offsetsOfCopies(file)[1])],
+    ['lacks its last byte', (file) => file.subarray(0, -1)],
+    [
+      'has a changed bit in the first copy',
+      (file) => flipBytes(file, offsetsOfCopies(file)[1] - 9),
+    ],
+    ['has a changed bit at its end', (file) => flipBytes(file, file.length - 1)],
+    ['ends with zeros', (file) => file.fill(0, offsetsOfCopies(file)[0] + 4096)],
+  ])('is replaced if its file %s', async (_, damage) => {
+    const { mainFile, cacheState } = await createUserWithCache()
+    fs.writeFileSync(mainFile(), damage(fs.readFileSync(mainFile())))
+    expect([await cacheState(), await cacheState()]).toEqual(['missing', 'accepted'])
+  })
+
+  test('is replaced if another version of V8 has made it', async () => {
+    const { mainFile, cacheState } = await createUserWithCache()
+    const file = fs.readFileSync(mainFile())
+    // V8's data begins with a magic number of four bytes, and then the hash of its version.
+    fs.writeFileSync(mainFile(), flipBytes(file, ...offsetsOfCopies(file).map((at) => at + 4)))
+    expect([await cacheState(), await cacheState()]).toEqual(['rejected', 'accepted'])
+  })
+
+  test('is replaced after an upgrade that keeps the length of a chunk', async () => {
+    const upgraded = install('upgraded')
+    const { run } = createUser(upgraded)
+    const errorOfRun = async () => (await run({ allowsFailure: true }, 'get --nothing')).stderr
+    expect(await errorOfRun()).toContain('unknown flag')
+    const main = path.join(upgraded, '../../dist/cli/main.cjs')
+    fs.writeFileSync(
+      main,
+      fs.readFileSync(main, 'latin1').replaceAll('unknown flag', 'UNKNOWN FLAG'),
+    )
+    for (const error of [await errorOfRun(), await errorOfRun()])
+      expect(error).toContain('UNKNOWN FLAG')
+  })
+
+  test('is complete after fifty first runs at once', async () => {
+    const user = createUser()
+    await Promise.all(Array.from({ length: 50 }, () => user.cacheState()))
+    expect(await user.cacheState()).toBe('accepted')
+    expect(fs.readdirSync(user.folder).filter((it) => !it.endsWith('.code'))).toEqual([])
+  })
+
+  function replaceWithLink(file: string): void {
+    fs.renameSync(file, `${file}-moved`)
+    fs.symlinkSync(`${file}-moved`, file)
+  }
+
+  test.each<[string, (file: string) => void]>([
+    ['its group can write', (file) => fs.chmodSync(file, 0o620)],
+    ['everyone can write', (file) => fs.chmodSync(file, 0o602)],
+    ['is a link', replaceWithLink],
+  ])('does not use a file that %s', async (_, expose) => {
+    const { mainFile, cacheState } = await createUserWithCache()
+    expose(mainFile())
+    expect([await cacheState(), await cacheState()]).toEqual(['missing', 'accepted'])
+  })
+
+  test('does not use a file of another user', needsRoot, async () => {
+    const { mainFile, cacheState } = await createUserWithCache()
+    fs.chownSync(mainFile(), nobody, nobody)
+    expect(await cacheState()).toBe('missing')
+  })
+
+  async function expectUnused(change: (user: User) => void, options?: RecordingOptions) {
+    const user = await createUserWithCache()
+    change(user)
+    const files = user.files()
+    expect(await user.cacheState(options)).toBe('missing')
+    expect(user.files()).toEqual(files)
+  }
+
+  test.each<[string, (user: User) => void]>([
+    ['its group can write', ({ folder }) => fs.chmodSync(folder, 0o770)],
+    ['everyone can write', ({ folder }) => fs.chmodSync(folder, 0o1707)],
+    ['is a link', ({ folder }) => replaceWithLink(folder)],
+  ])('neither reads nor writes a folder that %s', (_, expose) => expectUnused(expose))
+
+  describe('as root', needsRoot, () => {
+    test.each(['.cache/tsctl', '.cache', '.'])(
+      'neither reads nor writes if ~/%s belongs to another user',
+      (name) => expectUnused(({ home }) => fs.chownSync(path.join(home, name), nobody, nobody)),
+    )
+
+    test("creates nothing in the caller's home directory under sudo", async () => {
+      const { home, cacheState } = createUser()
+      fs.chownSync(home, nobody, nobody)
+      await cacheState()
+      expect(fs.readdirSync(home)).toEqual([])
+    })
+  })
+
+  test('is turned off by NODE_DISABLE_COMPILE_CACHE', () =>
+    expectUnused(() => undefined, { env: { NODE_DISABLE_COMPILE_CACHE: '1' } }))
+
+  test.each([undefined, '', 'relative', '/dev/null', 'HOME/missing'])(
+    'is left out silently with the home directory %j',
+    async (name) => {
+      const { home, cacheState } = createUser()
+      expect(await cacheState({ env: { HOME: name?.replace('HOME', home) } })).toBe('missing')
+      expect(fs.readdirSync(home)).toEqual([])
+    },
+  )
+
+  // A limit on the size of files makes a write fail as on a full disk, also for root.
+  test.each([0, 1])('is silent if only %i blocks fit into a file', async (blocks) => {
+    const { folder, cacheState } = createUser()
+    const launcher = ['/bin/sh', '-c', `ulimit -f ${blocks} && exec "$@"`, 'sh']
+    expect([await cacheState({ launcher }), await cacheState({ launcher })]).not.toContain(
+      'accepted',
+    )
+    expect(fs.readdirSync(folder).filter((it) => !it.includes('-run-'))).toEqual([])
+  })
+
+  test('is silent in a read-only folder, and uses what is there', async () => {
+    const { home, folder, run, cacheState, files } = createUser()
+    // Root could write to the folder.
+    const options = process.geteuid?.() === 0 ? { uid: nobody } : {}
+    fs.chmodSync(installations, 0o755)
+    if (options.uid) fs.chownSync(home, nobody, nobody)
+    await cacheState(options)
+    fs.chmodSync(folder, 0o500)
+    const before = files()
+    expect(await cacheState(options)).toBe('accepted')
+    expect(await run(options, 'lease list')).toMatchObject({ stderr: '' })
+    expect(files()).toEqual(before)
+    fs.chmodSync(folder, 0o700)
+  })
+
+  test('removes its own files after thirty days, and no others', async () => {
+    const { folder, run } = await createUserWithCache()
+    const ages = {
+      'node-v22.1.0-1-main.cjs.code': 31,
+      'node-v22.1.0-1-main.cjs.code.123': 31,
+      'node-v22.2.0-1-main.cjs.code': 29,
+      'notes.code': 31,
+    }
+    for (const [name, days] of Object.entries(ages)) {
+      const seconds = Date.now() / 1000 - days * 24 * 3600
+      fs.writeFileSync(path.join(folder, name), '')
+      fs.utimesSync(path.join(folder, name), seconds, seconds)
+    }
+    await run({}, 'lease list')
+    const remaining = fs.readdirSync(folder).filter((name) => name in ages)
+    expect(remaining).toEqual(['node-v22.2.0-1-main.cjs.code', 'notes.code'])
+  })
+})
