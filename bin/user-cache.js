@@ -1,5 +1,5 @@
 // Keeps V8's code caches in the user's cache folder, for a Node other than the one that built the
-// package. Node's own compile cache is taken before the code runs, so it lacks nearly all functions.
+// package. Node's own compile cache is taken before the code runs, so it lacks most functions.
 //
 // V8 runs a cache without checking it, so a file holds the chunk's source and then its cache twice.
 // Comparing those detects another build and any damage, and is faster than loading a module with a
@@ -79,7 +79,7 @@ function attempt(action) {
 /** @type {(stats: fs.Stats) => boolean} */
 const isPrivate = ({ uid, mode }) => uid === process.geteuid?.() && (mode & 0o022) === 0
 
-/** Returns the folder for the caches, which it creates if necessary, or undefined if it is unsafe. */
+/** Creates the folder for the caches if necessary. Returns it, or undefined if it is unsafe. */
 function prepareFolder() {
   const { XDG_CACHE_HOME = '', HOME = '' } = process.env
   const cacheHome = XDG_CACHE_HOME.startsWith('/') ? XDG_CACHE_HOME : HOME && `${HOME}/.cache`

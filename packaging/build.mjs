@@ -39,7 +39,7 @@ const cliFolder = path.join(staging, 'cli')
 
 /**
  * A chunk is a function expression, so that bin/chunk-loader.js can compile the text as it is read.
- * The parenthesis makes V8 compile it at once, so that without a cache the text is parsed only once.
+ * The parenthesis makes V8 compile it at once, so that without a cache it is parsed only once.
  */
 const chunkStart = '(function(exports,require,module,__filename){"use strict";'
 
