@@ -104,6 +104,11 @@ const invalidRequests: [string, () => Promise<unknown>, EtcdErrorCode][] = [
   ],
   ['a txn compare without a key', () => txn({ compare: [{ key: empty }] }), 'emptyKey'],
   ['a txn put without a key', () => txn({ success: [{ request_put: { value } }] }), 'emptyKey'],
+  [
+    'a txn delete without a key',
+    () => txn({ success: [{ request_delete_range: {} }] }),
+    'emptyKey',
+  ],
   ['a txn range without a key', () => txn({ failure: [{ request_range: {} }] }), 'emptyKey'],
   [
     'a txn range with an invalid sort order',

@@ -155,6 +155,14 @@ test('a revision bump marker raises the revision without adding a key', () => {
   ])
 })
 
+test('a revision above 2^53 - 1 is refused as too large, and not as damage', () => {
+  const key = encodeRevision(5, 0)
+  key.writeBigInt64BE(2n ** 53n)
+  expect(() => restoreStore([bucketRecord(key, Buffer.alloc(0))])).toThrow(
+    expect.objectContaining({ code: 'revisionTooLarge' }),
+  )
+})
+
 test.each([
   ['a key of the wrong length', withKey(Buffer.alloc(9), record(5, 0, { key: 'c' }))],
   ['a revision that does not rise', record(4, 0, { key: 'c' })],

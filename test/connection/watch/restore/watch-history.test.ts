@@ -1,5 +1,6 @@
 // Tests that a watch detects a changed history after a reconnect. Two servers with the same cluster
 // ID and Raft term stand for the cluster before and after a restore.
+import { EventEmitter, once } from 'node:events'
 import { expect, test } from 'vitest'
 import type { Connection } from '../../../../src/connection/connect.js'
 import { isHistoryChanged } from '../../../../src/connection/errors.js'
@@ -26,7 +27,7 @@ async function apply({ kv }: Connection, history: string): Promise<void> {
 }
 
 /** Returns whether a watch that has followed one history is canceled when it finds another. */
-async function detectsChange(before: string, after: string): Promise<boolean> {
+async function detectsChange(before: string, after: string, { samplesStart = false } = {}) {
   await using first = await startEmbedded({ storage: 'memory' })
   await using second = await startEmbedded({ storage: 'memory' })
   const target = { host: '127.0.0.1', port: first.port }
@@ -39,9 +40,16 @@ async function detectsChange(before: string, after: string): Promise<boolean> {
   await apply(toFirst, unwatched)
   const { kvs, header } = await toFirst.kv.range(watched)
   const revision = BigInt(header?.revision ?? 0)
-  const baseline = { revision, keyCount: kvs.length, newestKey: kvs.at(-1) }
+  const listing = { keyCount: kvs.length, newestKey: kvs.at(-1) }
   const resumed = new AbortController()
-  const options = { baseline, signal: resumed.signal, onResume: () => resumed.abort() }
+  const received = new EventEmitter()
+  const options = {
+    baseline: { revision, ...(!samplesStart && listing) },
+    samplesStart,
+    signal: resumed.signal,
+    onResume: () => resumed.abort(),
+    onResponse: () => received.emit('response'),
+  }
   const create = { ...watched, start_revision: String(revision + 1n) }
   const responses = connection.watch(create, options)[Symbol.asyncIterator]()
   await responses.next()
@@ -49,10 +57,13 @@ async function detectsChange(before: string, after: string): Promise<boolean> {
     await apply(toFirst, step)
     if (/^-?w/.test(step)) await responses.next()
   }
+  const end = responses.next()
+  // The response with the sample is not delivered.
+  if (samplesStart) await once(received, 'response')
   await apply(toSecond, after)
   target.port = second.port
   proxy.cut()
-  const { done, value } = await responses.next()
+  const { done, value } = await end
   return !done && isHistoryChanged(value)
 }
 
@@ -77,6 +88,13 @@ test.each([
   ['a deletion', 'wa=1 | -wa', 'wa=1 -wa wa=2'],
 ])('the same history resumes after %s', async (_what, before, after) => {
   expect(await detectsChange(before, after)).toBe(false)
+})
+
+test.each([
+  ['wa=2 x=1', true],
+  ['wa=1 x=1', false],
+])('without a listing, the sample wa=1 shows that %s is changed: %s', async (after, expected) => {
+  expect(await detectsChange('wa=1', after, { samplesStart: true })).toBe(expected)
 })
 
 test.each([
