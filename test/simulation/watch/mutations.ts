@@ -10,7 +10,7 @@ const mutations: readonly SourceMutation[] = [
     name: '--initial follows its listing without a baseline',
     file: `${watch}/live/follow-range.ts`,
     original: 'extraEvents: 0, baseline }',
-    replacement: 'extraEvents: 0, ...(request.progress_notify !== false && { baseline }) }',
+    replacement: 'extraEvents: 0, ...(params.request.progress_notify !== false && { baseline }) }',
   },
   {
     name: 'wait follows its read without a baseline',

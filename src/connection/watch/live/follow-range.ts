@@ -113,57 +113,97 @@ async function compareBaseline(
   return findRestore({ ...request, ...end }, baseline, { connection, call: { signal, deadlineMs } })
 }
 
+/** A listing that is being read. */
+interface ListingRun<Key> {
+  readonly connection: Connection
+  readonly params: FollowParams<Key> & { checkpoint: Checkpoint }
+  readonly reader: KeyReader<Key>
+  /** The connection's `disconnectCount` when the baseline was last known to be valid. */
+  readonly checked: { disconnectCount: number }
+  /** How far the keys have been read. In a new listing, it is undefined until the first batch. */
+  checkpoint: Checkpoint | undefined
+}
+
 /** Yields the keys after the checkpoint, and returns the update that ends the listing. */
 async function* listKeys<Key extends ListedKey>(
   connection: Connection,
-  params: FollowParams<Key> & { checkpoint: Checkpoint },
-  checked: { disconnectCount: number },
+  params: ListingRun<Key>['params'],
+  checked: ListingRun<Key>['checked'],
 ): AsyncGenerator<RangeUpdate<Key>, RangeUpdate<Key> & { kind: 'listed' | 'lost' }, undefined> {
-  const { request, checkpoint: start } = params
-  const range = { key: request.key, range_end: request.range_end ?? Buffer.alloc(0) }
-  const { since = 0n, after: handledKey } = start.list ?? {}
+  const start = params.checkpoint
   const reader = params.openReader?.(toRevisionNumber(start.revision) || undefined)
   if (reader === undefined) throw new Error('internal error: a listing needs a reader')
   // Keys that were handled without a baseline are read again to build one, but are not yielded.
-  let checkpoint = start.baseline?.keyCount ? start : undefined
+  const checkpoint = start.baseline?.keyCount ? start : undefined
+  const listing = { connection, params, reader, checked, checkpoint }
   try {
-    for (let rest = rangeAfter(range, checkpoint); rest !== undefined; ) {
-      const batches = reader.keyValues(rest, { detail: 'values' })
-      rest = undefined
-      let mayBeReadAhead = false
-      for await (const batch of batches) {
-        checkpoint ??= startOfListing(since, BigInt(await reader.revision()))
-        if (checked.disconnectCount !== connection.disconnectCount) {
-          // A batch that was read ahead may be from before a restore, so it is read again.
-          rest = mayBeReadAhead ? rangeAfter(range, checkpoint) : undefined
-          if (mayBeReadAhead) break
-          checked.disconnectCount = connection.disconnectCount
-          const evidence = await compareBaseline(connection, params, checkpoint)
-          if (evidence !== undefined) return lostByRestore(evidence)
-        }
-        mayBeReadAhead = true
-        const handled = handledKey ? batch.filter(({ key }) => key.compare(handledKey) <= 0) : []
-        const keys = batch.slice(handled.length)
-        checkpoint = afterKeys(checkpoint, handled)
-        if (keys.length > 0) yield { kind: 'keys', keys, checkpoint }
-        checkpoint = afterKeys(checkpoint, keys)
-      }
-    }
-    const { revision, baseline } = checkpoint ?? startOfListing(0n, BigInt(await reader.revision()))
+    let end = yield* readRemainingKeys(listing)
+    while (end === 'reconnected') end = yield* readRemainingKeys(listing)
+    if (end !== 'complete') return end
+    const { revision, baseline } = await pinCheckpoint(listing)
     return { kind: 'listed', checkpoint: { revision, extraEvents: 0, baseline } }
   } catch (error) {
-    if (!(error instanceof Error)) throw error
-    if (isEtcdError(error.cause, 'futureRevision'))
-      return lostByRestore(`revision ${await reader.revision()} no longer exists`)
-    // If a new listing is too slow for the compactions, the next one would be too.
-    if (handledKey === undefined || !isEtcdError(error.cause, 'compacted')) throw error
-    return { kind: 'lost', cause: 'compaction', error }
+    return await toLossOrThrow(listing, error)
   }
 }
 
+/** Yields the keys that the listing has yet to read, and returns why it has stopped. */
+async function* readRemainingKeys<Key extends ListedKey>(
+  listing: ListingRun<Key>,
+): AsyncGenerator<RangeUpdate<Key>, 'complete' | 'reconnected' | Loss, undefined> {
+  const { connection, params, reader, checked } = listing
+  const range = remainingRange(params.request, listing.checkpoint)
+  if (range === undefined) return 'complete'
+  let mayBeReadAhead = false
+  for await (const batch of reader.keyValues(range, { detail: 'values' })) {
+    const before = await pinCheckpoint(listing)
+    if (checked.disconnectCount !== connection.disconnectCount) {
+      // A batch that was read ahead may be from before a restore, so it is read again.
+      if (mayBeReadAhead) return 'reconnected'
+      checked.disconnectCount = connection.disconnectCount
+      const evidence = await compareBaseline(connection, params, before)
+      if (evidence !== undefined) return lostByRestore(evidence)
+    }
+    mayBeReadAhead = true
+    const { handled, keys } = splitBatch(batch, params.checkpoint)
+    const checkpoint = afterKeys(before, handled)
+    if (keys.length > 0) yield { kind: 'keys', keys, checkpoint }
+    listing.checkpoint = afterKeys(checkpoint, keys)
+  }
+  return 'complete'
+}
+
+/** Returns the checkpoint of a listing. A new listing takes its revision from the reader. */
+async function pinCheckpoint(listing: ListingRun<unknown>): Promise<Checkpoint> {
+  const since = listing.params.checkpoint.list?.since
+  listing.checkpoint ??= startOfListing(since, BigInt(await listing.reader.revision()))
+  return listing.checkpoint
+}
+
+/** Separates the keys that the consumer had handled before `start` from those that are new. */
+function splitBatch<Key extends ListedKey>(batch: readonly Key[], start: Checkpoint) {
+  const lastHandled = start.list?.after
+  const handled = lastHandled ? batch.filter(({ key }) => key.compare(lastHandled) <= 0) : []
+  return { handled, keys: batch.slice(handled.length) }
+}
+
+/** Returns the loss that a failed read of a listing shows. Throws any other failure. */
+async function toLossOrThrow(listing: ListingRun<unknown>, error: unknown): Promise<Loss> {
+  if (!(error instanceof Error)) throw error
+  if (isEtcdError(error.cause, 'futureRevision'))
+    return lostByRestore(`revision ${await listing.reader.revision()} no longer exists`)
+  // If a new listing is too slow for the compactions, the next one would be too.
+  const isNewListing = listing.params.checkpoint.list?.after === undefined
+  if (isNewListing || !isEtcdError(error.cause, 'compacted')) throw error
+  return { kind: 'lost', cause: 'compaction', error }
+}
+
 /** Returns the keys that a listing has yet to read. A single key has none after its first. */
-function rangeAfter(range: KeyRange, checkpoint: Checkpoint | undefined): KeyRange | undefined {
+function remainingRange(
+  { key, range_end = Buffer.alloc(0) }: WatchCreate,
+  checkpoint: Checkpoint | undefined,
+): KeyRange | undefined {
   const after = checkpoint?.list?.after
-  if (after === undefined) return range
-  return range.range_end.length > 0 ? { ...range, key: keyAfter(after) } : undefined
+  if (after === undefined) return { key, range_end }
+  return range_end.length > 0 ? { key: keyAfter(after), range_end } : undefined
 }
