@@ -1,15 +1,8 @@
 // This module runs a watch that has --initial, --state, --only, --count or --timeout. It resumes
 // from the state file or lists the keys, follows the changes, prints each response, and then saves
 // its checkpoint. A process that is killed in between repeats that response, but never misses one.
-// `follow-range.ts` defines the terms checkpoint and baseline.
-//
-//   what has happened                   with --initial                           without
-//   a restart, with --state             continues at the checkpoint              the same
-//   a restart, without --state          lists all keys                           starts now
-//   the next changes were compacted     warns, lists the keys changed since      fails
-//   the cluster was restored            warns, lists all keys                    fails
-//
-// A new listing cannot show which keys were deleted. With `--only delete`, it has no keys.
+// `loss-decision.ts` decides what follows a compaction or a restore. docs/internals/watch.md
+// defines the terms.
 
 import { hasStartedFromSnapshot } from '../../../connection/cluster-position.js'
 import type { Connection, WatchCreate } from '../../../connection/connect.js'
@@ -31,6 +24,7 @@ import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { timeoutError, type WatchLimits, type WatchProgress } from './limits.js'
+import { decideAfterLoss } from './loss-decision.js'
 import { ReaderCheck } from './reader.js'
 import { selectEvents } from './selection.js'
 import type { PrintResponse } from './single-watch.js'
@@ -105,9 +99,12 @@ export async function runResumableWatch(
 async function follow(watch: RunningWatch): Promise<void> {
   for (;;) {
     try {
+      const beganAtCheckpoint = watch.checkpoint !== undefined
       const loss = await printUpdates(watch)
       if (loss === undefined) return
-      watch.checkpoint = await listAgain(watch, loss)
+      const listing = await handleLoss(watch, loss, { beganAtCheckpoint })
+      if (listing === undefined) return
+      watch.checkpoint = listing
     } catch (error) {
       watch.reader.suspend()
       await waitForCluster(watch, error)
@@ -118,19 +115,13 @@ async function follow(watch: RunningWatch): Promise<void> {
 /** Prints and saves each update. Returns the loss that has ended them, if it is one. */
 async function printUpdates(watch: RunningWatch): Promise<Loss | undefined> {
   const { connection, print, options, state, progress, reader } = watch
-  const startsNow = watch.checkpoint === undefined
   for await (const update of followRange(connection, await followParamsOf(watch))) {
     reader.suspend()
     const startRevision = watch.checkpoint
       ? watch.checkpoint.revision + 1n
       : BigInt(options.createRequest.start_revision ?? 0)
     progress.hasResponse = true
-    if (update.kind === 'lost') {
-      if (!startsNow || update.response === undefined) return update
-      // A watch that began without a checkpoint is canceled, as a plain one is.
-      await print(update.response)
-      break
-    }
+    if (update.kind === 'lost') return update
     const { response, checkpoint, mayEndListing } = selectEvents(update, watch)
     if (response) await print(response)
     if (options.eventCount === 0) break
@@ -146,19 +137,35 @@ async function printUpdates(watch: RunningWatch): Promise<Loss | undefined> {
   return undefined
 }
 
-/** Returns the start of the listing that follows a loss, or throws if it needs --initial. */
-async function listAgain(watch: RunningWatch, loss: Loss): Promise<Checkpoint> {
-  const { ctx, connection, call, options, checkpoint: lost = startOfListing() } = watch
-  const reason = describeLoss(loss, lost)
-  const advice = 'use --initial to print the existing keys and watch from there'
-  const isCompacted = loss.cause === 'compaction'
-  const restartsListing = lost.list !== undefined && (isCompacted || !watch.state?.hasOrigin)
-  if (!options.initial && !restartsListing) throw new CommandError(`${reason}; ${advice}`)
-  // A restore with --bump-revision looks like a compaction, but keys may have older values again.
-  const status = isCompacted && (await unlessRejected(connection.maintenance.status(call)))
-  const keepsOlderKeys = status && !hasStartedFromSnapshot(status)
-  ctx.warning(`${reason}; keys that were deleted in the meantime may not be reported`)
-  return startOfListing(keepsOlderKeys ? (lost.list?.since ?? lost.revision) : 0n)
+/** Acts on `decideAfterLoss()`. Returns the start of the next listing, unless the watch ends. */
+async function handleLoss(
+  watch: RunningWatch,
+  loss: Loss,
+  { beganAtCheckpoint }: { beganAtCheckpoint: boolean },
+): Promise<Checkpoint | undefined> {
+  const { ctx, connection, call, options, checkpoint, state } = watch
+  const decision = decideAfterLoss(loss, {
+    initial: options.initial,
+    beganAtCheckpoint,
+    checkpoint,
+    hasOrigin: state?.hasOrigin === true,
+  })
+  switch (decision.action) {
+    case 'cancel':
+      await watch.print(decision.response)
+      return undefined
+    case 'fail':
+      throw new CommandError(decision.message)
+    case 'listAll':
+      ctx.warning(decision.warning)
+      return startOfListing()
+    case 'listChanged': {
+      // A restore with --bump-revision looks like a compaction, but keys may have older values.
+      const status = await unlessRejected(connection.maintenance.status(call))
+      ctx.warning(decision.warning)
+      return startOfListing(status && !hasStartedFromSnapshot(status) ? decision.since : 0n)
+    }
+  }
 }
 
 /** A stream resumes by itself, but the reads before it time out. Only --state repeats them. */
@@ -171,13 +178,6 @@ async function waitForCluster(watch: RunningWatch, error: unknown): Promise<void
     ctx.warning(`the cluster is unavailable, retrying: ${errorMessage(error)}`)
   watch.cluster = 'unavailable'
   await pause(ctx, retryDelayMs, { signal: call.signal })
-}
-
-function describeLoss({ cause, evidence }: Loss, { revision, list }: Checkpoint): string {
-  if (cause === 'restore')
-    return `the cluster was restored${evidence ? ` or replaced: ${evidence}` : ''}`
-  if (list === undefined) return `changes after revision ${revision} were compacted`
-  return `revision ${revision} was compacted, so the existing keys are listed again`
 }
 
 async function followParamsOf(watch: RunningWatch): Promise<FollowParams<KeyValueView>> {
