@@ -1,8 +1,11 @@
 // Tests what running commands do when they reconnect to a restored cluster. A second server with
 // the same ID stands for it, and has already passed the revision of the first.
+import { writeFile } from 'node:fs/promises'
 import { expect, test } from 'vitest'
+import { connect } from '../../../../src/connection/connect.js'
 import { liveRun } from '../../../support/cli/live-run.js'
 import { run } from '../../../support/cli/run.js'
+import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 
@@ -15,6 +18,26 @@ async function apply({ endpoint }: { endpoint: string }, history: readonly strin
   }
 }
 
+/** A command prints nothing when its watch is created, so its connection reports that. */
+function observeWatches() {
+  let onCreated = (): void => {}
+  const created = new Promise<void>((resolve) => {
+    onCreated = resolve
+  })
+  async function connectAndObserve(...args: Parameters<typeof connect>) {
+    const connection = await connect(...args)
+    const { watch } = connection
+    async function* observe(...params: Parameters<typeof watch>) {
+      for await (const response of watch(...params)) {
+        onCreated()
+        yield response
+      }
+    }
+    return Object.assign(connection, { watch: observe })
+  }
+  return { created, connect: connectAndObserve }
+}
+
 async function startHistories(lost: readonly string[], restored: readonly string[]) {
   const first = await startEmbedded({ storage: 'memory' })
   const second = await startEmbedded({ storage: 'memory' })
@@ -22,10 +45,13 @@ async function startHistories(lost: readonly string[], restored: readonly string
   await apply(second, restored)
   const target = { host: '127.0.0.1', port: first.port }
   const proxy = await startCuttingProxy({ target })
+  const observer = observeWatches()
   return {
     first,
     second,
-    start: (...args: string[]) => liveRun([`--endpoints=127.0.0.1:${proxy.port}`, ...args]),
+    start: (...args: string[]) =>
+      liveRun([`--endpoints=127.0.0.1:${proxy.port}`, ...args], {}, { connect: observer.connect }),
+    watchCreated: observer.created,
     restore(): void {
       target.port = second.port
       proxy.cut()
@@ -47,6 +73,23 @@ test.each([[[]], [['--only=put']]])(
     expect(watch.stderr()).toContain('the cluster was restored')
   },
 )
+
+test.each([
+  ['its first run', 5, ''],
+  ['a later run', 1, '2\n'],
+])('--state in %s exits with %i, and in the next run with 1', async (_name, code, saved) => {
+  await using cluster = await startHistories(['put a old'], ['put a old', 'put x 1'])
+  await using dir = temporaryDir()
+  await writeFile(dir.file('state'), saved)
+  const watch = cluster.start('watch', 'a', '--state', dir.file('state'))
+  await cluster.watchCreated
+  await apply(cluster.first, ['put a new'])
+  await watch.waitForOutput(/new/)
+  cluster.restore()
+  expect([await watch.code, watch.stderr()]).toEqual([code, expect.stringContaining('restored')])
+  const next = cluster.start('watch', 'a', '--state', dir.file('state'))
+  expect([await next.code, next.stderr()]).toEqual([1, expect.stringContaining('restored')])
+})
 
 test('make-mirror fails although it has seen only its listing', async () => {
   await using cluster = await startHistories(['put a old', 'put a new'], ['put a old', 'put x 1'])
