@@ -173,7 +173,7 @@ export interface WatchOptions {
   /** @internal Adds the events of the revision before the start to a baseline without any keys. */
   samplesStart?: boolean
   /**
-   * Called when the watch resumes on a new stream and has found no sign of a restore, with the
+   * Called when the watch resumes on a new stream and has found no evidence of a restore, with the
    * revision up to which it has delivered all events.
    */
   onResume?: ((revision: bigint) => void) | undefined

@@ -1,6 +1,5 @@
-// This module runs several watches of all keys on one gRPC stream, for callers such as the backup
-// agent that must account for every revision. Unlike `Connection.watch`, it does not reconnect: the
-// next connection may reach a cluster with a different history, which only the caller can detect.
+// This module runs several watches of all keys on one gRPC stream, and ends when that stream does.
+// docs/internals/watch.md compares it with the other readers of events.
 import { OperatingError } from '../../platform/operating-error.js'
 import type { WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import { openEnd } from '../../protocol/etcd/key-order.js'

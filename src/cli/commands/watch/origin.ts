@@ -1,6 +1,6 @@
-// This module defines the origin file, `.NAME.tsctl-origin`, which lets the next run of
-// `watch --state` notice a restore. It has the baseline of the saved checkpoint, and the counters
-// of the cluster. It names the revisions that the state file may have, so an edit of that voids it.
+// This module reads and formats the origin file of `watch --state`, `.NAME.tsctl-origin`, and
+// compares its counters with the cluster's. The origin names the revisions that the state file may
+// have, so an edit of the state file voids it.
 import { createHash } from 'node:crypto'
 import { findDiscontinuity, type KnownPosition } from '../../../connection/cluster-position.js'
 import type { WatchCreate } from '../../../connection/connect.js'

@@ -1,7 +1,5 @@
-// `followRange()` is the one way to list a range and then follow its changes. It has two terms:
-//
-//   checkpoint   how far the consumer has got in a listing or in the events (`watch-checkpoint.ts`)
-//   baseline     a sample of what it has seen up to there, which reveals a restore (`baseline.ts`)
+// `followRange()` lists a range and then follows its changes. docs/internals/watch.md defines its
+// terms, such as checkpoint, baseline and loss.
 //
 //   the caller's checkpoint   the updates
 //   `startOfListing()`        `keys` of the current revision, `listed`, and then responses
@@ -9,8 +7,7 @@
 //   after a revision          the responses from the next revision on
 //   none                      the responses from the request's start revision, or from now on
 //
-// A lost connection does not end the updates. If a compaction or a restore has removed changes that
-// the consumer needs, the last update is `lost`. The caller then fails, or lists the keys again.
+// After a loss, the last update is `lost`. The caller then fails, or lists the keys again.
 import type { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { keyAfter } from '../../../protocol/etcd/key-order.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'

@@ -1,5 +1,4 @@
-// A checkpoint says how far the consumer of a watch has handled keys and events. It is stored by
-// `tsctl watch --state`, and by programs as the `position` of a change. Its text has three forms:
+// This module defines a `Checkpoint` and its text, which has three forms:
 //
 //     1835             all events up to revision 1835 were handled
 //     1835+2           two events of the next revision were also handled

@@ -5,8 +5,6 @@
 //   has no running subscription    `#subscribe`, which delivers the first `created` response
 //   has one                        `#accept` its next response
 //   has failed                     `#recover`: `decideResume()` ends the watch or starts another
-//
-// After a restore, the watch ends with a `canceled` response, as it does after a compaction.
 
 import { backoffMs, withJitter } from '../../../platform/time/backoff.js'
 import { pause } from '../../../platform/time/pause.js'

@@ -1,9 +1,8 @@
-// This module builds a `Baseline`: the sample of what a consumer has seen, with which
-// `restore-check.ts` recognizes another history. It does no I/O.
+// This module builds a `Baseline` from the keys and events that a consumer has seen, without I/O.
 //
-// `completeAfter` limits what the sample says about the range. The consumer knows the result of all
-// changes after that revision, so any other change is evidence. Before it, the consumer knows only
-// that the sampled events happened. It is 0 after a listing, and else the start of the watch.
+// `completeAfter` limits what the baseline says about the range. The consumer knows the result of
+// all changes after that revision, so any other change is evidence. Before it, the consumer knows
+// only that the baseline's events happened. It is 0 after a listing, and else the watch's start.
 import { type Event, Event_EventType } from '../../../protocol/etcd/gen/kv.js'
 import { isEncodedEvent, type KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import type { Baseline, KeyState } from '../../contracts/watch.js'
@@ -62,7 +61,7 @@ function keyStateOf(event: Event): KeyState | undefined {
   return kv && new EncodedKeyState(kv)
 }
 
-/** It is decoded lazily, because the next event replaces nearly every sample before it is read. */
+/** It is decoded lazily, because the next event nearly always replaces it before it is read. */
 class EncodedKeyState implements KeyState {
   readonly #view: KeyValueView
 

@@ -1,15 +1,10 @@
-// This module compares a `Baseline` with the cluster. It detects a restore even if the cluster has
-// kept its ID and has reached the consumer's revision again. Each of these is evidence:
-//
-// - The last put or the last deletion that the consumer has seen is not in the cluster's history.
-// - The cluster has not reached the consumer's revision.
-// - At the consumer's revision, the range has another number of keys, or a newer key.
+// This module compares a `Baseline` with the cluster, and returns the evidence of a restore.
+// docs/internals/watch.md lists the kinds of evidence.
 //
 // Only the search for a newer key loads the range. No cheaper read can replace it: a data directory
 // that was copied back has the same ID, Raft term and number of keys.
 //
 // A read that the server rejects because of a compaction or a permission is no evidence.
-// docs/internals/simulation.md lists the restores that pass these checks.
 import type { KeyValue } from '../../../protocol/etcd/gen/kv.js'
 import type { RangeRequest } from '../../../protocol/etcd/gen/rpc.js'
 // Through rpc.js, the bundle of every watch would load the codecs of all services.

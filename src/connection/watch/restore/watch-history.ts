@@ -1,9 +1,5 @@
-// `WatchHistory` detects that a cluster was restored from a backup, or replaced, while a watch was
-// disconnected. The same revision numbers then identify other states, so a watch that resumed would
-// silently miss changes. Locks, elections, caches and plain watches all rely on this check.
-//
-// etcd does not report a restore. Another cluster ID, a lower revision or a lower Raft term shows
-// one at once. Otherwise `findRestore()` compares the cluster with the baseline of the watch.
+// `WatchHistory` records the counters and the baseline of a running watch, and notices a restore by
+// comparing them with the cluster after a reconnect. docs/internals/watch.md defines the terms.
 import type { Event } from '../../../protocol/etcd/gen/kv.js'
 import type { ResponseHeader, WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { findDiscontinuity } from '../../cluster-position.js'

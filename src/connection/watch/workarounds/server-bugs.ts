@@ -1,6 +1,5 @@
 // This module knows which versions of etcd have bugs that lose changes of a watch, and finds out
-// whether a member is one of them. Every kind of watch consults it, so that the workarounds cost a
-// fixed server nothing. docs/reference/client.md lists the bugs for users.
+// whether a member is one of them. docs/reference/client.md lists the bugs for users.
 //
 // Three more bugs need no version: a member may repeat events or go back in time after it receives
 // a snapshot (etcd#15271), and a watch of a future revision may receive older events (etcd#20221).
