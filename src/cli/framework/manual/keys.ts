@@ -214,9 +214,9 @@ unset.
 + With --state, the watch resumes where its previous run stopped. Give each watch its own file. A
 missing or empty file means that this is the first run.
 + After the watch was killed or your command failed, --state may repeat the last events.
-+ A watch with --state cannot resume if the saved revision is compacted, or if the cluster was
-restored. The watch then exits with 5 in its first run, and with 1 in a later run. With --initial,
-it continues instead, and warns that it may have missed deletions.
++ A watch with --state ends if changes that it has not received are compacted, or if the cluster was
+restored. It then exits with 5 in its first run, and with 1 in a later run. With --initial, it
+continues instead, and warns that it may have missed deletions.
 + With --only put, the watch still receives the deletions, because it needs them to resume and to
 notice a restore. With --prev-kv or --diff, it therefore downloads the value of every deleted key.
 + An event that does not match --where is not printed, does not count for --count, and does not run
