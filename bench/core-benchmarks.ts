@@ -7,12 +7,13 @@ import {
   clientEnv,
   etcdctl,
   measureRun,
+  measureRunExactly,
   measureUntilOutput,
   type Program,
   type RunMetrics,
 } from './harness/processes.js'
 import { etcd, type MeasuredServer, serverOf, startServer } from './harness/servers.js'
-import { findSides, takeTurns } from './harness/turns.js'
+import { compareAllMetrics, findSides, takeTurns } from './harness/turns.js'
 import type { MixedLoadOptions } from './load/mixed-load.js'
 
 export interface BenchContext {
@@ -68,7 +69,7 @@ export async function benchLargeGet({
     measure: (program) => {
       const file = path.join(dir, `${program.name}.txt`)
       const args = ['get', '--prefix', largeKeys.prefix]
-      return measureRun(program, args, { env: clientEnv(server.port), file })
+      return measureRunExactly(program, args, { env: clientEnv(server.port), file })
     },
   })
 }
@@ -85,7 +86,7 @@ export async function benchSnapshotSave({
   await compareTools('snapshot save of 200 MB', print, {
     measure: (program) => {
       const args = ['snapshot', 'save', path.join(dir, `${program.name}.db`)]
-      return measureRun(program, args, { env: clientEnv(server.port) })
+      return measureRunExactly(program, args, { env: clientEnv(server.port) })
     },
   })
 }
@@ -103,9 +104,9 @@ export async function compareTools(
   }: { theirs?: Program; measure(program: Program): Promise<RunMetrics> },
 ): Promise<void> {
   const turns = { rounds: processRounds, sides: findSides(theirs), print }
-  const printRow = await takeTurns(turns, measure)
+  const { printRow, printCpuRow } = await compareAllMetrics(turns, measure)
   printRow(label, ({ wallMs }) => wallMs, heldMs)
-  printRow('  processor time', ({ cpuMs }) => cpuMs, heldMs)
+  printCpuRow('  processor time', ({ cpuMs }) => cpuMs, heldMs)
   printRow('  peak memory', ({ peakBytes }) => peakBytes / 2 ** 20, { ...heldMs, unit: 'MiB' })
 }
 

@@ -7,19 +7,21 @@ import { loadDataset, serviceJson } from '../harness/dataset.js'
 import {
   clientEnv,
   etcdctl,
-  measureRun,
+  measureRunExactly,
   measureUntilOutput,
   type Program,
   type RunMetrics,
   runtimes,
 } from '../harness/processes.js'
 import { bundledServer, etcd, type ServerKind, startServer } from '../harness/servers.js'
-import { findSides, takeTurns } from '../harness/turns.js'
+import { atOnce, compareAllMetrics, compareCpuTimes, findSides } from '../harness/turns.js'
 
 const prefix = 'bench/json/'
 const count = 200_000
 const rounds = 4
-const sampleRounds = 6
+
+/** A `get` is much shorter than a replay, so its processor time varies more. */
+const sampleRounds = { get: 12, watch: 6 } as const
 
 /** The value of the last event. */
 const endMarker = 'the end of the benchmark'
@@ -69,11 +71,12 @@ async function compareJobs(
     for (const runtime of runtimes) {
       const { cost = 'held', memory = 'held' } = runtime === 'executable' ? job : {}
       const turns = { rounds, sides: findSides(etcdctl, runtime), print }
-      const printRow = await takeTurns(turns, (program) => measureJob(program, job, env))
+      const measure = (program: Program) => measureJob(program, job, env)
+      const { printRow, printCpuRow } = await compareAllMetrics(turns, measure)
       const ms = { digits: 0, unit: 'ms' }
       const mebibytes = { digits: 0, unit: 'MiB', goal: memory } as const
       printRow(`${job.command} -w ${job.format} of 200,000 values`, ({ wallMs }) => wallMs, ms)
-      printRow('  processor time', ({ cpuMs }) => cpuMs, { ...ms, goal: cost })
+      printCpuRow('  processor time', ({ cpuMs }) => cpuMs, { ...ms, goal: cost })
       printRow('  peak memory', ({ peakBytes }) => peakBytes / 2 ** 20, mebibytes)
     }
   }
@@ -86,8 +89,9 @@ export async function benchFormatsSample({ print }: BenchContext): Promise<void>
   await loadServices(server.port)
   const env = clientEnv(server.port)
   for (const job of sampleJobs) {
-    const turns = { rounds: sampleRounds, sides, print }
-    const printRow = await takeTurns(turns, (program) => measureJob(program, job, env))
+    const turns = { rounds: sampleRounds[job.command], sides, print }
+    const measure = (program: Program) => measureJob(program, job, env)
+    const printRow = await compareCpuTimes(turns, atOnce(measure))
     const label = `${job.command} -w ${job.format} in bulk, processor time`
     printRow(label, ({ cpuMs }) => cpuMs, { digits: 0, unit: 'ms', goal: 'held' })
   }
@@ -102,7 +106,8 @@ function measureJob(program: Program, job: Job, env: NodeJS.ProcessEnv): Promise
   // etcdctl has no table for keys or events.
   const format = program === etcdctl && job.format === 'table' ? 'simple' : job.format
   const args = [job.command, prefix, '--prefix', `--write-out=${format}`]
-  if (job.command === 'get') return measureRun(program, [...args, '--command-timeout=60s'], { env })
+  if (job.command === 'get')
+    return measureRunExactly(program, [...args, '--command-timeout=60s'], { env })
   const marker = format === 'json' ? Buffer.from(endMarker).toString('base64') : endMarker
   return measureUntilOutput(program, [...args, '--rev=1'], { env, isLast: createSearch(marker) })
 }

@@ -1,7 +1,6 @@
 // This benchmark measures the processor time of programs that follow changes while they happen. It
 // counts the whole process, from its start until it has handled the last change.
 import { execFileSync, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
 import { closeSync, constants, mkdtempSync, openSync } from 'node:fs'
 import { Socket } from 'node:net'
 import path from 'node:path'
@@ -11,17 +10,16 @@ import type { BenchContext } from '../core-benchmarks.js'
 import type { Goal } from '../harness/comparison.js'
 import {
   clientEnv,
-  cpuSeconds,
   etcdctl,
   type Program,
   type Runtime,
   runTimeoutMs,
   runtimes,
-  startProgram,
   tsctl,
 } from '../harness/processes.js'
-import { etcd, startServer } from '../harness/servers.js'
-import { findSides, takeTurns } from '../harness/turns.js'
+import { etcd, type MeasuredServer, startServer } from '../harness/servers.js'
+import { startTimedProcess, type TimedProcess } from '../harness/timed-process.js'
+import { compareCpuTimes, findSides } from '../harness/turns.js'
 import { burst, type LiveLoad, livePrefix, steady } from '../load/live-load.js'
 import { RpcClient } from '../load/rpc-client.js'
 
@@ -137,46 +135,68 @@ export async function benchLiveStreams(bench: BenchContext): Promise<void> {
 async function printRow({ dir, print }: BenchContext, row: Row): Promise<void> {
   const { consumer, load, runtime, goal = 'held' } = row
   const sides = findSides(consumer.isEtcdctlCommand && etcdctl, runtime)
-  const printMetric = await takeTurns({ rounds, sides, print }, (program) =>
-    measureCpuMs(consumer.replace?.(program) ?? program, row, dir),
+  const printMetric = await compareCpuTimes({ rounds, sides, print }, (programs) =>
+    measureCpuMs(programs, row, dir),
   )
   printMetric(`live ${consumer.name}, ${load.name}`, (ms) => ms, { digits: 0, unit: 'ms', goal })
 }
 
 const pollIntervalMs = 100
 
-/** Each run has new servers, so that none has more history to copy than another. */
-async function measureCpuMs(program: Program, row: Row, dir: string): Promise<number> {
+interface Subscriber {
+  readonly name: string
+  readonly run: Run
+  readonly child: TimedProcess
+}
+
+/**
+ * Returns the processor time of each program. They all receive the same changes from one server.
+ * Each call has new servers, so that none has more history to copy than another.
+ */
+async function measureCpuMs(
+  programs: readonly Program[],
+  row: Row,
+  dir: string,
+): Promise<number[]> {
   const { consumer, load } = row
   const { hasHandled = hasPrinted } = consumer
   await using source = await startServer(etcd)
-  await using destination = consumer.hasHandled && (await startServer(etcd))
-  const folder = mkdtempSync(path.join(dir, 'live-'))
-  const run: Run = { folder, destinationPort: destination?.port ?? 0, output: '' }
-  const stdout = openPipe(run)
-  const child = startProgram(program, consumer.args(run), { env: clientEnv(source.port), stdout })
-  closeSync(stdout)
-  const exited = once(child, 'exit')
+  const destinations: MeasuredServer[] = []
+  const subscribers: Subscriber[] = []
   const client = new RpcClient(source.port)
   const deadlineMs = performance.now() + runTimeoutMs
-  // The put is repeated, because the program misses those that precede its watch.
+  async function subscribe(program: Program): Promise<void> {
+    const destination = consumer.hasHandled && (await startServer(etcd))
+    if (destination) destinations.push(destination)
+    const folder = mkdtempSync(path.join(dir, 'live-'))
+    const run: Run = { folder, destinationPort: destination?.port ?? 0, output: '' }
+    const stdout = openPipe(run)
+    const argv = [...program.argv, ...consumer.args(run)]
+    const child = await startTimedProcess(argv, { env: clientEnv(source.port), stdout })
+    closeSync(stdout)
+    subscribers.push({ name: program.name, run, child })
+  }
+  // The put is repeated, because a program misses those that precede its watch.
   async function passMarker(marker: string): Promise<void> {
-    do {
-      if (child.exitCode !== null || performance.now() > deadlineMs)
-        throw new Error(`${consumer.name} of ${program.name} has not handled a change`)
+    let waiting = subscribers
+    while (waiting.length > 0) {
+      const failed = waiting.find(({ child }) => child.hasEnded() || performance.now() > deadlineMs)
+      if (failed) throw new Error(`${consumer.name} of ${failed.name} has not handled a change`)
       await client.put({ key: Buffer.from(markerKey), value: Buffer.from(marker) })
       await setTimeout(pollIntervalMs)
-    } while (!hasHandled(marker, run))
+      waiting = waiting.filter(({ run }) => !hasHandled(marker, run))
+    }
   }
   try {
+    for (const program of programs) await subscribe(consumer.replace?.(program) ?? program)
     await passMarker('the start')
     await load.run(client)
     await passMarker('the end')
-    return cpuSeconds(child.pid ?? 0) * 1000
   } finally {
-    child.kill('SIGKILL')
-    await Promise.all([exited, client.close()])
+    for (const { child } of subscribers) child.kill()
+    await Promise.all([client.close(), ...destinations.map((it) => it[Symbol.asyncDispose]())])
   }
+  return Promise.all(subscribers.map(async ({ child }) => (await child.ended).cpuMs))
 }
 
 /** More than the output for a marker in any format. */

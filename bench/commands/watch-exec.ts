@@ -21,6 +21,7 @@ import {
   runTimeoutMs,
   tsctlOn,
 } from '../harness/processes.js'
+import { parseChildrenCpuMs } from '../harness/timed-process.js'
 import { takeTurns } from '../harness/turns.js'
 
 const run = promisify(execFile)
@@ -91,13 +92,4 @@ function compileLoop(dir: string): string {
   const outfile = path.join(dir, 'spawn-loop')
   compile(hostTarget(), { entryPoint: loopSource, outfile })
   return outfile
-}
-
-/** The second line of the shell's `times` has the user and system time of all its descendants. */
-function parseChildrenCpuMs(times: string): number {
-  const [, children = ''] = times.split('\n')
-  return [...children.matchAll(/(\d+)m([\d.]+)s/g)].reduce(
-    (sumMs, [, minutes, seconds]) => sumMs + (Number(minutes) * 60 + Number(seconds)) * 1000,
-    0,
-  )
 }

@@ -12,6 +12,7 @@ import {
   etcdutl,
   isInstalled,
   measureRun,
+  measureRunExactly,
   type Program,
   tsctl,
 } from '../harness/processes.js'
@@ -30,11 +31,16 @@ export async function benchSnapshotFiles(bench: BenchContext): Promise<void> {
   await writeBigSnapshot(file, snapshotBytes)
   await compareTools('snapshot status of 1 GB', print, {
     theirs: baselineTool,
-    measure: (program) => measureRun(program, ['snapshot', 'status', file], { env }),
+    measure: (program) => measureRunExactly(program, ['snapshot', 'status', file], { env }),
   })
   await compareTools('snapshot restore of 1 GB', print, {
     theirs: baselineTool,
-    measure: (program) => measureRestore(program, file, path.join(dir, 'restored')),
+    measure: async (program) => {
+      const dataDir = path.join(dir, `restored-${program.name}`)
+      const run = await measureRestore(program, file, dataDir)
+      rmSync(dataDir, { recursive: true })
+      return run
+    },
   })
   await measureVerify(bench, file)
   await measureSave(bench, file)
@@ -42,9 +48,8 @@ export async function benchSnapshotFiles(bench: BenchContext): Promise<void> {
 }
 
 async function measureRestore(program: Program, file: string, dataDir: string) {
-  rmSync(dataDir, { recursive: true, force: true })
   const args = ['snapshot', 'restore', file, `--data-dir=${dataDir}`]
-  return await measureRun(program, args, { env })
+  return await measureRunExactly(program, args, { env })
 }
 
 /**
@@ -76,8 +81,8 @@ async function measureSave({ dir, print }: BenchContext, file: string): Promise<
   await using server = await startServer(restoredServer)
   await compareTools('snapshot save of 1 GB from etcd', print, {
     measure: async (program) => {
-      const target = path.join(dir, 'saved.db')
-      const run = await measureRun(program, ['snapshot', 'save', target], {
+      const target = path.join(dir, `saved-${program.name}.db`)
+      const run = await measureRunExactly(program, ['snapshot', 'save', target], {
         env: clientEnv(server.port),
       })
       rmSync(target)

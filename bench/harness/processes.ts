@@ -5,6 +5,7 @@ import { once } from 'node:events'
 import { closeSync, openSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { checkout } from '../../test/support/programs/program.js'
+import { startTimedProcess } from './timed-process.js'
 
 /** A program to run. `argv` is the executable followed by the arguments that precede all others. */
 export interface Program {
@@ -80,40 +81,79 @@ export function startProgram(
   return child
 }
 
+interface RunOptions {
+  readonly env: NodeJS.ProcessEnv
+  /** The file that receives standard output. */
+  readonly file?: string
+  readonly exitCodes?: readonly number[]
+}
+
 /**
- * Runs a program to completion and measures it. Standard output goes to `file`, if there is one.
- * Throws unless the program exits with one of `exitCodes`.
+ * Runs a program to completion and measures it. Throws unless the program exits with one of
+ * `exitCodes`. The CPU time is sampled, and may be up to 30 ms too low.
  */
-export async function measureRun(
+export const measureRun = (
   program: Program,
   args: readonly string[],
-  options: { env: NodeJS.ProcessEnv; file?: string; exitCodes?: readonly number[] },
+  options: RunOptions,
+): Promise<RunMetrics> =>
+  measureProcess(`${program.name} ${args.join(' ')}`, options, (stdout) => {
+    const child = startProgram(program, args, { env: options.env, stdout })
+    return {
+      pid: child.pid ?? 0,
+      stderr: child.stderr,
+      ended: once(child, 'exit').then(([code, signal]) => ({ code: code ?? signal })),
+      kill: () => child.kill('SIGKILL'),
+    }
+  })
+
+/**
+ * Does the same as `measureRun`, with an exact CPU time. The wall time includes the start of a
+ * shell, so this function does not suit the wall time of a short command.
+ */
+export const measureRunExactly = (
+  program: Program,
+  args: readonly string[],
+  options: RunOptions,
+): Promise<RunMetrics> =>
+  measureProcess(`${program.name} ${args.join(' ')}`, options, (stdout) =>
+    startTimedProcess([...program.argv, ...args], { env: options.env, stdout }),
+  )
+
+interface RunningProcess {
+  readonly pid: number
+  readonly stderr: ChildProcess['stderr']
+  readonly ended: Promise<{ readonly code: number | NodeJS.Signals; readonly cpuMs?: number }>
+  kill(): void
+}
+
+async function measureProcess(
+  label: string,
+  { file, exitCodes = [0] }: RunOptions,
+  start: (stdout: 'ignore' | number) => RunningProcess | Promise<RunningProcess>,
 ): Promise<RunMetrics> {
-  const { env, file, exitCodes = [0] } = options
   const output = file === undefined ? undefined : openSync(file, 'w')
   const startMs = performance.now()
-  const child = startProgram(program, args, { env, stdout: output ?? 'ignore' })
-  const usageSampler = sampleUsage(child)
-  const killTimer = setTimeout(() => child.kill('SIGKILL'), runTimeoutMs)
+  const child = await start(output ?? 'ignore')
+  const usageSampler = sampleUsage(child.pid)
+  const killTimer = setTimeout(() => child.kill(), runTimeoutMs)
   let stderrText = ''
   child.stderr?.on('data', (chunk: Buffer) => {
     stderrText += chunk.toString()
   })
-  const [code, signal] = await once(child, 'exit')
+  const { code, cpuMs } = await child.ended
   const wallMs = performance.now() - startMs
   const usage = usageSampler.stop()
   clearTimeout(killTimer)
   if (output !== undefined) closeSync(output)
-  if (!exitCodes.includes(code))
-    throw new Error(
-      `${program.name} ${args.join(' ')} exited with ${code ?? signal}: ${stderrText}`,
-    )
-  return { wallMs, ...usage }
+  if (typeof code !== 'number' || !exitCodes.includes(code))
+    throw new Error(`${label} exited with ${code}: ${stderrText}`)
+  return { wallMs, cpuMs: cpuMs ?? usage.cpuMs, peakBytes: usage.peakBytes }
 }
 
 /**
  * Measures a program that never exits, such as `watch`, until `isLast` accepts a chunk of the
- * output that it writes to a pipe.
+ * output that it writes to a pipe. The CPU time is exact.
  */
 export async function measureUntilOutput(
   program: Program,
@@ -121,21 +161,21 @@ export async function measureUntilOutput(
   { env, isLast }: { env: NodeJS.ProcessEnv; isLast(chunk: Buffer): boolean },
 ): Promise<RunMetrics> {
   const startMs = performance.now()
-  const child = startProgram(program, args, { env, stdout: 'pipe' })
-  const { pid = 0 } = child
-  const exited = once(child, 'exit')
-  const killTimer = setTimeout(() => child.kill('SIGKILL'), runTimeoutMs)
+  const child = await startTimedProcess([...program.argv, ...args], { env, stdout: 'pipe' })
+  const killTimer = setTimeout(() => child.kill(), runTimeoutMs)
   try {
     for await (const chunk of child.stdout ?? []) {
       if (!isLast(chunk as Buffer)) continue
       const wallMs = performance.now() - startMs
-      return { wallMs, cpuMs: cpuSeconds(pid) * 1000, peakBytes: peakResidentBytes(pid) }
+      const peakBytes = peakResidentBytes(child.pid)
+      child.kill()
+      return { wallMs, cpuMs: (await child.ended).cpuMs, peakBytes }
     }
     throw new Error(`${program.name} ${args.join(' ')} ended early`)
   } finally {
     clearTimeout(killTimer)
-    child.kill('SIGKILL')
-    await exited
+    child.kill()
+    await child.ended
   }
 }
 
@@ -143,11 +183,11 @@ export async function measureUntilOutput(
  * Periodically samples a process's CPU time and peak memory. Both values only increase, so only the
  * growth after the last sample is missed.
  */
-function sampleUsage(child: ChildProcess): { stop(): Pick<RunMetrics, 'cpuMs' | 'peakBytes'> } {
+function sampleUsage(pid: number): { stop(): Pick<RunMetrics, 'cpuMs' | 'peakBytes'> } {
   let [cpuMs, peakBytes] = [0, 0]
   const sample = () => {
-    cpuMs = Math.max(cpuMs, cpuSeconds(child.pid ?? 0) * 1000)
-    peakBytes = Math.max(peakBytes, peakResidentBytes(child.pid ?? 0))
+    cpuMs = Math.max(cpuMs, cpuSeconds(pid) * 1000)
+    peakBytes = Math.max(peakBytes, peakResidentBytes(pid))
   }
   const timer = setInterval(sample, 10)
   return {

@@ -29,7 +29,7 @@ import {
   withTls,
 } from '../harness/servers.js'
 import { type MeasuredCluster, startCluster } from '../harness/three-members.js'
-import { findSides, takeTurns } from '../harness/turns.js'
+import { compareAllMetrics, findSides } from '../harness/turns.js'
 
 const run = promisify(execFile)
 const tool = 'benchmark'
@@ -146,7 +146,8 @@ export async function benchEtcdTool({ print }: BenchContext): Promise<void> {
 async function compareServers(load: ToolLoad, runtime: Runtime, print: Print): Promise<void> {
   const sides = findSides(etcd.program, runtime)
   const goals = runtime === 'executable' ? load.goals : undefined
-  const printRow = await takeTurns({ rounds, sides, print }, async (program) => {
+  const turns = { rounds, sides, print }
+  const { printRow, printCpuRow } = await compareAllMetrics(turns, async (program) => {
     await using cluster = await startMembers(serverOf(program), load)
     const runs: ToolResult[] = []
     for (let i = 0; i < runsPerServer; i++) runs.push(await runTool(cluster, load))
@@ -160,7 +161,7 @@ async function compareServers(load: ToolLoad, runtime: Runtime, print: Print): P
   }
   const costsOf = (runs: ToolResult[]) => runs.map((it) => it.cpuSeconds)
   const costFormat = { digits: 2, unit: 's', goal: goals?.cost ?? 'held' } as const
-  printRow('  processor time of the server', costsOf, costFormat)
+  printCpuRow('  processor time of the server', costsOf, costFormat)
   const peakOf = (runs: ToolResult[]) => (runs.at(-1)?.peakBytes ?? 0) / 2 ** 20
   printRow('  peak memory of a member', peakOf, { digits: 0, unit: 'MiB', goal: 'held' })
 }

@@ -4,7 +4,7 @@ import { TokenClient } from '../../test/support/clients/token-client.js'
 import type { BenchContext } from '../core-benchmarks.js'
 import { cpuSeconds, type Program, runtimes } from '../harness/processes.js'
 import { etcd, type MeasuredServer, serverOf, startServer } from '../harness/servers.js'
-import { findSides, takeTurns } from '../harness/turns.js'
+import { compareAllMetrics, findSides } from '../harness/turns.js'
 
 const rounds = 4
 const root = { name: 'root', password: 'secret' }
@@ -28,12 +28,12 @@ interface LoadTimes {
 export async function benchLogins({ print }: BenchContext): Promise<void> {
   for (const runtime of runtimes) {
     const sides = findSides(etcd.program, runtime)
-    const printRow = await takeTurns({ rounds, sides, print }, runLoads)
+    const { printRow, printCpuRow } = await compareAllMetrics({ rounds, sides, print }, runLoads)
     for (const [index, { label }] of loads.entries()) {
       const metric = (name: keyof LoadTimes) => (all: LoadTimes[]) => all[index]?.[name] ?? []
       const format = { digits: 0, unit: 'ms' }
       printRow(label, metric('wallMs'), { ...format, goal: 'held' })
-      printRow('  processor time of the server', metric('cpuMs'), format)
+      printCpuRow('  processor time of the server', metric('cpuMs'), format)
     }
   }
 }
