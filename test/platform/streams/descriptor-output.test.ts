@@ -120,10 +120,25 @@ function openPipe() {
 
 test('leaves to a thread only what does not fit in the pipe', needsLinux, () => {
   const { output, backgroundSizes, read } = openPipe()
-  output.write('x'.repeat(10_000))
-  expect([read(), backgroundSizes]).toEqual([10_000, []])
+  output.write('x'.repeat(65_536))
+  expect([read(), backgroundSizes]).toEqual([65_536, []])
+  output.write('x'.repeat(40_000))
+  output.write('x'.repeat(40_000))
+  expect(backgroundSizes).toEqual([80_000 - read()])
+})
+
+test('passes a chunk that is larger than a pipe to a thread in one write', needsLinux, () => {
+  const { output, backgroundSizes } = openPipe()
+  output.write('x'.repeat(65_537))
+  expect(backgroundSizes).toEqual([65_537])
+})
+
+test('writes a chunk that is larger than a pipe to /dev/null without a thread', needsLinux, () => {
+  const descriptor = openSync('/dev/null', 'w')
+  onTestFinished(() => closeSync(descriptor))
+  const output = new DescriptorOutput(descriptor, { isTTY: false })
   output.write('x'.repeat(200_000))
-  expect(backgroundSizes).toEqual([200_000 - read()])
+  expect(output.writableLength).toBe(0)
 })
 
 test('returns to the event loop although the reader keeps up', needsLinux, () => {
