@@ -1,16 +1,15 @@
 // These tests start the server on both runtimes, with certificates that BoringSSL treats otherwise
 // than OpenSSL. test/protocol/grpc/tls/client-chain.costly.test.ts has the chains that must be
 // rejected.
-import { afterAll, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { run } from '../../support/cli/run.js'
-import { temporaryDir } from '../../support/disks/temporary-dir.js'
+import { suiteDir } from '../../support/disks/test-dirs.js'
 import { freePorts } from '../../support/network/free-ports.js'
 import { createIssuer, type Template } from '../../support/network/issue-certificates.js'
 import { eventually } from '../../support/servers/cluster.js'
 import { needsExecutable, type Runtime, runtimes, startScript } from './runtimes.js'
 
-const { dir: folder, removeDir } = temporaryDir()
-afterAll(removeDir)
+const folder = suiteDir()
 const { issue, issueAuthority } = createIssuer(folder)
 
 interface Case {
