@@ -3,9 +3,11 @@ import { mkdir, writeFile } from 'node:fs/promises'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { liveRun } from '../../support/cli/live-run.js'
 import { run } from '../../support/cli/run.js'
+import { createManualClock } from '../../support/clocks/manual-clock.js'
 import { temporaryDir } from '../../support/disks/temporary-dir.js'
 import { startCuttingProxy } from '../../support/network/cutting-proxy.js'
 import { freePorts } from '../../support/network/free-ports.js'
+import { eventually } from '../../support/servers/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 import { recordedFile } from '../../support/storage/snapshot-files.js'
 
@@ -41,15 +43,23 @@ describe.concurrent('the end of a lease', () => {
 
   test.each([
     ['lease keep-alive ID', 0],
-    ['lock job --ttl=3', 1],
+    ['lock job --ttl=600', 1],
   ])('%s names an outage, and keeps its exit code under --strict', async (line, code) => {
     const proxy = await startCuttingProxy({ target: { host: '127.0.0.1', port: server.port } })
-    const id = (await tsctl('lease grant 3 --columns id')).shown.trim()
+    const id = (await tsctl('lease grant 600 --columns id')).shown.trim()
     const args = line.replace('ID', id).split(' ')
-    const command = liveRun([`--endpoints=127.0.0.1:${proxy.port}`, '--strict=all', ...args])
+    const clock = createManualClock()
+    const endpoint = `--endpoints=127.0.0.1:${proxy.port}`
+    const command = liveRun([endpoint, '--strict=all', ...args], {}, { clock })
     await command.waitForOutput(/keepalived|job\//)
     await proxy[Symbol.asyncDispose]()
-    expect(await command.code).toBe(code)
+    let hasEnded = false
+    const ended = command.code.finally(() => (hasEnded = true))
+    await eventually('the end of the lease', async () => {
+      clock.advance(10_000)
+      return hasEnded || undefined
+    })
+    expect(await ended).toBe(code)
     expect(command.stderr()).toMatch(unconfirmed)
   })
 })
