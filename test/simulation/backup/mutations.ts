@@ -7,8 +7,8 @@ export const backupMutations: readonly SourceMutation[] = [
   {
     name: 'damage in the newest segment counts as an interrupted write',
     file: 'backup/format/frames.ts',
-    original: 'isDamaged: isComplete || laterChunks.length > 0',
-    replacement: 'isDamaged: false',
+    original: '!isComplete && findLaterChunks(rest).next().done === true',
+    replacement: 'true',
   },
   {
     name: 'a snapshot is used without the changes that were made while it was taken',
