@@ -9,8 +9,8 @@ import { newestMoment } from '../../../src/data/backup/read/moment.js'
 import { lockStore } from '../../../src/data/backup/store/lock.js'
 import { openStore } from '../../../src/data/backup/store/open-store.js'
 import type { MomentSuffix } from '../../../src/data/keyspace/sources/source-spec.js'
-import { ModelCluster } from '../../simulation/backup/model-cluster.js'
-import { connectToModel } from '../../simulation/backup/model-connection.js'
+import { BackupCluster } from '../../simulation/backup/cluster.js'
+import { connectAgent } from '../../simulation/backup/connection.js'
 import { SimulatedProcess } from '../../simulation/backup/process.js'
 import { restoreMember } from '../../simulation/backup/restores.js'
 import { copyContents, createFolder, type Storage } from '../../simulation/backup/storage.js'
@@ -27,7 +27,7 @@ interface AgentOptions extends Partial<BackupAgentDeps> {
 export function simulateAgent(storage: Storage) {
   const [time, random] = [new VirtualTime(), seededRandom(1)]
   const machine = { time, random, wall: () => 1_800_000_000_000 + time.now }
-  const cluster = new ModelCluster(time, random)
+  const cluster = new BackupCluster(time, random)
   const logLines: string[] = []
   const log = captureLog((line) => void logLines.push(line))
   const { signal } = new AbortController()
@@ -37,7 +37,8 @@ export function simulateAgent(storage: Storage) {
     const deps = { clock: process.clock, signal, log }
     const access = storage.access(process)
     const { store } = await lockStore(storage.path, access, { ...deps, intervalMs })
-    const connection = connectToModel(cluster, process, random)
+    // A connection creates its service clients on each access. The copy keeps those that are altered.
+    const connection = { ...(await connectAgent(cluster, process)) }
     alter?.(connection)
     await runBackupAgent({
       ...deps,

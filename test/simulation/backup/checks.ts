@@ -9,6 +9,7 @@
 // - The newest state never moves backward, unless the newest data was truncated.
 // - `verify` fails after damage, and finds no damage where there is none.
 // - No command removes a restorable state of the retention period.
+// - No agent reports a skipped revision or a stalled watch, because the cluster causes neither.
 // - At the end, a new agent makes the present keys, users and leases restorable within a minute.
 //
 // The model allows the undetectable losses that docs/internals/storage-formats.md lists.
@@ -21,8 +22,8 @@ import { maxSampleAgeMs } from '../../../src/data/backup/read/timeline.js'
 import { openStore } from '../../../src/data/backup/store/open-store.js'
 import { hasDigest } from '../../../src/data/snapshot/file/digest.js'
 import type { Clock } from '../../../src/platform/time/clock.js'
+import type { BackupCluster, ModelPosition } from './cluster.js'
 import type { Damage } from './damage.js'
-import type { ModelCluster, ModelPosition } from './model-cluster.js'
 import { checkMixedRead } from './other-cluster.js'
 import { type Machine, SimulatedProcess } from './process.js'
 import { checkRestore, checkSource, modelHistoryOf, type Reader } from './reads.js'
@@ -31,7 +32,7 @@ import { type Contents, createFolder, type Storage } from './storage.js'
 import type { WallClock } from './wall-clock.js'
 
 export interface CheckerDeps extends Machine {
-  readonly cluster: ModelCluster
+  readonly cluster: BackupCluster
   readonly wallClock: WallClock
   readonly keepForMs: number
 }

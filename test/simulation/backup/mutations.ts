@@ -1,7 +1,9 @@
-// These mutations put bugs of earlier releases back into the source, to show that the backup
+// These mutations put bugs, most of them from earlier releases, into the source, to show that the
 // simulation detects them. `npm run sim -- backup --mutations` builds and runs each.
 
 import type { SourceMutation } from '../source-mutation.js'
+
+const changeStream = '../connection/watch/change-stream.ts'
 
 export const backupMutations: readonly SourceMutation[] = [
   {
@@ -113,6 +115,30 @@ export const backupMutations: readonly SourceMutation[] = [
     file: 'keyspace/backups/backup-identity.ts',
     original: 'if (mixture === undefined) return {',
     replacement: 'return { chain, warnings: [] }; return {',
+  },
+  {
+    name: 'the change stream drops an event',
+    file: changeStream,
+    original: 'yield response',
+    replacement: 'if (response.changes.length > 2) response.changes.splice(1, 1); yield response',
+  },
+  {
+    name: 'the change stream repeats an event',
+    file: changeStream,
+    original: 'yield response',
+    replacement: 'yield response; yield { ...response, changes: response.changes.slice(-1) }',
+  },
+  {
+    name: 'the change stream splits a revision, and reports each part as complete',
+    file: changeStream,
+    original: 'yield response',
+    replacement: 'response.rest.fragment = false; yield response',
+  },
+  {
+    name: 'the change stream ignores a compaction',
+    file: changeStream,
+    original: "compact_revision !== '0'",
+    replacement: 'false',
   },
 ]
 

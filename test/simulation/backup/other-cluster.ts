@@ -9,8 +9,8 @@ import { openStore } from '../../../src/data/backup/store/open-store.js'
 import { type MomentSpec, withMoment } from '../../../src/data/keyspace/backups/backup-moment.js'
 import { silentLog } from '../../../src/platform/log.js'
 import { VirtualTime } from '../virtual-time.js'
-import { ModelCluster } from './model-cluster.js'
-import { connectToModel } from './model-connection.js'
+import { BackupCluster } from './cluster.js'
+import { connectAgent } from './connection.js'
 import { type Machine, SimulatedProcess } from './process.js'
 import { assertState, modelHistoryOf, type Reader, readWrites, unlessRefused } from './reads.js'
 import { type Contents, copyContents, createFolder } from './storage.js'
@@ -24,11 +24,12 @@ export async function recordOtherBackup({ random, wall }: Machine): Promise<Cont
   // The two backups must not have files of the same name, whose times are whole seconds.
   const startedAt = wall() + (random(2) === 0 ? -1 : 1) * 3_600_000
   const process = new SimulatedProcess({ time, random, wall: () => startedAt + time.now })
-  const cluster = new ModelCluster(time, random, { id: otherClusterId })
+  const cluster = new BackupCluster(time, random)
+  cluster.history.clusterId = otherClusterId
   const folder = await createFolder()
   const running = runBackupAgent({
     store: await openStore(folder.path, folder.access()),
-    connection: connectToModel(cluster, process, random),
+    connection: await connectAgent(cluster, process),
     random: { below: random, bytes: () => Buffer.from('other') },
     snapshotEveryMs: 1,
     clock: process.clock,

@@ -17,11 +17,11 @@ const never = (): Promise<never> => new Promise(() => {})
 export class SimulatedProcess {
   readonly clock: Clock
   readonly lifetime: Lifetime
-  readonly #machine: Machine
+  readonly random: Machine['random']
   #operationsLeft = Number.POSITIVE_INFINITY
 
   constructor(machine: Machine) {
-    this.#machine = machine
+    this.random = machine.random
     this.lifetime = new Lifetime(machine.time, machine.random)
     this.clock = { ...clockOf(this.lifetime, machine.time), wall: machine.wall }
   }
@@ -37,9 +37,8 @@ export class SimulatedProcess {
 
   /** Waits for the duration of one operation. Most take no time, which keeps the run fast. */
   async delay(): Promise<void> {
-    const { random } = this.#machine
     const { hasEnded, isPaused } = this.lifetime
-    if (hasEnded || isPaused || random(4) === 0) await this.sleep(random(12))
+    if (hasEnded || isPaused || this.random(4) === 0) await this.sleep(this.random(12))
   }
 
   /** Returns `target` with every asynchronous method as an operation of this process. */
@@ -60,11 +59,7 @@ export class SimulatedProcess {
           const [buffers, position] = args
           if (name === 'write' && Array.isArray(buffers)) {
             const bytes = Buffer.concat(buffers)
-            await member.call(
-              target,
-              [bytes.subarray(0, this.#machine.random(bytes.length))],
-              position,
-            )
+            await member.call(target, [bytes.subarray(0, this.random(bytes.length))], position)
           }
           this.lifetime.end()
           return never()

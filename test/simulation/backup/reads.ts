@@ -13,10 +13,10 @@ import type { Records } from '../../../src/data/snapshot/keys/records.js'
 import type { Clock } from '../../../src/platform/time/clock.js'
 import { openEnd } from '../../../src/protocol/etcd/key-order.js'
 import type { Change } from '../../../src/protocol/etcd/key-value-view.js'
-import type { ModelCluster, ModelPosition, Write } from './model-cluster.js'
+import type { BackupCluster, ModelPosition, StoredWrite } from './cluster.js'
 
 export interface Reader extends MomentDeps {
-  readonly cluster: ModelCluster
+  readonly cluster: BackupCluster
   readonly clock: Clock
 }
 
@@ -31,15 +31,15 @@ export interface ReadState extends ModelPosition {
   readonly matches: readonly ModelPosition[]
 }
 
-const toWrite = ({ revision, isDeletion, pair }: Change): Write => ({
+const toWrite = ({ revision, isDeletion, pair }: Change): StoredWrite => ({
   revision,
   key: String(pair.key),
   value: isDeletion ? undefined : String(pair.value),
   lease: isDeletion ? 0 : Number(pair.lease),
 })
 
-export async function readWrites(records: Records): Promise<Write[]> {
-  const writes: Write[] = []
+export async function readWrites(records: Records): Promise<StoredWrite[]> {
+  const writes: StoredWrite[] = []
   for await (const block of records.blocks()) {
     for (let index = 0; index < block.count; index++) writes.push(toWrite(changeAt(block, index)))
   }
@@ -47,9 +47,9 @@ export async function readWrites(records: Records): Promise<Write[]> {
 }
 
 export function assertState(
-  cluster: ModelCluster,
+  cluster: BackupCluster,
   position: ModelPosition,
-  writes: readonly Write[],
+  writes: readonly StoredWrite[],
 ): ReadState {
   const matches = cluster.findState(position, writes)
   const name = `revision ${position.revision} of history ${position.history}`
@@ -94,7 +94,7 @@ export async function checkSource(reader: Reader, spec: MomentSpec): Promise<voi
   const history = modelHistoryOf(String(source.timeline).replace('history ', ''))
   const position = { history, revision: await source.revision() }
   const readKeys = async (): Promise<void> => {
-    const writes: Write[] = []
+    const writes: StoredWrite[] = []
     for await (const kvs of source.keyValues(allKeys, { detail: 'values' })) {
       for (const { modRevision: revision, key, value, lease } of kvs) {
         writes.push({ revision, key: String(key), value: String(value), lease: Number(lease) })
@@ -103,7 +103,7 @@ export async function checkSource(reader: Reader, spec: MomentSpec): Promise<voi
     assertState(reader.cluster, position, writes)
   }
   const readChanges = async (): Promise<void> => {
-    const writes: Write[] = []
+    const writes: StoredWrite[] = []
     for await (const changes of source.changes(allKeys)) writes.push(...changes.map(toWrite))
     const hasGap = source.describeMissingChanges?.().some((text) => text.includes('has a gap'))
     if (!hasGap) assertState(reader.cluster, position, writes)

@@ -23,8 +23,8 @@ import { SourceError, UnknownElapsedTimeError } from '../../../src/data/keyspace
 import { captureLog } from '../../support/capture-log.js'
 import { seededRandom } from '../../support/values/seeded-random.js'
 import { VirtualTime } from '../virtual-time.js'
-import { ModelCluster } from './model-cluster.js'
-import { connectToModel } from './model-connection.js'
+import { BackupCluster } from './cluster.js'
+import { connectAgent } from './connection.js'
 import { type Machine, SimulatedProcess } from './process.js'
 import type { BackupSimulationResult } from './simulation.js'
 import { createBucket, createFolder, type Storage, stallable } from './storage.js'
@@ -59,10 +59,9 @@ class RelativeTimeSimulation {
   readonly statistics: Record<string, number> = {}
   readonly #machine: Machine
   readonly #storage: Storage
-  readonly #cluster: ModelCluster
+  readonly #cluster: BackupCluster
   #agent: SimulatedProcess | undefined
   #abortController = new AbortController()
-  #isClusterReachable = true
   #isBucketStalled = false
   #wallOffsetMs = Date.parse('2026-12-23T14:00:00Z')
   /** The monotonic clock does not advance while the machine is suspended. */
@@ -82,7 +81,7 @@ class RelativeTimeSimulation {
     const [time, random] = [new VirtualTime(), seededRandom(seed)]
     this.#machine = { time, random, wall: () => this.#wallOffsetMs + time.now }
     this.#storage = storage
-    this.#cluster = new ModelCluster(time, random)
+    this.#cluster = new BackupCluster(time, random)
   }
 
   async run(): Promise<void> {
@@ -146,7 +145,7 @@ class RelativeTimeSimulation {
       const errorMs = (random(3) === 0 ? -1 : 1) * this.#randomStepMs()
       await this.#stopAgent()
       this.#step(errorMs)
-      this.#isClusterReachable = random(2) === 0
+      if (random(2) === 0) this.#cluster.disconnect(Number.POSITIVE_INFINITY)
       for (let count = random(2); count > 0; count--) {
         await this.#startAgent()
         await this.#stopAgent()
@@ -154,7 +153,7 @@ class RelativeTimeSimulation {
       await this.#startAgent()
       this.#step(-errorMs)
       if (errorMs < 0) this.#unknownUntil = time.now + recordingMs
-      this.#isClusterReachable = true
+      this.#cluster.downUntilMs = 0
       await this.#advance(startupMs)
       this.#endOutages()
     },
@@ -177,7 +176,7 @@ class RelativeTimeSimulation {
       const { time, random } = this.#machine
       const startedAt = time.now
       this.#outages.push({ from: startedAt, to: Number.POSITIVE_INFINITY })
-      this.#isClusterReachable = false
+      this.#cluster.disconnect(Number.POSITIVE_INFINITY)
       for (let count = 1 + random(3); count > 0; count--) {
         await this.#advance(recordingMs + random(10_000))
         const stepMs = (random(3) - 1) * this.#randomStepMs()
@@ -193,7 +192,7 @@ class RelativeTimeSimulation {
         for (let read = 0; read < readsPerStep; read++) await this.#checkRead()
         await this.#checkMaintenance({ disconnectedAt: startedAt })
       }
-      this.#isClusterReachable = true
+      this.#cluster.downUntilMs = 0
       await this.#advance(startupMs)
       this.#endOutages()
     },
@@ -226,17 +225,12 @@ class RelativeTimeSimulation {
     })
     const jumpDetector = new JumpDetector(clock)
     lockStore(this.#storage.path, access, { ...deps, intervalMs: 200 })
-      .then(({ store }) =>
+      .then(async ({ store }) =>
         runBackupAgent({
           ...deps,
           store,
           jumpDetector,
-          connection: connectToModel(
-            this.#cluster,
-            process,
-            random,
-            () => this.#isClusterReachable,
-          ),
+          connection: await connectAgent(this.#cluster, process),
           random: { below: random, bytes: () => Buffer.of(0, random(256), random(256)) },
           snapshotEveryMs: 30_000,
         }),
@@ -247,7 +241,7 @@ class RelativeTimeSimulation {
     this.#agent = process
     if (time.now > 0) this.#restartedAt = time.now
     await this.#advance(startupMs)
-    if (this.#isClusterReachable) this.#endOutages()
+    if (this.#cluster.isUp) this.#endOutages()
   }
 
   async #stopAgent(): Promise<void> {
@@ -263,7 +257,7 @@ class RelativeTimeSimulation {
     const { time, random, wall } = this.#machine
     const ageMs = recordingMs + random(random(2) === 0 ? 15_000 : time.now)
     const target = time.now - ageMs
-    const isRemote = this.#agent !== undefined && this.#isClusterReachable && random(4) === 0
+    const isRemote = this.#agent !== undefined && this.#cluster.isUp && random(4) === 0
     const skewMs = isRemote ? (random(2) === 0 ? 1 : -1) * (100_000 + random(hourMs)) : 0
     const { clock } = new SimulatedProcess({ ...this.#machine, wall: () => wall() + skewMs })
     const spec = { path: this.#storage.path, time: `${ageMs}ms` }

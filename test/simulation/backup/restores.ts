@@ -11,7 +11,8 @@ import { AmbiguousSourceError } from '../../../src/data/keyspace/sources/source.
 import { hasDigest } from '../../../src/data/snapshot/file/digest.js'
 import { openRecords } from '../../../src/data/snapshot/keys/records.js'
 import { openDatabase } from '../../../src/storage/bbolt/reader.js'
-import { leasesOf } from './model-cluster.js'
+import { leasesOf } from '../etcd-model/cluster.js'
+import { liveWrites } from './cluster.js'
 import {
   assertState,
   modelHistoryOf,
@@ -22,7 +23,7 @@ import {
 } from './reads.js'
 
 export interface RestoredCluster extends ReadState {
-  /** The value that `ModelCluster.users` had in the snapshot that was used. */
+  /** The value that `BackupCluster.users` had in the snapshot that was used. */
   readonly users: number
   /** Whether they are the users of the newest snapshot, even if that or its header is lost. */
   readonly hasNewestUsers: boolean
@@ -60,9 +61,10 @@ export async function restoreMember(
   const writes = await readWrites(records)
   const ttls = await records.leaseTtls()
   const ttlOf = (lease: number): number => ttls.get(BigInt(lease)) ?? 0
-  const leasesWithoutTtl = leasesOf(writes).filter((lease) => ttlOf(lease) === defaultTtlSeconds)
-  const leasesWithOldTtl = leasesOf(writes).filter((lease) => {
-    const [ttl, granted] = [ttlOf(lease), reader.cluster.ttlsOf(lease)]
+  const leases = leasesOf(liveWrites(writes))
+  const leasesWithoutTtl = leases.filter((lease) => ttlOf(lease) === defaultTtlSeconds)
+  const leasesWithOldTtl = leases.filter((lease) => {
+    const [ttl, granted] = [ttlOf(lease), reader.cluster.ttls.get(lease) ?? []]
     assert(granted.includes(ttl) || ttl === defaultTtlSeconds, `lease ${lease} has TTL ${ttl}`)
     return granted.slice(0, -1).includes(ttl)
   })

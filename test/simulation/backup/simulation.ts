@@ -1,5 +1,5 @@
-// This module simulates a continuous backup from a seed. The agent, its lock, `prune`, `verify` and
-// the readers are the real ones; the cluster, the clock and the folder or bucket are simulated.
+// This module simulates a continuous backup from a seed. The agent, its connection and lock,
+// `prune`, `verify` and the readers are real; the cluster, the clock and the storage are simulated.
 // Each step applies one fault or lets time pass, and `BackupChecker` then checks all invariants.
 //
 // Even seeds write to a folder, and odd ones to a bucket. Restores of the cluster are made hard to
@@ -17,9 +17,9 @@ import { captureLog } from '../../support/capture-log.js'
 import { seededRandom } from '../../support/values/seeded-random.js'
 import { VirtualTime } from '../virtual-time.js'
 import { BackupChecker } from './checks.js'
+import { BackupCluster } from './cluster.js'
+import { connectAgent } from './connection.js'
 import { type Damage, injectDamage } from './damage.js'
-import { ModelCluster } from './model-cluster.js'
-import { connectToModel } from './model-connection.js'
 import { recordOtherBackup } from './other-cluster.js'
 import { type Machine, SimulatedProcess } from './process.js'
 import { type Contents, copyContents, createBucket, createFolder, type Storage } from './storage.js'
@@ -40,6 +40,8 @@ const recoveryMs = 60_000
 const tickMs = 20
 const ticksPerCompaction = 150
 const dayMs = 24 * 60 * 60 * 1000
+/** The cluster neither skips a revision nor stalls a watch, so only the client can be the cause. */
+const impossibleFault = /expected revision|stopped sending changes/
 const refills = ['none', 'different', 'identical'] as const
 
 /** Runs one seed. Even seeds use a folder, and odd ones a bucket. */
@@ -64,7 +66,7 @@ class BackupSimulation {
   readonly trace: string[] = []
   readonly #machine: Machine
   readonly #storage: Storage
-  readonly #cluster: ModelCluster
+  readonly #cluster: BackupCluster
   readonly #wallClock: WallClock
   readonly #checker: BackupChecker
   readonly #keepForMs: number
@@ -88,7 +90,8 @@ class BackupSimulation {
     this.#machine = { time, random, wall: () => wallClock.at(time.now) }
     this.#storage = storage
     this.#wallClock = wallClock
-    this.#cluster = new ModelCluster(time, random)
+    this.#cluster = new BackupCluster(time, random)
+    if (random(3) === 0) this.#cluster.settings.version = '3.4.23'
     this.#isAutoCompacting = random(2) === 0
     this.#keepForMs = 5000 + random(15_000)
     const deps = { cluster: this.#cluster, wallClock, keepForMs: this.#keepForMs }
@@ -195,7 +198,11 @@ class BackupSimulation {
     const abortController = new AbortController()
     const { signal } = abortController
     const number = this.#agents.length
-    const log = captureLog((line) => this.#log(`agent ${number}: ${line}`))
+    const log = captureLog((line) => {
+      this.#log(`agent ${number}: ${line}`)
+      if (impossibleFault.test(line)) this.#failure ??= new assert.AssertionError({ message: line })
+    })
+    const slowOneIn = random(2) === 0 ? 4 : 100
     const keepForMs = random(2) === 0 ? this.#keepForMs : undefined
     this.#hasPruned ||= keepForMs !== undefined
     const historyId = () => Buffer.of(this.#cluster.position.history, random(256), random(256))
@@ -208,7 +215,12 @@ class BackupSimulation {
       const running = runBackupAgent({
         store,
         readStore: await openStore(path, access),
-        connection: connectToModel(this.#cluster, process, random),
+        connection: await connectAgent(this.#cluster, process, {
+          waitToSend: () =>
+            random(slowOneIn) === 0 ? process.sleep(random(1500)) : process.delay(),
+          // The agent asks for fragments after a response that exceeds this limit.
+          ...(random(2) === 0 && { receiveMaxBytes: 600 }),
+        }),
         random: { below: random, bytes: historyId },
         snapshotEveryMs,
         clock,

@@ -11,7 +11,8 @@
 import assert from 'node:assert'
 import type { MirrorSettings } from '../../../src/data/mirror/mirror.js'
 import type { Position } from '../../../src/data/mirror/position.js'
-import type { History, ModelCluster, Revision, State } from './model-cluster.js'
+import type { ModelCluster } from '../etcd-model/cluster.js'
+import { type History, isPut, type Revision, type State } from '../etcd-model/history.js'
 
 /** The values of a prefix, by the suffixes of their keys. */
 type Values = Map<string, string>
@@ -42,13 +43,13 @@ export class MirrorChecks {
 
   positionIn(state: State): Position | undefined {
     const value = state.get(this.positionKey)?.value
-    return value && JSON.parse(value.toString())
+    return value && JSON.parse(value)
   }
 
   /** Returns what the copy of a state of the source should contain. */
   expectedValues(state: State): Values {
     const { sourcePrefix, leases } = this.#settings
-    const kept = [...state].filter(([, { lease }]) => lease === '0' || leases === 'drop')
+    const kept = [...state].filter(([, { lease }]) => lease === 0 || leases === 'drop')
     return valuesOf(new Map(kept), sourcePrefix)
   }
 
@@ -94,7 +95,7 @@ export class MirrorChecks {
   ): void {
     const expected = history.revisions[revision]?.state
     assert(expected, `the source has no revision ${revision}`)
-    const copied = this.copiedValues(this.#destination.state)
+    const copied = this.copiedValues(this.#destination.history.state)
     const [key] = differingKeys(this.expectedValues(expected), copied).filter(
       (suffix) => (this.#findForeignWrite(suffix)?.timeMs ?? 0) <= excusedAfterMs,
     )
@@ -105,7 +106,7 @@ export class MirrorChecks {
   #findForeignWrite(suffix: string, end?: number): Revision | undefined {
     const key = this.#settings.destinationPrefix + suffix
     const revisions = this.#destination.history.revisions.slice(0, end)
-    const last = revisions.findLast(({ events }) => events.some(({ kv }) => `${kv.key}` === key))
+    const last = revisions.findLast(({ events }) => events.some((event) => event.key === key))
     return last?.isForeign ? last : undefined
   }
 
@@ -113,15 +114,14 @@ export class MirrorChecks {
   #checkWrittenKeys(before: Revision, after: Revision): void {
     const { revisions } = this.#destination.history
     const { agentId } = this.positionIn(after.state) ?? {}
-    for (const key of after.events.slice(0, -1).map(({ kv }) => kv.key.toString())) {
+    for (const { key } of after.events.slice(0, -1)) {
       const suffix = suffixOf(key, this.#settings.destinationPrefix)
       assert(suffix !== undefined, `the key ${key} is outside the mirror`)
-      const since = revisions.slice(Number(before.state.get(key)?.mod_revision ?? 0), -1)
+      const since = revisions.slice(before.state.get(key)?.revision ?? 0, -1)
       if (!since[0]?.isForeign) continue
       const wasNoticeable = since.some(
         ({ events, state }) =>
-          events.filter(({ type }) => type === 0).length > 1 ||
-          this.positionIn(state)?.agentId !== agentId,
+          events.filter(isPut).length > 1 || this.positionIn(state)?.agentId !== agentId,
       )
       assert(!wasNoticeable, `the key ${key} of another client was overwritten`)
     }
@@ -132,7 +132,7 @@ export class MirrorChecks {
     const { revision = 0, partial } = this.positionIn(copy) ?? {}
     const atPosition = restored.revisions[revision]?.state
     if (atPosition === undefined || restored.clusterId !== old.clusterId) return false
-    if (restored.appliedIndexOffset < old.appliedIndexOffset) return false
+    if (restored.logOffset < old.logOffset) return false
     const copied = this.copiedValues(copy)
     const differences = (state: State) =>
       differingKeys(this.expectedValues(state), copied).filter(
@@ -142,7 +142,7 @@ export class MirrorChecks {
     if (!partial && restored.compactRevision <= revision) return false
     return restored.revisions.slice(revision).some(({ state }) => {
       const isOld = (suffix: string): boolean =>
-        Number(state.get(this.#settings.sourcePrefix + suffix)?.mod_revision) <= revision
+        Number(state.get(this.#settings.sourcePrefix + suffix)?.revision) <= revision
       const keys = differences(state)
       return keys.length === 0 || (this.expectedValues(state).size > 0 && !keys.some(isOld))
     })
@@ -151,9 +151,9 @@ export class MirrorChecks {
 
 function valuesOf(state: State, prefix: string): Values {
   const values: Values = new Map()
-  for (const [key, { value }] of state) {
+  for (const [key, { value = '' }] of state) {
     const suffix = suffixOf(key, prefix)
-    if (suffix !== undefined) values.set(suffix, value.toString())
+    if (suffix !== undefined) values.set(suffix, value)
   }
   return values
 }

@@ -1,5 +1,6 @@
 // This module has the load and the faults of the mirror simulation.
-import type { ModelCluster, Write } from './model-cluster.js'
+import type { ModelCluster } from '../etcd-model/cluster.js'
+import type { Write } from '../etcd-model/history.js'
 import type { Command, World } from './world.js'
 
 /** The first is the key of the prefix itself. The others must never be copied with `/app`. */
@@ -12,10 +13,11 @@ export function writeToSource(world: World, maxChanges: number): void {
   for (let count = 1 + random(maxChanges); count > 0; count--) {
     const key = edgeKeys[random(25)] ?? `/app/${random(random(2) === 0 ? 4 : 40)}`
     const value = random(10) === 0 ? '' : `${random(1000)}`.repeat(random(8) === 0 ? 100 : 1)
-    writes.set(key, random(4) === 0 ? { key } : { key, value, isLeased: random(8) === 0 })
+    writes.set(key, random(4) === 0 ? { key } : { key, value, lease: random(8) === 0 ? 7 : 0 })
   }
-  source.write([...writes.values()])
-  if (world.checks.expectedValues(source.state).size === 0) world.expectedStops.add(emptySource)
+  source.commit([...writes.values()])
+  if (world.checks.expectedValues(source.history.state).size === 0)
+    world.expectedStops.add(emptySource)
 }
 
 const restoredSource = /restored|wiped|cluster ID|is not empty/
@@ -24,9 +26,8 @@ const emptySource = /the source has no keys/
 const pickAgent = ({ agents, random }: World): Command | undefined =>
   agents[random(agents.length || 1)]
 
-function compact({ random }: World, { history, revision }: ModelCluster): void {
-  history.compactRevision = Math.max(history.compactRevision, revision - random(3))
-}
+const compact = ({ random }: World, cluster: ModelCluster): void =>
+  cluster.compact(cluster.revision - random(3))
 
 /** Clients may take the restored source past its old revision before an agent reconnects. */
 function restoreSource(world: World, revision: number, { isReplaced = false } = {}): void {
@@ -34,11 +35,11 @@ function restoreSource(world: World, revision: number, { isReplaced = false } = 
   const oldRevision = source.revision
   const bump = random(5) === 0 ? oldRevision + 200 : 0
   world.expectedStops.add(restoredSource)
-  source.restore(revision, { bump, lostIndexes: random(3) === 0 ? 1000 : 0, isReplaced })
+  source.restoreTo(revision, { bump, lostIndexes: random(3) === 0 ? 1000 : 0, isReplaced })
   const load = random(3)
   while (load > 0 && source.revision <= oldRevision) {
     if (load === 1) writeToSource(world, 2)
-    else source.write([{ key: '/other', value: '' }])
+    else source.commit([{ key: '/other', value: '' }])
   }
   if (random(2) === 0) compact(world, source)
 }
@@ -68,21 +69,21 @@ export const transientFaults: Faults = {
   },
   lateDeletion({ source, wall, random }) {
     source.watchesStalledUntilMs = wall() + 8000
-    source.write([{ key: `/app/${random(4)}` }])
+    source.commit([{ key: `/app/${random(4)}` }])
   },
   fullDestination({ destination, wall, random }) {
     destination.fullUntilMs = wall() + random(5000)
   },
   restoreDestination({ destination, random, checks, expectedStops, agents, agentsBeforeReset }) {
-    destination.restore(Math.max(1, destination.revision - random(20)), { bump: random(2) * 30 })
+    destination.restoreTo(Math.max(1, destination.revision - random(20)), { bump: random(2) * 30 })
     // Keys without a position look like a promoted copy whose position was deleted.
-    if (!checks.positionIn(destination.state)) expectedStops.add(/was removed/)
+    if (!checks.positionIn(destination.history.state)) expectedStops.add(/was removed/)
     // An agent may have seen the writes of a reset, whose position the restore has now undone.
     if (agents.some((agent) => agentsBeforeReset.has(agent))) expectedStops.add(/another client/)
   },
   largeRevision: (world) => writeToSource(world, 120),
   neighborWrite({ destination, settings: { destinationPrefix: prefix } }) {
-    destination.write([{ key: prefix ? `${prefix}.x` : '/.tsctl/mirror/y', value: 'neighbor' }])
+    destination.commit([{ key: prefix ? `${prefix}.x` : '/.tsctl/mirror/y', value: 'neighbor' }])
   },
 }
 
@@ -94,22 +95,22 @@ export const stoppingFaults: Faults = {
   wipeAndOvertake({ source, expectedStops }) {
     const oldRevision = source.revision
     expectedStops.add(restoredSource)
-    source.restore(1)
-    while (source.revision <= oldRevision) source.write([{ key: '/other', value: '' }])
-    source.history.compactRevision = source.revision
+    source.restoreTo(1)
+    while (source.revision <= oldRevision) source.commit([{ key: '/other', value: '' }])
+    source.compact(source.revision)
   },
   replaceSource: (world) => restoreSource(world, world.source.revision, { isReplaced: true }),
   foreignWrite({ destination, settings, random, expectedStops }) {
     expectedStops.add(/another client|is not empty/)
     const key = `${settings.destinationPrefix || '/app'}/${random(8)}`
-    destination.write([random(3) === 0 ? { key } : { key, value: 'foreign' }], { isForeign: true })
+    destination.commit([random(3) === 0 ? { key } : { key, value: 'foreign' }], { isForeign: true })
   },
   deleteAll({ source, expectedStops }) {
     expectedStops.add(emptySource)
-    source.write([...source.state.keys()].map((key) => ({ key })))
+    source.commit([...source.history.state.keys()].map((key) => ({ key })))
   },
   oversizedValue({ source, destination, expectedStops }) {
     expectedStops.add(/exceeds --max-request-bytes/)
-    source.write([{ key: '/app/0', value: 'x'.repeat(destination.maxRequestBytes) }])
+    source.commit([{ key: '/app/0', value: 'x'.repeat(destination.settings.maxRequestBytes) }])
   },
 }

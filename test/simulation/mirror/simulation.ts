@@ -1,5 +1,5 @@
-// This module runs one seed of the mirror simulation. The agent, the promotion and the reset are
-// real. The two clusters, the connections and the execution of a reset's plan are models.
+// This module runs one seed of the mirror simulation. The agent, the promotion, the reset and
+// their connections are real. The two clusters and the execution of a reset's plan are models.
 //
 // In its first part, the seed chooses the prefixes, the rule for leases, the limits of the
 // destination, and one fault for each step. operator/ has the second part.
@@ -26,7 +26,7 @@ async function simulateCopying(seed: number) {
   // In every third seed, nothing can justify a stop.
   const mayStop = seed % 3 !== 0
   try {
-    world.source.write([{ key: '/app/first', value: '1' }])
+    world.source.commit([{ key: '/app/first', value: '1' }])
     writeToSource(world, 80)
     for (let step = 0; step < stepCount && !world.failure; step++) await runStep(world, mayStop)
     await checkRecovery(world)
@@ -38,7 +38,7 @@ async function simulateCopying(seed: number) {
   return { failure, trace, statistics }
 }
 
-const positionOf = ({ checks, destination }: World) => checks.positionIn(destination.state)
+const positionOf = ({ checks, destination }: World) => checks.positionIn(destination.history.state)
 
 const needsOperator = (world: World): boolean =>
   world.needsReset || positionOf(world)?.state === 'promoted'
@@ -63,7 +63,7 @@ async function runStep(world: World, mayStop: boolean): Promise<void> {
   const isPrefixIdle = random(3) === 0
   for (let count = random(15); count > 0; count--) {
     time.after(random(durationMs), () =>
-      isPrefixIdle ? source.write([{ key: '/other', value: '' }]) : writeToSource(world, 3),
+      isPrefixIdle ? source.commit([{ key: '/other', value: '' }]) : writeToSource(world, 3),
     )
   }
   // A promotion must also notice a write of another client that no agent has seen.
@@ -77,9 +77,9 @@ async function checkRecovery(world: World): Promise<void> {
   const { source, destination, checks } = world
   world.hasFaults = false
   for (const agent of world.agents) agent.requestsLeft = -1
-  source.write([{ key: '/app/0', value: 'last' }])
+  source.commit([{ key: '/app/0', value: 'last' }])
   await world.run(10_000)
-  source.write([{ key: '/other', value: 'last' }])
+  source.commit([{ key: '/other', value: 'last' }])
   const startMs = world.wall()
   const hasCaughtUp = (): boolean => (positionOf(world)?.reachedMs ?? 0) > startMs
   world.needsReset = false
@@ -90,8 +90,8 @@ async function checkRecovery(world: World): Promise<void> {
     await waitForExit(world, world.startReset())
   }
   assert(positionOf(world)?.revision === source.revision, 'the copy has not caught up')
-  const copied = checks.copiedValues(destination.state)
-  assert.deepEqual(copied, checks.expectedValues(source.state), 'the final copy differs')
+  const copied = checks.copiedValues(destination.history.state)
+  assert.deepEqual(copied, checks.expectedValues(source.history.state), 'the final copy differs')
   await waitForExit(world, world.startPromotion())
   assert(positionOf(world)?.state === 'promoted', 'an idle mirror was not promoted')
   writeToSource(world, 10)

@@ -17,10 +17,10 @@ import { ContextError } from '../../../src/platform/abort/context-error.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'
 import { seededRandom } from '../../support/values/seeded-random.js'
 import { SimulatedProcess } from '../backup/process.js'
+import type { ModelCluster } from '../etcd-model/cluster.js'
 import { VirtualTime } from '../virtual-time.js'
 import { MirrorChecks, type Role } from './checks.js'
-import { ModelCluster } from './model-cluster.js'
-import { connectToModel } from './model-connection.js'
+import { connectCommand, createCluster } from './connection.js'
 
 export interface Command {
   readonly name: string
@@ -34,8 +34,8 @@ export class World {
   readonly time = new VirtualTime()
   readonly wall = (): number => 1_000_000 + this.time.now
   readonly random: (limit: number) => number
-  readonly source = new ModelCluster(this.wall)
-  readonly destination = new ModelCluster(this.wall)
+  readonly source: ModelCluster
+  readonly destination: ModelCluster
   readonly settings: MirrorSettings
   readonly checks: MirrorChecks
   readonly trace: string[] = []
@@ -53,14 +53,16 @@ export class World {
   constructor(seed: number) {
     const random = seededRandom(seed)
     this.random = random
+    this.source = createCluster(this.wall, random)
+    this.destination = createCluster(this.wall, random)
     const sourcePrefix = random(4) === 0 ? '' : '/app'
     const destinationPrefix = sourcePrefix && (random(2) === 0 ? '/app' : '/new/name')
     const leases = random(3) === 0 ? 'drop' : 'skip'
     this.settings = { sourcePrefix, destinationPrefix, separator: '/', leases }
     this.checks = new MirrorChecks(this.settings, this.destination)
-    this.source.sendsProgress = random(2) === 0
-    this.destination.maxTxnOps = [4, 8, 128][random(3)] ?? 128
-    this.destination.maxRequestBytes = random(2) === 0 ? 1500 : 20_000
+    this.source.settings.sendsProgress = random(2) === 0
+    this.destination.settings.maxTxnOps = [4, 8, 128][random(3)] ?? 128
+    this.destination.settings.maxRequestBytes = random(2) === 0 ? 1500 : 20_000
   }
 
   get agents(): Command[] {
@@ -123,7 +125,7 @@ export class World {
         for (const item of items) {
           assert(!isSkipped(item), 'a reset has skipped a key')
           const { key, value } = item
-          this.destination.write([{ key: `${key}`, ...(value && { value: `${value}` }) }])
+          this.destination.commit([{ key: `${key}`, ...(value && { value: `${value}` }) }])
         }
       }
       await reset.finish()
@@ -143,11 +145,13 @@ export class World {
       positionKey: Buffer.from(this.checks.positionKey),
       clock: process.clock,
       random: { below: this.random, bytes: () => Buffer.from(String(this.#nextId++)) },
-      call: { signal: command.interruption.signal },
+      // The longer outages exceed this deadline.
+      call: { signal: command.interruption.signal, deadlineMs: 2500 },
       warn() {},
     }
     const operatingErrors = [MirrorError, InterruptedError, ContextError, EtcdError]
-    run(createMirror(options, this.#connect(role, command)), name)
+    this.#connect(role, command)
+      .then((connections) => run(createMirror(options, connections), name))
       .catch((error) => {
         this.log(`${name}: ${error.message}`)
         if (!operatingErrors.some((type) => error instanceof type)) this.fail(error)
@@ -156,11 +160,11 @@ export class World {
     return command
   }
 
-  #connect(role: Role, command: Command) {
+  async #connect(role: Role, command: Command) {
     const { source, destination } = this
     const { process, name } = command
     const isUnlucky = (odds: number): boolean => this.hasFaults && this.random(odds) === 0
-    const link = { machine: this, process, isUnlucky }
+    const link = { time: this.time, process, isUnlucky }
     const startMs = this.wall()
     let lastRead = source.history
     const countRequest = (): void => {
@@ -176,7 +180,7 @@ export class World {
       countRequest()
       return () => {
         this.count('checkedRevisions')
-        const position = destination.state.get(this.checks.positionKey)?.value
+        const position = destination.history.state.get(this.checks.positionKey)?.value
         this.log(`${name} wrote ${destination.revision}: ${position}`)
         try {
           this.checks.checkCommit({ role, startMs }, history)
@@ -186,8 +190,8 @@ export class World {
       }
     }
     return {
-      source: connectToModel({ ...link, cluster: source, onRequest: onSourceRequest }),
-      destination: connectToModel({
+      source: await connectCommand({ ...link, cluster: source, onRequest: onSourceRequest }),
+      destination: await connectCommand({
         ...link,
         cluster: destination,
         onRequest: onDestinationRequest,

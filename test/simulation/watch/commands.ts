@@ -4,6 +4,8 @@ import type { Files } from '../../../src/platform/files/files.js'
 import { systemRandom } from '../../../src/platform/random.js'
 import { TxnRequest, TxnResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { FakeFiles } from '../../support/disks/fake-files.js'
+import { isPut } from '../etcd-model/history.js'
+import { encode } from '../etcd-model/messages.js'
 import { runCommandLine } from '../mirror/operator/command-line.js'
 import {
   type ConsumerDeps,
@@ -13,10 +15,8 @@ import {
   watchedKeys,
   watchedRange,
 } from './consumer.js'
-import { isPut } from './history.js'
 import type { Ledger, Report } from './ledger.js'
 import { channelsByHost } from './model-channel.js'
-import { encode } from './model-cluster.js'
 
 interface ProcessOptions {
   readonly ledger: Ledger

@@ -1,8 +1,8 @@
 // This module declares what the simulation and its consumers need of each other.
 import type { Clock } from '../../../src/platform/time/clock.js'
 import { type KeyRange, prefixRange } from '../../../src/protocol/etcd/key-range.js'
+import type { ModelCluster } from '../etcd-model/cluster.js'
 import type { Ledger } from './ledger.js'
-import type { ModelCluster } from './model-cluster.js'
 
 export const prefix = 'w/'
 export const watchedRange = prefixRange(Buffer.from(prefix))

@@ -2,7 +2,7 @@
 // docs/internals/simulation.md, "Restores that a watch can miss". Any other missed restore fails
 // the simulation.
 import type { KeyRange } from '../../../src/protocol/etcd/key-range.js'
-import { areSame, type History, isPut, type ModelEvent } from './history.js'
+import { areSame, type History, isPut, type ModelEvent } from '../etcd-model/history.js'
 
 /** A consumer that has followed one history, and has continued in the other. */
 export interface Resumption {

@@ -2,10 +2,10 @@
 // clients, and its faults.
 import type { Clock } from '../../../src/platform/time/clock.js'
 import { prefixRange } from '../../../src/protocol/etcd/key-range.js'
+import type { ModelChannel } from '../etcd-model/channel.js'
+import type { ModelCluster } from '../etcd-model/cluster.js'
+import { describeEvent, type History, type Write } from '../etcd-model/history.js'
 import { watchedKeys, watchedRange } from './consumer.js'
-import { describeEvent, type History, type Write } from './history.js'
-import type { ModelChannel } from './model-channel.js'
-import type { ModelCluster } from './model-cluster.js'
 
 export interface FaultDeps {
   readonly cluster: ModelCluster
@@ -37,7 +37,7 @@ export class Faults {
     const put = (name: string): Write => {
       return { key: name, value: `v${++this.#valueCount}`, lease: random(3) === 0 ? 1 : 0 }
     }
-    const remove = (name: string): Write => ({ key: name, value: undefined, lease: 0 })
+    const remove = (name: string): Write => ({ key: name })
     const removeIfLive = (name: string) =>
       live.some((it) => it.key === name) ? [remove(name)] : []
     const transactions = [
@@ -52,7 +52,7 @@ export class Faults {
       () => live.filter((it) => it.lease > 0 && names.includes(it.key)).map((it) => remove(it.key)),
     ]
     const before = history.revision
-    history.commit(transactions[random(transactions.length)]())
+    cluster.commit(transactions[random(transactions.length)]())
     if (history.revision === before) return
     log(history.between(allKeys, before, history.revision).map(describeEvent).join(' '))
     this.#snapshots.push(history.copy())
@@ -69,7 +69,7 @@ export class Faults {
     const { compactRevision } = cluster.history
     if (!cluster.isUp || revision <= compactRevision || revision > cluster.revisionOf(1)) return
     cluster.history.compactRevision = revision
-    cluster.logOffset++
+    cluster.history.logOffset++
     log(`compaction ${revision}`)
   }
 
@@ -92,17 +92,18 @@ export class Faults {
     const lostCount = random(Math.min(this.#snapshots.length, random(2) > 0 ? 4 : 12))
     const history = this.#snapshots.at(-1 - lostCount)?.copy() ?? cluster.history.copy()
     const isRaised = random(5) === 0
-    cluster.isUp = false
+    cluster.downUntilMs = Number.POSITIVE_INFINITY
     for (const channel of channels) channel.cut(500 + random(4) * random(1500))
     clock.after(400, () => {
       const lostRevision = cluster.history.revision
       const lastWatched = cluster.history.between(watchedRange, 0, lostRevision).at(-1)
-      if (isRaised) history.compactRevision = history.revision += 1000
-      Object.assign(cluster, { history, isUp: true, laggingRevision: undefined })
+      if (isRaised) history.bump(1000)
+      history.logOffset = cluster.history.logOffset
+      Object.assign(cluster, { history, downUntilMs: 0, laggingRevision: undefined })
       // A directory that was copied back keeps all three.
-      if (random(10) === 0) cluster.clusterId++
+      if (random(10) === 0) history.clusterId++
       if (random(10) === 0) cluster.raftTerm--
-      if (isRaised || random(5) === 0) cluster.logOffset = 3 - history.revision
+      if (isRaised || random(5) === 0) history.logOffset = 3 - history.revision
       log(`restore to revision ${history.revision}`)
       const passedRevision = random(5) > 0 ? lostRevision + random(3) : 0
       while (history.revision < passedRevision) this.write(watchedPercent)

@@ -6,9 +6,16 @@
 // - No restore or compaction is reported that did not happen.
 import { keyAfter } from '../../../src/protocol/etcd/key-order.js'
 import type { KeyRange } from '../../../src/protocol/etcd/key-range.js'
+import type { ModelCluster } from '../etcd-model/cluster.js'
+import {
+  areSame,
+  describeEvent,
+  type History,
+  isPut,
+  type ModelEvent,
+} from '../etcd-model/history.js'
+import type { Traffic } from '../etcd-model/watch-stream.js'
 import { findException, type Resumption } from './exceptions.js'
-import { areSame, describeEvent, type History, isPut, type ModelEvent } from './history.js'
-import type { ModelCluster, Traffic } from './model-cluster.js'
 
 export interface LedgerDeps {
   readonly cluster: ModelCluster

@@ -3,6 +3,7 @@ import { LiveFeed } from '../../../src/cli/ui/model/session/live-feed.js'
 import { prefixRange } from '../../../src/protocol/etcd/key-range.js'
 import { connect } from '../../../src/sdk/client/connect.js'
 import { Etcd } from '../../../src/sdk/client/etcd.js'
+import type { ModelEvent } from '../etcd-model/history.js'
 import {
   type ConsumerDeps,
   prefix,
@@ -10,7 +11,6 @@ import {
   type StartConsumer,
   watchedRange,
 } from './consumer.js'
-import type { ModelEvent } from './history.js'
 import type { Ledger } from './ledger.js'
 
 const createClient = (deps: ConsumerDeps, ledger: Ledger): Etcd =>

@@ -3,15 +3,16 @@
 // production code. `ledger.ts` has the checks, and `exceptions.ts` the restores that may be missed.
 import { systemRandom } from '../../../src/platform/random.js'
 import { systemClock } from '../../../src/platform/time/clock.js'
-import { seededRandom } from '../../support/values/seeded-random.js'
+import { seededRandom } from '../../support/disks/fake-files.js'
+import { ModelChannel } from '../etcd-model/channel.js'
+import { ModelCluster } from '../etcd-model/cluster.js'
 import type { Simulate } from '../seed-runner.js'
 import { clockOf, Lifetime, VirtualTime } from '../virtual-time.js'
 import { makeMirrorCommand, waitCommand, watchCommand } from './commands.js'
 import type { Consumer, ConsumerDeps, StartConsumer } from './consumer.js'
 import { Faults } from './faults.js'
 import { Ledger } from './ledger.js'
-import { channelsByHost, ModelChannel } from './model-channel.js'
-import { ModelCluster } from './model-cluster.js'
+import { channelsByHost } from './model-channel.js'
 import { libraryCache, libraryWatch, uiFeed } from './programs.js'
 
 const consumers: Readonly<Record<string, StartConsumer>> = {
@@ -44,7 +45,8 @@ export const simulateWatches: Simulate = async (seed) => {
   const statistics: Record<string, number> = {}
   const log = (line: string): void => void trace.push(`${time.now.toFixed().padStart(6)} ${line}`)
   const version = pick(['3.4.23', '3.7.0', '3.7.0'] as const)
-  const cluster = new ModelCluster({ version, pageKeysMax: pick([1, 1, 2, 1000]) })
+  const cluster = new ModelCluster(clock.now, { version, pageKeysMax: pick([1, 1, 2, 1000]) })
+  cluster.history.logOffset = 3
   const channels: ModelChannel[] = []
   const isSettling = (): boolean => time.now >= faultsEndMs
 
@@ -65,7 +67,9 @@ export const simulateWatches: Simulate = async (seed) => {
       fail,
       createLedger: (range, only) => new Ledger(ledgerDeps, range, only),
       createEndpoint(ledger, description = '') {
-        const channel = new ModelChannel({ cluster, clock, random }, ledger)
+        const delayMs = pick([1, 10, 40])
+        const createDelay = () => (deliver: () => void) => void clock.after(delayMs, deliver)
+        const channel = new ModelChannel({ cluster, clock, random, createDelay, traffic: ledger })
         const host = `client${channels.push(channel)}`
         channelsByHost.set(host, channel)
         ledger.recordProcess()

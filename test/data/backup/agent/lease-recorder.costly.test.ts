@@ -5,9 +5,11 @@ import { LeaseRecorder } from '../../../../src/data/backup/agent/lease-recorder.
 import type { BackupConnection } from '../../../../src/data/backup/cluster/cluster-queries.js'
 import { silentLog } from '../../../../src/platform/log.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
+import { KeyValue } from '../../../../src/protocol/etcd/gen/kv.js'
+import { type Change, KeyValueView } from '../../../../src/protocol/etcd/key-value-view.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
-import { toChange } from '../../../simulation/backup/model-connection.js'
 import { createFolder } from '../../../simulation/backup/storage.js'
+import { encode } from '../../../simulation/etcd-model/messages.js'
 import { simulateAgent } from '../simulated-agent.js'
 
 type Simulation = ReturnType<typeof simulateAgent>
@@ -147,8 +149,11 @@ test('a full queue is drained without a pause, except while a revision is incomp
     clock: { ...systemClock, after },
     log: silentLog,
   })
-  const write = (at: number) => ({ revision: at + 2, key: `k${at}`, value: '', lease: at + 1 })
-  recorder.add(Array.from({ length: count }, (_, at) => toChange(write(at))))
+  function leasedPut(at: number): Change {
+    const bytes = encode(KeyValue, { key: Buffer.from(`k${at}`), lease: String(at + 1) })
+    return { revision: at + 2, isDeletion: false, pair: new KeyValueView(bytes, 0, bytes.length) }
+  }
+  recorder.add(Array.from({ length: count }, (_, at) => leasedPut(at)))
   after.mockImplementationOnce((_, callback) => systemClock.after(0, callback))
   // The second pause ends the recorder.
   after.mockImplementationOnce(() => systemClock.after(0, () => controller.abort()))

@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest'
 import { formatRangesTable } from '../../../../src/cli/commands/backup/ranges.js'
 import type { BackupConnection } from '../../../../src/data/backup/cluster/cluster-queries.js'
 import { EtcdError } from '../../../../src/protocol/etcd/rpc-errors.js'
-import type { ModelCluster } from '../../../simulation/backup/model-cluster.js'
+import type { BackupCluster } from '../../../simulation/backup/cluster.js'
 import { createBucket, createFolder, type Storage } from '../../../simulation/backup/storage.js'
 import { simulateAgent } from '../simulated-agent.js'
 
@@ -20,9 +20,9 @@ async function backUp(storage: Storage, alter = (_: BackupConnection): void => {
   return { ...simulation, kill, count, countHistories }
 }
 
-const put = (cluster: ModelCluster): void => cluster.put('z', { isLeased: false })
+const put = (cluster: BackupCluster): void => cluster.put('z', { isLeased: false })
 
-const laterEvents: [string, (cluster: ModelCluster) => void][] = [
+const laterEvents: [string, (cluster: BackupCluster) => void][] = [
   ['nothing follows', () => {}],
   ['a write follows', put],
   ['the last revision is compacted', (cluster) => cluster.compact(6)],
@@ -92,8 +92,8 @@ test('a restore is detected that only a snapshot ahead of the changes shows', as
     alter(connection) {
       const { snapshot } = connection
       vi.spyOn(connection, 'snapshot').mockImplementationOnce((options) => {
-        // Without listeners, the watch stalls, and without a response, the polls do too.
-        cluster.listeners.clear()
+        // The watch stalls, and without a response, the polls do too.
+        cluster.watchesStalledUntilMs = cluster.now() + 8000
         vi.spyOn(connection, 'rangeRaw').mockReturnValue(new Promise(() => {}))
         put(cluster)
         return snapshot(options)
@@ -138,8 +138,8 @@ test('a backup that is too damaged for the comparison starts a new history', asy
 
 test('a time is refused if its revision reached the backup only after a reconnect', async () => {
   const { cluster, kill, start, idle, restore, wall, count } = await backUp(await createFolder())
-  // Without listeners, the watch stalls, and only the polls see revision 7.
-  cluster.listeners.clear()
+  // The watch stalls, so only the polls see revision 7.
+  cluster.watchesStalledUntilMs = cluster.now() + 5000
   put(cluster)
   await idle(4)
   const time = new Date(wall() - 500).toISOString()

@@ -6,8 +6,8 @@ import { lockStore } from '../../../../src/data/backup/store/lock.js'
 import { openStore } from '../../../../src/data/backup/store/open-store.js'
 import { BucketError } from '../../../../src/data/s3/errors.js'
 import { systemRandom } from '../../../../src/platform/random.js'
-import { ModelCluster } from '../../../simulation/backup/model-cluster.js'
-import { connectToModel } from '../../../simulation/backup/model-connection.js'
+import { BackupCluster } from '../../../simulation/backup/cluster.js'
+import { connectAgent } from '../../../simulation/backup/connection.js'
 import { SimulatedProcess } from '../../../simulation/backup/process.js'
 import { createBucket, stallable } from '../../../simulation/backup/storage.js'
 import { VirtualTime } from '../../../simulation/virtual-time.js'
@@ -20,7 +20,7 @@ const outage = new BucketError('the bucket is down', { code: 'EAGAIN', isTransie
 async function stopAgent({ isDown }: { isDown: boolean }) {
   const [time, random] = [new VirtualTime(), seededRandom(1)]
   const process = new SimulatedProcess({ time, random, wall: () => 1_800_000_000_000 + time.now })
-  const cluster = new ModelCluster(time, random)
+  const cluster = new BackupCluster(time, random)
   const storage = await createBucket()
   const stop = new AbortController()
   const logLines: string[] = []
@@ -34,7 +34,7 @@ async function stopAgent({ isDown }: { isDown: boolean }) {
   async function follow(): Promise<void> {
     const deps = { clock: process.clock, signal: stop.signal, log }
     const { store, unlock } = await lockStore(storage.path, access, { ...deps, intervalMs: 5000 })
-    const connection = connectToModel(cluster, process, random)
+    const connection = await connectAgent(cluster, process)
     const options = { store, connection, random: systemRandom, snapshotEveryMs: 86_400_000 }
     await runBackupAgent({ ...deps, ...options }).finally(unlock)
   }

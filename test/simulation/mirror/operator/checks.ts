@@ -8,7 +8,8 @@
 // - `status` and dry runs write nothing, and no command writes to its source.
 import assert from 'node:assert'
 import type { Position } from '../../../../src/data/mirror/position.js'
-import type { ModelCluster, Revision, State } from '../model-cluster.js'
+import type { ModelCluster } from '../../etcd-model/cluster.js'
+import type { Revision, State } from '../../etcd-model/history.js'
 
 export type Clusters = ReadonlyMap<string, ModelCluster>
 
@@ -27,7 +28,7 @@ const watchDelayMs = 10_000
 const isPositionKey = (key: string): boolean => key.startsWith('/.tsctl/mirror/')
 
 export const positionsIn = (state: State): Position[] =>
-  [...state].filter(([key]) => isPositionKey(key)).map(([, kv]) => JSON.parse(`${kv.value}`))
+  [...state].filter(([key]) => isPositionKey(key)).map(([, put]) => JSON.parse(`${put.value}`))
 
 /** Returns the revisions that were the newest at some time since `sinceMs`. */
 function revisionsSince({ history: { revisions } }: ModelCluster, sinceMs: number): Revision[] {
@@ -41,7 +42,7 @@ function valuesOf(state: State, position: Position, side: 'source' | 'destinatio
   const childPrefix = prefix.endsWith(separator) ? prefix : prefix + separator
   const entries = [...state]
     .filter(([key]) => key === prefix || key.startsWith(childPrefix))
-    .filter(([, { lease }]) => lease === '0' || leases === 'drop' || side === 'destination')
+    .filter(([, { lease }]) => lease === 0 || leases === 'drop' || side === 'destination')
   return new Map(entries.map(([key, { value }]) => [key.slice(prefix.length), `${value}`]))
 }
 
@@ -52,21 +53,19 @@ export function checkWrite({ argv, source, destination }: Invocation, cluster: M
   const { revisions } = cluster.history
   const [before, after] = revisions.slice(-2)
   assert(before && after)
-  for (const key of after.events.map(({ kv }) => `${kv.key}`)) {
+  for (const { key } of after.events) {
     const lost = before.state.get(key)
     if (lost === undefined || isPositionKey(key) || argv.includes('--yes')) continue
     const problem = `the key ${key} was overwritten or deleted without --yes`
     const agentId = positionsIn(after.state).find(({ writeId }) =>
-      after.events.some(({ kv }) => kv.value.includes(`"writeId":"${writeId}"`)),
+      after.events.some(({ value }) => value?.includes(`"writeId":"${writeId}"`)),
     )?.agentId
     const owns = ({ state }: Revision) => positionsIn(state).some((it) => it.agentId === agentId)
     assert(argv.includes('follow') && agentId !== undefined && owns(before), problem)
     // Every value is unique, so normal copying replaces only what the source has had. A transaction
     // that the agent is already sending can also overwrite the write of another client.
-    const wasCopied = source.history.revisions.some(({ events }) =>
-      events.some(({ kv }) => kv.value.equals(lost.value)),
-    )
-    const write = revisions[Number(lost.mod_revision)]
+    const wasCopied = source.history.events.some(({ value }) => value === lost.value)
+    const write = revisions[lost.revision]
     assert(wasCopied || (write && owns(write)), problem)
   }
 }
@@ -98,7 +97,7 @@ export function checkStatus({ destination, startMs }: Invocation, clusters: Clus
   // The copy cannot be blamed for a recent write of an application.
   const excused = revisionsSince(destination, oldestMs - watchDelayMs)
     .filter(({ isForeign }) => isForeign)
-    .flatMap(({ events }) => events.map(({ kv }) => `${kv.key}`))
+    .flatMap(({ events }) => events.map(({ key }) => key))
   const isCurrent = (copy: State, position: Position): boolean => {
     const source = clusters.get(position.source) ?? assert.fail()
     const copied = valuesOf(copy, position, 'destination')

@@ -68,9 +68,9 @@ function write(world: OperatorWorld, { prefixes, separator }: Layout, url: strin
   const { random } = world
   const key = `${prefixes[url] ?? 'app'}${separator}${random(8)}`
   const value = world.uniqueText()
-  const change = random(5) === 0 ? { key } : { key, value, isLeased: random(40) === 0 }
+  const change = random(5) === 0 ? { key } : { key, value, lease: random(40) === 0 ? 7 : 0 }
   world.log(`application: ${url} ${JSON.stringify(change)}`)
-  world.cluster(url).write([change], { isForeign: true })
+  world.cluster(url).commit([change], { isForeign: true })
 }
 
 function injectFault(world: OperatorWorld): void {
@@ -83,13 +83,13 @@ function injectFault(world: OperatorWorld): void {
     },
     killCommand: () => runningCommands.at(0)?.process.lifetime.end(),
     outage: () => cluster.disconnect(random(4000)),
-    compaction() {
-      cluster.history.compactRevision = cluster.revision
-    },
+    compaction: () => cluster.compact(cluster.revision),
     // The guide removes the position of a promoted mirror in this way.
     removePosition() {
-      const promoted = positionsIn(cluster.state).filter(({ state }) => state === 'promoted')
-      cluster.write(promoted.map((it) => ({ key: `/.tsctl/mirror/${it.destinationPrefix}` })))
+      const promoted = positionsIn(cluster.history.state).filter(
+        ({ state }) => state === 'promoted',
+      )
+      cluster.commit(promoted.map((it) => ({ key: `/.tsctl/mirror/${it.destinationPrefix}` })))
     },
   }
   const [name, inject] = pick(world, Object.entries(faults))

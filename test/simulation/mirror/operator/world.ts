@@ -2,13 +2,12 @@
 // simulated processes. Any cluster can be a source or a destination.
 import assert from 'node:assert'
 import { exitCodeOf } from '../../../../src/cli/framework/errors.js'
-import type { Connection } from '../../../../src/connection/connection.js'
 import { OperatingError } from '../../../../src/platform/operating-error.js'
 import { seededRandom } from '../../../support/values/seeded-random.js'
 import { SimulatedProcess } from '../../backup/process.js'
+import type { ModelCluster } from '../../etcd-model/cluster.js'
 import { VirtualTime } from '../../virtual-time.js'
-import { ModelCluster } from '../model-cluster.js'
-import { connectToModel } from '../model-connection.js'
+import { connectCommand, createCluster } from '../connection.js'
 import {
   type Clusters,
   checkPromotion,
@@ -45,11 +44,11 @@ export class OperatorWorld {
 
   constructor(seed: number) {
     this.random = seededRandom(seed)
-    this.clusters = new Map(Object.values(urls).map((url) => [url, new ModelCluster(this.wall)]))
+    this.clusters = new Map(
+      Object.values(urls).map((url) => [url, createCluster(this.wall, this.random)]),
+    )
     const clusterIds = [1, 1 + this.random(2), 3]
-    for (const cluster of this.clusters.values()) {
-      cluster.history = { ...cluster.history, clusterId: clusterIds.shift() ?? 0 }
-    }
+    for (const { history } of this.clusters.values()) history.clusterId = clusterIds.shift() ?? 0
   }
 
   get runningCommands(): RunningCommand[] {
@@ -96,7 +95,7 @@ export class OperatorWorld {
         listeners.add(listener)
         return () => listeners.delete(listener)
       },
-      connect: async ({ endpoints: [url] }) => this.#connect(invocation, process, url),
+      connect: ({ endpoints: [url] }) => this.#connect(invocation, process, url),
     })
       .then(
         () => this.#check(invocation, () => this.#checkSuccess(invocation)),
@@ -131,17 +130,20 @@ export class OperatorWorld {
     if (lines.length > 0) this.suggestions = lines.map(([, line = '']) => line.split(' '))
   }
 
-  #connect(invocation: Invocation, process: SimulatedProcess, url: string | undefined): Connection {
+  #connect(invocation: Invocation, process: SimulatedProcess, url: string | undefined) {
     const cluster = this.cluster(url)
     const onCommit = (): void => {
       this.#count('checkedCommandWrites')
       this.#check(invocation, () => checkWrite(invocation, cluster))
     }
     const isUnlucky = (odds: number): boolean => this.random(odds) === 0
-    const link = { machine: this, process, cluster, isUnlucky, onRequest: () => onCommit }
-    const auth = { authStatus: async () => ({ enabled: false }) }
-    // The `mirror` commands use no other members.
-    return { ...connectToModel(link), auth } as unknown as Connection
+    return connectCommand({
+      time: this.time,
+      process,
+      cluster,
+      isUnlucky,
+      onRequest: () => onCommit,
+    })
   }
 
   #check({ argv }: Invocation, check: () => void): void {
