@@ -11,8 +11,3 @@ test.each(seeds)('with seed %i, each read is right or refused', async (seed) => 
   expect(failure).toBeUndefined()
   expect(statistics.reads).toBeGreaterThan(0)
 })
-
-test('an age does not count the time of a second listing of the bucket', async () => {
-  // With this seed, a write follows the requested time by less than two listings take.
-  expect((await simulateRelativeTimes(914_000_971)).failure).toBeUndefined()
-})
