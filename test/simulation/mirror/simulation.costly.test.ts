@@ -16,7 +16,7 @@ test('a seed repeats exactly', async () => {
 })
 
 /** The seeds of `always` have stops, resets, promotions and restores that cannot be detected. */
-const seeds = repetitions({ always: [4, 7, 10], all: firstSeeds(20) })
+const seeds = repetitions({ always: [4, 8, 10], all: firstSeeds(20) })
 
 test.each(seeds)('seed %i violates no invariant', async (seed) => {
   const { failure, statistics } = await simulateMirror(seed)
