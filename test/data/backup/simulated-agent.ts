@@ -37,7 +37,7 @@ export function simulateAgent(storage: Storage) {
     const deps = { clock: process.clock, signal, log }
     const access = storage.access(process)
     const { store } = await lockStore(storage.path, access, { ...deps, intervalMs })
-    // A connection creates its service clients on each access. The copy keeps those that are altered.
+    // A connection creates a service client on each access, so only a copy can be altered.
     const connection = { ...(await connectAgent(cluster, process)) }
     alter?.(connection)
     await runBackupAgent({
