@@ -3,7 +3,7 @@
 // production code. `ledger.ts` has the checks, and `exceptions.ts` the restores that may be missed.
 import { systemRandom } from '../../../src/platform/random.js'
 import { systemClock } from '../../../src/platform/time/clock.js'
-import { seededRandom } from '../../support/disks/fake-files.js'
+import { seededRandom } from '../../support/values/seeded-random.js'
 import { ModelChannel } from '../etcd-model/channel.js'
 import { ModelCluster } from '../etcd-model/cluster.js'
 import type { Simulate } from '../seed-runner.js'
