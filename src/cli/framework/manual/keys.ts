@@ -213,7 +213,9 @@ this for large values: a variable that exceeds the system's limit (128 KiB on Li
 unset.
 + With --state, the watch resumes where its previous run stopped. Give each watch its own file. A
 missing or empty file means that this is the first run.
-+ After the watch was killed or your command failed, --state may repeat the last events.
++ The state is saved after each batch of events or keys. If the watch is stopped or your command
+fails within a batch, the next run repeats that batch. If it was the first batch of --initial, the
+next run starts again, and does not report the keys that were deleted in between.
 + A watch with --state ends if changes that it has not received are compacted, or if the cluster was
 restored. It then exits with 5 in its first run, and with 1 in a later run. With --initial, it
 continues instead, and warns that it may have missed deletions.
