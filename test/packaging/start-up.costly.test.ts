@@ -103,8 +103,8 @@ test.each([
 test.each([
   ['k', false],
   ['订单-é-ที่นี่-⚠️👍🏽🇩🇪👩‍💻', false],
-  ['नमस्ते-বাংলা-தமிழ்-ລາວ-שָׁלוֹם-می‌خواهم', false],
-  ['1️⃣', true],
+  ['नमस्ते-বাংলা-தமிழ்-অ্যাপ-1️⃣-ລາວ-שָׁלוֹם-می‌خواهم', false],
+  ['𝐀', true],
 ])('a table with the key %s evaluates string-width: %s', async (key, isEvaluated) => {
   // The library creates a segmenter when it is evaluated.
   const spy = `data:text/javascript,Intl.Segmenter = class extends Intl.Segmenter {

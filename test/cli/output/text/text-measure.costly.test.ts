@@ -5,7 +5,7 @@ import { textWidth } from '../../../../src/cli/output/text/text-measure.js'
 import { seededRandom } from '../../../support/values/seeded-random.js'
 
 test('every character, and every emoji in its forms, is as wide as string-width says', () => {
-  const characters = Array.from({ length: 0x20000 }, (_, code) => String.fromCodePoint(code))
+  const characters = Array.from({ length: 0x32000 }, (_, code) => String.fromCodePoint(code))
   const emoji = characters.filter((it) => /\p{Extended_Pictographic}|\p{Emoji}/u.test(it))
   const suffixes = ['\ufe0f', '🏽', '\u200d🔥', '\ufe0f\u200d🔥', '\u0301', '\ufe0f\u0301', '🇪']
   const texts = [
@@ -18,9 +18,9 @@ test('every character, and every emoji in its forms, is as wide as string-width 
 test('the letters and marks of each script, in any order, are as wide as string-width says', () => {
   const random = seededRandom(1)
   const pick = <T>(items: T[]) => items[random(items.length)] as T
-  const others = [...'\u200c\u200d\u200b a가❤😀\ufe0f\u0301']
+  const others = [...'\u200c\u200d\u200b a1가❤😀\ufe0e\ufe0f\u0301\u20e3\uff9e\u1100\u1161\u11a8']
   const wrong = []
-  for (let block = 0x300; block < 0xac00; block += block === 0x2e00 ? 0x7680 : 0x80) {
+  for (let block = 0x300; block < 0xac00; block += block === 0x3380 ? 0x7100 : 0x80) {
     const characters = Array.from({ length: 0x80 }, (_, at) => String.fromCodePoint(block + at))
     const marks = characters.filter((it) => /\p{M}/u.test(it))
     const viramas = marks.filter((it) => stringWidth(`क${it}क`) < 2)
