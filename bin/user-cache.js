@@ -17,7 +17,8 @@ const fileNamePattern = /^node-v\d[^/]*\.code(\.\d+)?$/
 /** @typedef {{ source: Buffer, script: import('node:vm').Script, cacheBytes: number }} Chunk */
 
 /**
- * Returns the caches for the chunks in `chunkFolder`, or undefined if the user has no safe folder.
+ * Returns the caches for the chunks in `chunkFolder`, or undefined if the user has no folder that
+ * is safe and writable.
  * @param {string} chunkFolder
  */
 function openUserCache(chunkFolder) {
@@ -41,7 +42,7 @@ function openUserCache(chunkFolder) {
     const record = fileOf(`run-${hash([...chunks.keys()].sort())}`)
     const hasAllCaches = [...chunks.values()].every(({ cacheBytes }) => cacheBytes > 0)
     if (hasAllCaches && fs.existsSync(record)) return
-    // In a full or read-only folder, this fails before any time is spent on the caches.
+    // In a full folder, this fails before any time is spent on the caches.
     replaceFile(record, [Buffer.from('\n')])
     removeOldFiles(path.dirname(record))
     for (const [name, { source, script, cacheBytes }] of chunks) {
@@ -89,21 +90,22 @@ function prepareFolder() {
   // Under sudo, HOME may be the caller's, where root must neither trust a file nor create one.
   if (!hasNoOtherOwner(path.dirname(parent))) return undefined
   if (!fs.existsSync(parent)) attempt(() => fs.mkdirSync(parent, 0o700))
-  if (!isOwnOrRoots(parent)) return undefined
+  // The parent may be a link, so the folders above its target count too.
+  if (!hasNoOtherOwner(fs.realpathSync.native(parent))) return undefined
   if (!fs.existsSync(folder)) attempt(() => fs.mkdirSync(folder, 0o700))
+  fs.accessSync(folder, fs.constants.W_OK)
   const stats = fs.lstatSync(folder)
   return stats.isDirectory() && isPrivate(stats) ? folder : undefined
 }
-
-/** @type {(folder: string) => boolean} */
-const isOwnOrRoots = (folder) => [0, process.geteuid?.()].includes(fs.statSync(folder).uid)
 
 /**
  * Returns whether `folder` and all folders above it belong to this user or to root.
  * @type {(folder: string) => boolean}
  */
 const hasNoOtherOwner = (folder) =>
-  folder === '/' || (isOwnOrRoots(folder) && hasNoOtherOwner(path.dirname(folder)))
+  folder === '/' ||
+  ([0, process.geteuid?.()].includes(fs.statSync(folder).uid) &&
+    hasNoOtherOwner(path.dirname(folder)))
 
 /** @type {(file: string, source: Buffer) => Buffer | undefined} */
 function readCache(file, source) {

@@ -39,9 +39,12 @@ const cliFolder = path.join(staging, 'cli')
 
 /**
  * A chunk is a function expression, so that bin/chunk-loader.js can compile the text as it is read.
- * The parenthesis makes V8 compile it at once, so that without a cache it is parsed only once.
+ * If Node's own require() loads the chunk, `this` is not the global object, and the function runs.
+ * The second parenthesis makes V8 compile the function at once, instead of parsing it twice.
  */
-const chunkStart = '(function(exports,require,module,__filename){"use strict";'
+const chunkStart =
+  '(this===globalThis?f=>f:f=>f(exports,require,module,__filename))' +
+  '((function(exports,require,module,__filename){"use strict";'
 
 /** Each entry point is bundled alone, so that the fast path has only the functions it calls. */
 async function bundleForNode(input, codeSplitting) {
@@ -56,7 +59,7 @@ async function bundleForNode(input, codeSplitting) {
       dynamicImportInCjs: false,
       generatedCode: { symbols: false },
       postBanner: chunkStart,
-      postFooter: '})',
+      postFooter: '}))',
       codeSplitting,
     },
   })

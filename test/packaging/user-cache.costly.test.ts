@@ -1,6 +1,7 @@
 // These tests cover the code caches in the user's cache folder. They run a copy of the build that
 // lacks its own caches, as the published package does on any other version of Node.
 import * as fs from 'node:fs'
+import Module from 'node:module'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { suiteDir, testDir } from '../support/disks/test-dirs.js'
@@ -25,19 +26,24 @@ function install(name: string): string {
 
 /** Returns a new home directory, and the means to run `get --prefix` in it. */
 function createUser(ownScript = script) {
-  const home = testDir()
+  const [home, tmp] = [testDir(), testDir()]
   const folder = path.join(home, '.cache/tsctl')
   const run = ({ env, ...options }: RecordingOptions = {}, line = 'get k --prefix') =>
-    recordRun(ownScript, line.split(' '), { ...server, env: { HOME: home, ...env }, ...options })
+    recordRun(ownScript, line.split(' '), {
+      ...server,
+      env: { HOME: home, TMPDIR: tmp, ...env },
+      ...options,
+    })
   return {
     home,
+    tmp,
     folder,
     run,
     /** Checks the result of a run, and returns what became of the cache of the largest chunk. */
     async cacheState(options?: RecordingOptions) {
       const { chunks, stdout, stderr } = await run(options)
       expect({ stdout, stderr }).toEqual({ stdout: 'k\nv\n', stderr: '' })
-      return chunks.find(({ chunk }) => chunk === 'main.cjs')?.cache
+      return chunks.find(({ chunk }) => chunk === 'main.cjs')?.cache ?? 'unused'
     },
     mainFile: () =>
       path.join(folder, fs.readdirSync(folder).find((it) => it.endsWith('main.cjs.code')) ?? ''),
@@ -179,7 +185,7 @@ describe('the cache', skipWhen(process.platform === 'win32', 'Windows has no suc
     const user = await createUserWithCache()
     change(user)
     const files = user.files()
-    expect(await user.cacheState(options)).toBe('missing')
+    expect(await user.cacheState(options)).toBe('unused')
     expect(user.files()).toEqual(files)
   }
 
@@ -194,6 +200,14 @@ describe('the cache', skipWhen(process.platform === 'win32', 'Windows has no suc
       'neither reads nor writes if ~/%s belongs to another user',
       (name) => expectUnused(({ home }) => fs.chownSync(path.join(home, name), nobody, nobody)),
     )
+
+    test('neither reads nor writes if ~/.cache links into a folder of another user', () =>
+      expectUnused(({ home }) => {
+        fs.mkdirSync(`${home}/other`)
+        fs.chownSync(`${home}/other`, nobody, nobody)
+        fs.renameSync(`${home}/.cache`, `${home}/other/cache`)
+        fs.symlinkSync('other/cache', `${home}/.cache`)
+      }))
 
     test("creates nothing in the caller's home directory under sudo", async () => {
       const { home, cacheState } = createUser()
@@ -210,7 +224,7 @@ describe('the cache', skipWhen(process.platform === 'win32', 'Windows has no suc
     'is left out silently with the home directory %j',
     async (name) => {
       const { home, cacheState } = createUser()
-      expect(await cacheState({ env: { HOME: name?.replace('HOME', home) } })).toBe('missing')
+      expect(await cacheState({ env: { HOME: name?.replace('HOME', home) } })).toBe('unused')
       expect(fs.readdirSync(home)).toEqual([])
     },
   )
@@ -225,19 +239,20 @@ describe('the cache', skipWhen(process.platform === 'win32', 'Windows has no suc
     expect(fs.readdirSync(folder).filter((it) => !it.includes('-run-'))).toEqual([])
   })
 
-  test('is silent in a read-only folder, and uses what is there', async () => {
-    const { home, folder, run, cacheState, files } = createUser()
-    // Root could write to the folder.
-    const options = process.geteuid?.() === 0 ? { uid: nobody } : {}
-    fs.chmodSync(installations, 0o755)
-    if (options.uid) fs.chownSync(home, nobody, nobody)
-    await cacheState(options)
+  test("leaves a read-only folder alone, and uses Node's own cache if there is one", async () => {
+    const { home, folder, tmp, cacheState } = createUser()
+    fs.mkdirSync(folder, { recursive: true, mode: 0o700 })
     fs.chmodSync(folder, 0o500)
-    const before = files()
-    expect(await cacheState(options)).toBe('accepted')
-    expect(await run(options, 'lease list')).toMatchObject({ stderr: '' })
-    expect(files()).toEqual(before)
-    fs.chmodSync(folder, 0o700)
+    fs.chmodSync(installations, 0o755)
+    // Root could write to the folder.
+    const uid = process.geteuid?.() === 0 ? nobody : undefined
+    for (const it of uid ? [home, path.dirname(folder), folder, tmp] : [])
+      fs.chownSync(it, nobody, nobody)
+    expect(await cacheState({ uid })).toBe('unused')
+    expect(fs.readdirSync(folder)).toEqual([])
+    expect(fs.readdirSync(tmp)).toEqual(
+      'enableCompileCache' in Module ? ['node-compile-cache'] : [],
+    )
   })
 
   test('removes its own files after thirty days, and no others', async () => {
