@@ -146,12 +146,15 @@ function hasBytesAt(descriptor, position, bytes) {
  */
 function replaceFile(file, parts) {
   const temporary = `${file}.${Math.floor(Math.random() * 2 ** 48)}`
+  const descriptor = fs.openSync(temporary, 'wx', 0o600)
   try {
-    fs.writeFileSync(temporary, Buffer.concat(parts), { flag: 'wx', mode: 0o600 })
+    for (const part of parts) fs.writeFileSync(descriptor, part)
     fs.renameSync(temporary, file)
   } catch (error) {
     fs.unlinkSync(temporary)
     throw error
+  } finally {
+    fs.closeSync(descriptor)
   }
 }
 
