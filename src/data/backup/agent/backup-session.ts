@@ -197,7 +197,8 @@ export class BackupSession {
         throw new GeneralError(`${feed.describeSender()} has stopped sending changes`)
       if (isFragmented && revision === lastRevision) throw new RestartSession()
       if (pollCount % pollsPerCompactionCheck === 0) {
-        compactRevision = await fetchCompactRevision(connection, compactRevision, this.#signal)
+        const deps = { connection, clock, signal: this.#signal }
+        compactRevision = await fetchCompactRevision(deps, compactRevision)
       }
     }
   }

@@ -72,7 +72,7 @@ export class HistoryVerifier {
   ): Promise<HistoryVerdict> {
     const revision = lastBasedRevision(chain, position)
     const end = { history: position.history, revision }
-    const compactRevision = await fetchCompactRevision(deps.connection, -1, deps.signal)
+    const compactRevision = await fetchCompactRevision(deps)
     if (revision === 0 || compactRevision > revision)
       return compareAcrossGap(deps, { revision, moment: momentAt(chain, end) })
     if (revision < position.lastRevision || momentAt(chain, end) === undefined) {

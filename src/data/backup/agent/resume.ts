@@ -53,7 +53,7 @@ async function continueHistory(
   const cluster = await fetchClusterPosition(deps, { revision, recorded }, signal)
   const reason = findHistoryMismatch(recorded, cluster)
   if (reason !== undefined) return { kind: 'rejected', reason }
-  const compactRevision = await fetchCompactRevision(connection, -1, signal)
+  const compactRevision = await fetchCompactRevision(deps)
   const hasAllRevisions = compactRevision <= lastRevision
   // The feed is opened before the comparison, so that a restore after the comparison ends the feed.
   const feedAfter = hasAllRevisions ? lastRevision : cluster.revision
@@ -93,7 +93,7 @@ async function startHistory(
   const { connection, journal, store, signal, log } = deps
   const revision = await fetchRevision(connection, signal)
   const cluster = await fetchClusterPosition(deps, { revision, recorded: undefined }, signal)
-  const compactRevision = await fetchCompactRevision(connection, -1, signal)
+  const compactRevision = await fetchCompactRevision(deps)
   const feed = await openChangeFeed(deps, cluster.revision + 1)
   const fields = { revision: cluster.revision, reason }
   if (reason === undefined) log.info('backup started', fields)

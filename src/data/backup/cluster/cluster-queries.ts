@@ -4,7 +4,10 @@
 
 import type { Connection } from '../../../connection/connection.js'
 import { cancellationError } from '../../../connection/errors.js'
+import { LinkedAbortController } from '../../../platform/abort/linked-abort.js'
 import { GeneralError } from '../../../platform/operating-error.js'
+import type { Clock } from '../../../platform/time/clock.js'
+import { waitAtMost } from '../../../platform/time/pause.js'
 import { openEnd } from '../../../protocol/etcd/key-order.js'
 import { summarizeRange } from '../../../protocol/etcd/range-summary.js'
 import { toRevisionNumber } from '../../../protocol/etcd/revision-number.js'
@@ -41,26 +44,60 @@ export async function fetchRevision(
   return toRevisionNumber(summarizeRange(response).metadata.header?.revision)
 }
 
+interface CompactionQueryDeps {
+  readonly connection: BackupConnection
+  readonly clock: Clock
+  readonly signal: AbortSignal
+}
+
 /**
  * Returns the revision of the last compaction, or -1 if there was none. `knownRevision` is the
  * revision of the last compaction that the caller knows of, or -1. If that revision is still
  * readable, there has been no later compaction.
  */
 export async function fetchCompactRevision(
-  connection: BackupConnection,
-  knownRevision: number,
-  signal: AbortSignal,
+  { connection, clock, signal }: CompactionQueryDeps,
+  knownRevision = -1,
 ): Promise<number> {
-  const revision = String(Math.max(knownRevision, 1))
+  const revision = Math.max(knownRevision, 1)
+  if (!(await isCompacted(connection, revision, signal))) return knownRevision
+  const controller = new LinkedAbortController(signal)
+  const reported = watchForCompaction(connection, controller.signal)
   try {
-    const callOptions = { signal, deadlineMs: requestTimeoutMs }
-    await connection.rangeRaw({ key: openEnd, count_only: true, revision }, callOptions)
-    return knownRevision
+    // A cluster that is restored in between may have no compaction, so the watch never ends.
+    do {
+      const result = await waitAtMost(reported, { clock, ms: requestTimeoutMs, signal })
+      if (result !== undefined) return result
+    } while (await isCompacted(connection, revision, signal))
+    throw new GeneralError('the cluster was restored while its last compaction was being read')
+  } finally {
+    controller.abort()
+  }
+}
+
+async function isCompacted(
+  connection: BackupConnection,
+  revision: number,
+  signal: AbortSignal,
+): Promise<boolean> {
+  try {
+    const request = { key: openEnd, count_only: true, revision: String(revision) }
+    await connection.rangeRaw(request, { signal, deadlineMs: requestTimeoutMs })
+    return false
   } catch (error) {
     if (!isEtcdError(error, 'compacted')) throw error
+    return true
   }
-  // The error of a read does not include the compaction revision. A watch from revision 1 is
-  // canceled immediately, and its response does include it.
+}
+
+/**
+ * The error of a read does not include the compaction revision. A watch from revision 1 is canceled
+ * immediately, and its response does include it.
+ */
+async function watchForCompaction(
+  connection: BackupConnection,
+  signal: AbortSignal,
+): Promise<number> {
   for await (const response of connection.watch(
     { key: openEnd, start_revision: '1' },
     { signal },

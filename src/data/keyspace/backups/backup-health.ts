@@ -140,7 +140,9 @@ const clusterTimeout = ({ timeoutMs = 0 }: BackupHealthDeps): AbortSignal =>
 
 async function queryCompactRevision(deps: BackupHealthDeps): Promise<number | undefined> {
   if (deps.connection === undefined) return undefined
-  return fetchCompactRevision(deps.connection, -1, clusterTimeout(deps)).catch(() => undefined)
+  const { connection, clock } = deps
+  const signal = clusterTimeout(deps)
+  return fetchCompactRevision({ connection, clock, signal }).catch(() => undefined)
 }
 
 async function findMismatch(deps: BackupHealthDeps, backup: { store: Store; chain: Chain }) {

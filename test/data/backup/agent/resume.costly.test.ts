@@ -66,6 +66,23 @@ test('a second restore is detected although the first was followed by no write',
   expect((await restore())?.matches).toEqual([cluster.position])
 })
 
+test.each([true, false])(
+  'a silent query of the compaction ends; restored: %s',
+  async (isRestored) => {
+    const { cluster, kill, start, idle, restore, count } = await backUp(await createFolder())
+    kill()
+    cluster.compact(4)
+    cluster.watchesStalledUntilMs = cluster.now() + 18_000
+    start()
+    await idle(6)
+    if (isRestored) cluster.restore(6, { isVisible: false, refill: 'none' })
+    put(cluster)
+    await idle(25)
+    expect(count('restored while its last compaction')).toBe(Number(isRestored))
+    expect((await restore())?.matches).toEqual([cluster.position])
+  },
+)
+
 test('a compaction while the agent connects does not hide a restore', async () => {
   const { cluster, kill, start, idle, restore } = await backUp(await createFolder())
   kill()
