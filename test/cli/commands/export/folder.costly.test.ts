@@ -11,6 +11,7 @@ import { type Files, systemFiles } from '../../../../src/platform/files/files.js
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import { liveTsctl } from '../../../support/cli/live-tsctl.js'
 import { run } from '../../../support/cli/run.js'
+import { storedPairs } from '../../../support/clients/stored-pairs.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
@@ -35,13 +36,7 @@ beforeEach(async () => {
 
 const tsctl = liveTsctl(() => server)
 
-async function allKeys(): Promise<string[]> {
-  const keys: string[] = []
-  for await (const { keyBytes, valueBytes } of etcd.list('')) {
-    keys.push(`${keyBytes.toString('latin1')}=${valueBytes.toString('latin1')}`)
-  }
-  return keys
-}
+const allKeys = (prefix?: string) => storedPairs(etcd, prefix)
 
 const put = async (entries: Record<string, string>): Promise<void> => {
   for (const [key, value] of Object.entries(entries)) await etcd.put(key, value)

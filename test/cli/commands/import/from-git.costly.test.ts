@@ -1,10 +1,12 @@
 // Tests `import` and `diff` with hand-written files and ordinary folders, as a pipeline uses them.
+
 import { mkdir, mkdtemp, symlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import { liveTsctl } from '../../../support/cli/live-tsctl.js'
 import { run } from '../../../support/cli/run.js'
+import { storedPairs } from '../../../support/clients/stored-pairs.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 
@@ -42,12 +44,7 @@ async function writeFolder(contents: Record<string, string | Buffer>): Promise<s
 const writeInput = async (content: string | Buffer): Promise<string> =>
   path.join(await writeFolder({ input: content }), 'input')
 
-async function allKeys(): Promise<string[]> {
-  const keys: string[] = []
-  for await (const { key, valueBytes } of etcd.list(''))
-    keys.push(`${key}=${valueBytes.toString('latin1')}`)
-  return keys
-}
+const allKeys = (prefix?: string) => storedPairs(etcd, prefix)
 
 const yaml = 'db:\n  host: new\nmode: live\n'
 const plan = '~ /app/db/host\n+ /app/mode\n- /app/stale'

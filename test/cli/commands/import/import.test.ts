@@ -1,5 +1,6 @@
 // Tests `export` and `import`: the round trip, common configuration file formats, and files that
 // must be rejected.
+
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import fc from 'fast-check'
@@ -7,6 +8,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import { liveTsctl } from '../../../support/cli/live-tsctl.js'
 import { run } from '../../../support/cli/run.js'
+import { storedPairs } from '../../../support/clients/stored-pairs.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
@@ -40,13 +42,7 @@ async function runExport(...args: string[]): Promise<Buffer> {
   return stdout
 }
 
-async function allKeys(prefix = ''): Promise<string[]> {
-  const keys: string[] = []
-  for await (const { keyBytes, valueBytes } of etcd.list(prefix)) {
-    keys.push(`${keyBytes.toString('latin1')}=${valueBytes.toString('latin1')}`)
-  }
-  return keys
-}
+const allKeys = (prefix?: string) => storedPairs(etcd, prefix)
 
 test('arbitrary keys and values survive export and import byte for byte', async () => {
   const data = fc.uint8Array({ minLength: 1, maxLength: 20 })
