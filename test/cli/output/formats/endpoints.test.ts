@@ -5,13 +5,7 @@ import { expect, test } from 'vitest'
 import type { Result } from '../../../../src/cli/output/result.js'
 import { HashKVResponse, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { loadFormat } from '../planned.js'
-import { messageFrom, nanoseconds, parseJsonExact, recordedCases, stdoutOf } from './recorded.js'
-
-function recordedOutput(name: string): string {
-  const one = recordedCases.find((candidate) => candidate.name === name)
-  if (one === undefined) throw new Error(`no recorded case ${name}`)
-  return stdoutOf(one).toString()
-}
+import { messageFrom, nanoseconds, parseJsonExact, recordedOutput } from './recorded.js'
 
 function resultOf(json: string): Result {
   const all = parseJsonExact(json) as Record<string, unknown>[]

@@ -256,3 +256,9 @@ function valueFrom(name: string, value: unknown, zero: unknown): unknown {
   if (Buffer.isBuffer(zero)) return Buffer.from(String(value), 'base64')
   return typeof zero === 'number' ? Number(value) : value
 }
+
+export function recordedOutput(name: string): string {
+  const one = recordedCases.find((candidate) => candidate.name === name)
+  if (one === undefined) throw new Error(`no recorded case ${name}`)
+  return stdoutOf(one).toString()
+}

@@ -10,20 +10,14 @@ import {
   nanoseconds,
   parseJsonExact,
   recordedCases,
+  recordedOutput,
   resultOf,
-  stdoutOf,
 } from './recorded.js'
 
 async function drawTable(result: Result, overrides: Partial<FormatSettings> = {}): Promise<string> {
   const settings = { hex: false, tableStyle: 'ascii', color: false, ...overrides } as const
   const format = await loadFormat('table', settings)
   return String(format.print(result).stdout)
-}
-
-function recordedOutput(name: string): string {
-  const one = recordedCases.find((candidate) => candidate.name === name)
-  if (one === undefined) throw new Error(`no recorded case ${name}`)
-  return stdoutOf(one).toString()
 }
 
 /** Parses a drawn table into one record per line, which maps column titles to cells. */
