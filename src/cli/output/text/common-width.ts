@@ -53,8 +53,11 @@ const consonantPattern = characterClass(
   String.raw`\u106e-\u1070\u1075-\u1081\u108e\u1780-\u17b3`,
 )
 
+/** The web page loads this module too, and a browser has no `process`. */
+const runtime = globalThis as { process?: { versions: { unicode?: string | undefined } } }
+
 /** The library follows the runtime's version of Unicode, in which the rule for viramas differs. */
-const unicodeVersion = Number.parseInt(process.versions.unicode ?? '', 10)
+const unicodeVersion = Number.parseInt(runtime.process?.versions.unicode ?? '', 10)
 const joinsBurmeseAndKhmer = unicodeVersion >= 17
 const joinsAfterAnyLetter = unicodeVersion >= 18
 
