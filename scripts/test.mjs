@@ -3,6 +3,7 @@
 import '../test/support/s3/aws-isolation.mjs'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import path from 'node:path'
 import { root } from '../packaging/options.mjs'
 import { ensureBuilt, ensureInstalled, runNode } from '../packaging/prepare.mjs'
 
@@ -23,7 +24,9 @@ function fail(message) {
 
 async function runChecks() {
   console.error('checking types and style ...')
-  const child = spawn('npm run --silent check', { cwd: root, shell: true, stdio: 'inherit' })
+  // Biome would create a folder among the user's caches.
+  const env = { ...process.env, XDG_CACHE_HOME: path.join(root, '.cache') }
+  const child = spawn('npm run --silent check', { cwd: root, env, shell: true, stdio: 'inherit' })
   const [code] = await once(child, 'close')
   return code === 0
 }
