@@ -1,5 +1,7 @@
-// Keeps V8's code caches in the user's cache folder, for a Node other than the one that built the
-// package. Node's own compile cache is taken before the code runs, so it lacks most functions.
+// Keeps V8's code caches in a private folder of the user, for a Node other than the one that built
+// the package. Node's own compile cache is taken before the code runs, so it lacks most functions.
+// The folder is where Node keeps that cache, so it lasts as long, also in a job that gets a new
+// home directory for each command.
 //
 // V8 runs a cache without checking it, so a file holds the chunk's source and then its cache twice.
 // Comparing those detects another build and any damage, and is faster than loading a module with a
@@ -42,6 +44,8 @@ function openUserCache(chunkFolder) {
     const record = fileOf(`run-${hash([...chunks.keys()].sort())}`)
     const hasAllCaches = [...chunks.values()].every(({ cacheBytes }) => cacheBytes > 0)
     if (hasAllCaches && fs.existsSync(record)) return
+    // The folder may have been removed during a long command, and another user may have its name.
+    if (prepareFolder() !== folder) return
     // In a full folder, this fails before any time is spent on the caches.
     replaceFile(record, [Buffer.from('\n')])
     removeOldFiles(path.dirname(record))
@@ -82,16 +86,11 @@ const isPrivate = ({ uid, mode }) => uid === process.geteuid?.() && (mode & 0o02
 
 /** Creates the folder for the caches if necessary. Returns it, or undefined if it is unsafe. */
 function prepareFolder() {
-  const { XDG_CACHE_HOME = '', HOME = '' } = process.env
-  const cacheHome = XDG_CACHE_HOME.startsWith('/') ? XDG_CACHE_HOME : HOME && `${HOME}/.cache`
-  if (!cacheHome.startsWith('/')) return undefined
-  const folder = path.join(cacheHome, 'tsctl')
-  const parent = path.dirname(folder)
-  // Under sudo, HOME may be the caller's, where root must neither trust a file nor create one.
-  if (!hasNoOtherOwner(path.dirname(parent))) return undefined
-  if (!fs.existsSync(parent)) attempt(() => fs.mkdirSync(parent, 0o700))
-  // The parent may be a link, so the folders above its target count too.
-  if (!hasNoOtherOwner(fs.realpathSync.native(parent))) return undefined
+  // Loading `node:os` for `tmpdir()` would delay every command.
+  const { NODE_COMPILE_CACHE, TMPDIR, TMP, TEMP } = process.env
+  const parent = fs.realpathSync.native(NODE_COMPILE_CACHE || TMPDIR || TMP || TEMP || '/tmp')
+  if (!protectsEntries(parent)) return undefined
+  const folder = path.join(parent, `tsctl-code-cache-${process.geteuid?.()}`)
   if (!fs.existsSync(folder)) attempt(() => fs.mkdirSync(folder, 0o700))
   fs.accessSync(folder, fs.constants.W_OK)
   const stats = fs.lstatSync(folder)
@@ -99,13 +98,17 @@ function prepareFolder() {
 }
 
 /**
- * Returns whether `folder` and all folders above it belong to this user or to root.
- * @type {(folder: string) => boolean}
+ * Returns whether no other user can replace our entries in `folder`, or any folder on its path. The
+ * sticky bit ensures that in a folder that everyone can write, such as /tmp.
+ * @param {string} folder
+ * @returns {boolean}
  */
-const hasNoOtherOwner = (folder) =>
-  folder === '/' ||
-  ([0, process.geteuid?.()].includes(fs.statSync(folder).uid) &&
-    hasNoOtherOwner(path.dirname(folder)))
+function protectsEntries(folder) {
+  const { uid, mode } = fs.statSync(folder)
+  if (uid !== 0 && uid !== process.geteuid?.()) return false
+  if ((mode & 0o022) !== 0 && (mode & 0o1000) === 0) return false
+  return folder === '/' || protectsEntries(path.dirname(folder))
+}
 
 /** @type {(file: string, source: Buffer) => Buffer | undefined} */
 function readCache(file, source) {

@@ -1,5 +1,6 @@
 // This benchmark measures what the code cache in the user's folder costs a first run of the
 // package, and what it saves the later runs.
+import path from 'node:path'
 import { checkout } from '../../test/support/programs/program.js'
 import { budgets } from '../budgets.js'
 import type { BenchContext } from '../core-benchmarks.js'
@@ -17,8 +18,9 @@ export async function benchUserCache(
   const [ours, theirs] = builds.map((build) => build && unpackPackage(build, dir))
   if (ours === undefined || theirs === undefined) return
   const caches = cacheEnv(dir)
+  const folder = path.join(dir, `tsctl-code-cache-${process.geteuid?.()}`)
   const rows = [
-    { runs: 'the first run', goal: firstRun, prepare: ['rm', '-rf', caches.XDG_CACHE_HOME] },
+    { runs: 'the first run', goal: firstRun, prepare: ['rm', '-rf', folder] },
     { runs: 'later runs', goal: laterRuns, prepare: ['true'] },
   ]
   for (const { runs, goal, prepare } of rows) {

@@ -34,7 +34,7 @@ export function unpackPackage({ name, folder }: OtherBuild, dir: string): Progra
 }
 
 /** Returns the variables that keep tsctl's cache and Node's own compile cache below `dir`. */
-export const cacheEnv = (dir: string): { XDG_CACHE_HOME: string; TMPDIR: string } => ({
-  XDG_CACHE_HOME: path.join(dir, 'cache'),
+export const cacheEnv = (dir: string): NodeJS.ProcessEnv => ({
   TMPDIR: dir,
+  NODE_COMPILE_CACHE: undefined,
 })

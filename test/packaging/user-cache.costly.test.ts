@@ -1,5 +1,6 @@
-// These tests cover the code caches in the user's cache folder. They run a copy of the build that
+// These tests cover the code caches in the user's private folder. They run a copy of the build that
 // lacks its own caches, as the published package does on any other version of Node.
+import type { ChildProcess } from 'node:child_process'
 import * as fs from 'node:fs'
 import Module from 'node:module'
 import path from 'node:path'
@@ -24,10 +25,14 @@ function install(name: string): string {
   return path.join(installations, name, 'bin/tsctl.js')
 }
 
-/** Returns a new home directory, and the means to run `get --prefix` in it. */
+const folderName = (uid = process.geteuid?.()): string => `tsctl-code-cache-${uid}`
+
+/** Returns a new home directory with a temporary folder, and the means to run `get --prefix`. */
 function createUser(ownScript = script) {
-  const [home, tmp] = [testDir(), testDir()]
-  const folder = path.join(home, '.cache/tsctl')
+  const home = testDir()
+  const tmp = path.join(home, 'tmp')
+  fs.mkdirSync(tmp, 0o700)
+  const folder = path.join(tmp, folderName())
   const run = ({ env, ...options }: RecordingOptions = {}, line = 'get k --prefix') =>
     recordRun(ownScript, line.split(' '), {
       ...server,
@@ -98,12 +103,17 @@ describe('the cache', skipWhen(process.platform === 'win32', 'Windows has no suc
     expect(await user.cacheState()).toBe('accepted')
   })
 
-  test('is below XDG_CACHE_HOME, unless that is a relative path', async () => {
-    const { home, cacheState } = createUser()
-    await cacheState({ env: { XDG_CACHE_HOME: `${home}/other/` } })
-    expect(fs.readdirSync(home)).toEqual(['other'])
-    await cacheState({ env: { XDG_CACHE_HOME: 'relative' } })
-    expect(fs.readdirSync(home)).toEqual(['.cache', 'other'])
+  test('serves a job that has a new home directory for each command', async () => {
+    const { cacheState } = await createUserWithCache()
+    const HOME = testDir()
+    expect(await cacheState({ env: { HOME } })).toBe('accepted')
+    expect(fs.readdirSync(HOME)).toEqual([])
+  })
+
+  test('is in NODE_COMPILE_CACHE, which a job may keep longer than TMPDIR', async () => {
+    const env = { NODE_COMPILE_CACHE: testDir() }
+    expect(await createUser().cacheState({ env })).toBe('missing')
+    expect(await createUser().cacheState({ env })).toBe('accepted')
   })
 
   test('is kept apart for each set of options of Node', async () => {
@@ -193,39 +203,56 @@ describe('the cache', skipWhen(process.platform === 'win32', 'Windows has no suc
     ['its group can write', ({ folder }) => fs.chmodSync(folder, 0o770)],
     ['everyone can write', ({ folder }) => fs.chmodSync(folder, 0o1707)],
     ['is a link', ({ folder }) => replaceWithLink(folder)],
+    ['everyone can rename', ({ tmp }) => fs.chmodSync(tmp, 0o777)],
   ])('neither reads nor writes a folder that %s', (_, expose) => expectUnused(expose))
 
+  test('uses a temporary folder that has the sticky bit and is reached by a link', async () => {
+    const { home, tmp, cacheState } = await createUserWithCache()
+    fs.chmodSync(tmp, 0o1777)
+    fs.symlinkSync(tmp, `${home}/link`)
+    expect(await cacheState({ env: { TMPDIR: `${home}/link` } })).toBe('accepted')
+  })
+
+  test('writes nothing if its folder was replaced while the command ran', async () => {
+    const { folder, run } = createUser()
+    const onOutput = (child: ChildProcess) => {
+      replaceWithLink(folder)
+      child.stdin?.end()
+    }
+    await run({ onOutput, allowsFailure: true }, 'txn --interactive')
+    expect(fs.readdirSync(`${folder}-moved`)).toEqual([])
+  })
+
   describe('as root', needsRoot, () => {
-    test.each(['.cache/tsctl', '.cache', '.'])(
-      'neither reads nor writes if ~/%s belongs to another user',
-      (name) => expectUnused(({ home }) => fs.chownSync(path.join(home, name), nobody, nobody)),
+    test.each(['folder', 'tmp', 'home'] as const)(
+      'neither reads nor writes if its %s belongs to another user',
+      (name) => expectUnused((user) => fs.chownSync(user[name], nobody, nobody)),
     )
 
-    test('neither reads nor writes if ~/.cache links into a folder of another user', () =>
-      expectUnused(({ home }) => {
+    test('neither reads nor writes if TMPDIR links into a folder of another user', () =>
+      expectUnused(({ home, tmp }) => {
         fs.mkdirSync(`${home}/other`)
         fs.chownSync(`${home}/other`, nobody, nobody)
-        fs.renameSync(`${home}/.cache`, `${home}/other/cache`)
-        fs.symlinkSync('other/cache', `${home}/.cache`)
+        fs.renameSync(tmp, `${home}/other/tmp`)
+        fs.symlinkSync('other/tmp', tmp)
       }))
 
-    test("creates nothing in the caller's home directory under sudo", async () => {
-      const { home, cacheState } = createUser()
+    test("creates nothing under sudo with the caller's HOME and TMPDIR", async () => {
+      const { home, folder, cacheState } = createUser()
       fs.chownSync(home, nobody, nobody)
       await cacheState()
-      expect(fs.readdirSync(home)).toEqual([])
+      expect([fs.readdirSync(home), fs.existsSync(folder)]).toEqual([['tmp'], false])
     })
   })
 
   test('is turned off by NODE_DISABLE_COMPILE_CACHE', () =>
     expectUnused(() => undefined, { env: { NODE_DISABLE_COMPILE_CACHE: '1' } }))
 
-  test.each([undefined, '', 'relative', '/dev/null', 'HOME/missing'])(
-    'is left out silently with the home directory %j',
+  test.each(['/dev/null', 'TMPDIR/missing'])(
+    'is left out silently with the temporary folder %s',
     async (name) => {
-      const { home, cacheState } = createUser()
-      expect(await cacheState({ env: { HOME: name?.replace('HOME', home) } })).toBe('unused')
-      expect(fs.readdirSync(home)).toEqual([])
+      const { tmp, cacheState } = createUser()
+      expect(await cacheState({ env: { TMPDIR: name.replace('TMPDIR', tmp) } })).toBe('unused')
     },
   )
 
@@ -240,19 +267,16 @@ describe('the cache', skipWhen(process.platform === 'win32', 'Windows has no suc
   })
 
   test("leaves a read-only folder alone, and uses Node's own cache if there is one", async () => {
-    const { home, folder, tmp, cacheState } = createUser()
-    fs.mkdirSync(folder, { recursive: true, mode: 0o700 })
-    fs.chmodSync(folder, 0o500)
-    fs.chmodSync(installations, 0o755)
+    const { home, tmp, cacheState } = createUser()
     // Root could write to the folder.
     const uid = process.geteuid?.() === 0 ? nobody : undefined
-    for (const it of uid ? [home, path.dirname(folder), folder, tmp] : [])
-      fs.chownSync(it, nobody, nobody)
+    const folder = path.join(tmp, folderName(uid))
+    fs.mkdirSync(folder, 0o500)
+    fs.chmodSync(installations, 0o755)
+    for (const it of uid ? [home, folder, tmp] : []) fs.chownSync(it, nobody, nobody)
     expect(await cacheState({ uid })).toBe('unused')
     expect(fs.readdirSync(folder)).toEqual([])
-    expect(fs.readdirSync(tmp)).toEqual(
-      'enableCompileCache' in Module ? ['node-compile-cache'] : [],
-    )
+    expect(fs.existsSync(`${tmp}/node-compile-cache`)).toBe('enableCompileCache' in Module)
   })
 
   test('removes its own files after thirty days, and no others', async () => {

@@ -93,9 +93,9 @@ const fileVariables: VariableGroup = {
         'The default is `~/.local/state`.',
     ],
     [
-      ['XDG_CACHE_HOME', 'NODE_DISABLE_COMPILE_CACHE'],
-      'On Node, tsctl keeps compiled code below `XDG_CACHE_HOME`, so that it starts faster. The ' +
-        'default is `~/.cache`. `NODE_DISABLE_COMPILE_CACHE=1` turns that off.',
+      ['NODE_COMPILE_CACHE', 'NODE_DISABLE_COMPILE_CACHE'],
+      'On Node, tsctl keeps compiled code below `NODE_COMPILE_CACHE`, so that it starts faster. ' +
+        'The default is the temporary folder. `NODE_DISABLE_COMPILE_CACHE=1` turns that off.',
     ],
     [['HOME', 'USERPROFILE'], '`~` stands for this folder. `HOME` takes precedence.'],
     [['TMPDIR'], 'Temporary files, such as an unpacked snapshot, are written to this folder.'],
