@@ -104,7 +104,8 @@ test.each([
   ['k', false],
   ['订单-é-ที่นี่-⚠️👍🏽🇩🇪👩‍💻', false],
   ['नमस्ते-বাংলা-தமிழ்-অ্যাপ-1️⃣-ລາວ-שָׁלוֹם-می‌خواهم', false],
-  ['𝐀', true],
+  ['𝐀-𐐀-𞤀-\ue0a0-\u00ad\ufeff-🏴\u{e0067}\u{e0062}\u{e0073}\u{e0063}\u{e0074}\u{e007f}', false],
+  ['\u1100', true],
 ])('a table with the key %s evaluates string-width: %s', async (key, isEvaluated) => {
   // The library creates a segmenter when it is evaluated.
   const spy = `data:text/javascript,Intl.Segmenter = class extends Intl.Segmenter {

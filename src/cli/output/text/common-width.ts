@@ -1,9 +1,9 @@
-// This module measures text without dividing it into grapheme clusters: the alphabets and
-// syllabaries, Chinese, Japanese, Korean, symbols and emoji. It exists because string-width takes
-// about 50 ms to start on Node, which is most of the time of a small table. Its results are those
-// of the library.
+// This module measures text without dividing it into grapheme clusters. It exists because
+// string-width is slow to start on Node, which a small table would notice. Its results are those of
+// the library. It declines malformed sequences and the conjuncts of a few rare scripts.
+import { eastAsianWidth } from 'get-east-asian-width'
 
-/** How a UTF-16 code unit affects the width. */
+/** How a character affects the width. */
 const kind = {
   narrow: 1,
   wide: 2,
@@ -16,34 +16,33 @@ const kind = {
   joiner: 7,
   /** The non-joiner and the Thai and Lao vowel AM have no column, and end a joined cluster. */
   nonJoiner: 8,
-  /** A zero-width space or a mark of direction. */
+  /** A control character, a zero-width space or a mark of direction. */
   separator: 9,
   other: 10,
 } as const
 
-const characterClass = (...ranges: readonly string[]): RegExp => new RegExp(`[${ranges.join('')}]`)
+const characterClass = (...ranges: readonly string[]): RegExp =>
+  new RegExp(`[${ranges.join('')}]`, 'u')
 
-/** Latin, Greek, Cyrillic, and the usual punctuation and symbols. */
-const narrowPattern = characterClass(
+/** The most common letters and symbols, which need none of the slower tests for a category. */
+const plainPattern = characterClass(
   String.raw` -~\xa0-\xac\xae-\u02ff\u1e00-\u1fff\u0370-\u0482\u048a-\u052f`,
   String.raw`\u2010-\u2027\u2030-\u205f\u20a0-\u20bf\u2100-\u22ff\u2500-\u25fc`,
+  String.raw`\u3000-\u3029\u3041-\u3096\u309b-\u312f\u3400-\u9fff\uac00-\ud7a3\uff01-\uff60`,
 )
 
-const widePattern = characterClass(
-  String.raw`\u3000-\u3029\u3041-\u3096\u309b-\u30ff\u3105-\u312f\u3131-\u3163\u3200-\u321e`,
-  String.raw`\u3220-\u3247\u3250-\u3296\u329a-\u9fff\uac00-\ud7a3\uf900-\ufaff\uff01-\uff60`,
-  String.raw`\uffe0-\uffe6`,
-)
-
-/**
- * The other scripts and symbols, whose kinds follow from their categories. This leaves out the
- * Hangul jamo, the wide symbols, and the characters that join the next one in rare scripts.
- */
-const scriptPattern = characterClass(
-  String.raw`\u0300-\u0d4d\u0d4f-\u10ff\u1200-\u1a5f\u1a61-\u1b43\u1b45-\u1baa\u1bac-\u1cf4`,
-  String.raw`\u1cf7-\u1dff\u2070-\u209f\u2300-\u2328\u232b-\u262f\u2638-\u2689\u2690-\u2e7f`,
-  String.raw`\u3099\u309a\ua4d0-\ua95f\ua980-\ua9bf\ua9c1-\uaaf5\uaaf7-\uabff\ufb00-\ufdff`,
-  String.raw`\ufe0e\ufe70-\ufefc\uff61-\uff9f`,
+/** The characters whose effect does not follow from their category. */
+const irregularPattern = characterClass(
+  // These begin an escape sequence, or make an emoji of the character before them.
+  String.raw`\x1b\x9b\u20e3\ufe0f\u{e0020}-\u{e007f}`,
+  // Hangul jamo and the vowels of Kirat Rai form syllables.
+  String.raw`\u1100-\u11ff\ua960-\ua97f\ud7b0-\ud7ff\u{16d63}\u{16d67}-\u{16d6a}`,
+  // These join any character after them.
+  String.raw`\u0600-\u0605\u06dd\u070f\u0890\u0891\u08e2\u0d4e\u{110bd}\u{110cd}\u{111c2}\u{111c3}`,
+  String.raw`\u{113d1}\u{1193f}\u{11941}\u{11a3a}\u{11a84}-\u{11a89}\u{11d46}\u{11f02}`,
+  // These viramas join consonants that `consonantPattern` lacks.
+  String.raw`\u1a60\u1b44\u1bab\u1cf5\u1cf6\ua9c0\uaaf6\u{10a3f}\u{11133}\u{113d0}\u{1193e}`,
+  String.raw`\u{11a47}\u{11a99}\u{11f42}`,
 )
 
 const consonantPattern = characterClass(
@@ -61,34 +60,39 @@ const unicodeVersion = Number.parseInt(runtime.process?.versions.unicode ?? '', 
 const joinsBurmeseAndKhmer = unicodeVersion >= 17
 const joinsAfterAnyLetter = unicodeVersion >= 18
 
-function classify(character: string): number {
-  if (narrowPattern.test(character)) return kind.narrow
-  if (widePattern.test(character)) return kind.wide
+function classify(codePoint: number): number {
+  const character = String.fromCodePoint(codePoint)
+  const isWide = eastAsianWidth(codePoint) === 2
+  if (plainPattern.test(character)) return isWide ? kind.wide : kind.narrow
   if (character === '\u200d') return kind.joiner
   if ('\u200c\u0e33\u0eb3'.includes(character)) return kind.nonJoiner
-  if ('\u200b\u200e\u200f'.includes(character)) return kind.separator
   if ('\u094d\u09cd\u0acd\u0b4d\u0c4d\u0d4d'.includes(character)) return kind.virama
   if ('\u1039\u17d2'.includes(character)) return joinsBurmeseAndKhmer ? kind.virama : kind.other
-  if (!scriptPattern.test(character)) return kind.other
-  if (/\p{Mn}/u.test(character)) return kind.nonspacingMark
-  if (/[\p{C}\p{Me}\p{Z}\p{Emoji_Presentation}]/u.test(character)) return kind.other
-  if (/\p{Grapheme_Extend}/u.test(character)) return kind.extendingMark
+  if (irregularPattern.test(character)) return kind.other
+  if (/[\p{Mn}\p{Me}]/u.test(character)) return kind.nonspacingMark
+  if (/[\p{Cc}\p{Cf}]/u.test(character)) return kind.separator
+  if (/[\p{Cs}\p{Zl}\p{Zp}\p{DI}\p{Emoji_Presentation}]/u.test(character)) return kind.other
+  if (/\p{Grapheme_Extend}/u.test(character)) return isWide ? kind.other : kind.extendingMark
+  if (isWide) return kind.wide
+  // The segmenter may know a newer version of Unicode than the patterns do.
+  if (/\p{Cn}/u.test(character)) return kind.other
   return consonantPattern.test(character) ? kind.consonant : kind.narrow
 }
 
-/** The kind of each code unit that has occurred, or 0. */
+/** The kind of each code point that has occurred, or 0. */
 let kinds: Uint8Array | undefined
 
 /** Returns undefined if the text needs other rules than those of `kind`. */
 function sumWidths(text: string): number | undefined {
-  kinds ??= new Uint8Array(0x10000)
+  kinds ??= new Uint8Array(0x110000)
   let width = 0
   let hasLetter = false
   let followsConsonant = false
   let followsVirama = false
   for (let index = 0; index < text.length; index++) {
-    const code = text.charCodeAt(index)
-    kinds[code] ||= classify(text.charAt(index))
+    const code = text.codePointAt(index) ?? 0
+    if (code > 0xffff) index++
+    kinds[code] ||= classify(code)
     const current = kinds[code]
     if (current === kind.nonspacingMark) continue
     if (current === kind.virama) followsVirama = joinsAfterAnyLetter ? hasLetter : followsConsonant
@@ -114,7 +118,7 @@ const mayBeEmoji = (code: number): boolean => code >= 0x203c || code === 0xa9 ||
 /** Compiling this takes three milliseconds, which only text with such a cluster pays. */
 let wideClusterPattern: RegExp | undefined
 
-/** Matches an emoji, a rare ideograph, or a Korean syllable as macOS decomposes it. */
+/** Matches an emoji, or a Korean syllable as macOS decomposes it. */
 function compileWideClusterPattern(): RegExp {
   const picture = String.raw`\p{Extended_Pictographic}`
   const withSkinTone = String.raw`\p{Emoji_Modifier_Base}\p{Emoji_Modifier}`
@@ -122,11 +126,11 @@ function compileWideClusterPattern(): RegExp {
   const forms = [
     String.raw`${part}(?:\u200d${part}){1,4}`,
     withSkinTone,
+    String.raw`\p{RGI_Emoji_Tag_Sequence}`,
     String.raw`[${picture}&&\p{Emoji}]\ufe0f`,
     String.raw`[${picture}&&\p{Emoji_Presentation}]`,
     String.raw`\p{RGI_Emoji_Flag_Sequence}`,
     String.raw`[#*0-9]\ufe0f?\u20e3`,
-    String.raw`[\u{20000}-\u{2fffd}\u{30000}-\u{3fffd}]`,
     String.raw`[\u1100-\u1112][\u1161-\u1175][\u11a8-\u11c2]?`,
   ]
   const continuation = String.raw`[\p{M}\u200c\u200d\u0e33\u0eb3\uff9e\uff9f]`

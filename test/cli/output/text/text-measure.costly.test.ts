@@ -10,6 +10,7 @@ test('every character, and every emoji in its forms, is as wide as string-width 
   const suffixes = ['\ufe0f', '🏽', '\u200d🔥', '\ufe0f\u200d🔥', '\u0301', '\ufe0f\u0301', '🇪']
   const texts = [
     ...characters.map((it) => `é${it}가`),
+    ...Array.from({ length: 0x1000 }, (_, at) => `é${String.fromCodePoint(0xe0000 + at)}가`),
     ...emoji.flatMap((it) => suffixes.map((suffix) => it + suffix)),
   ]
   expect(texts.filter((text) => textWidth(text) !== stringWidth(text))).toEqual([])
@@ -20,12 +21,12 @@ test('the letters and marks of each script, in any order, are as wide as string-
   const pick = <T>(items: T[]) => items[random(items.length)] as T
   const others = [...'\u200c\u200d\u200b a1가❤😀\ufe0e\ufe0f\u0301\u20e3\uff9e\u1100\u1161\u11a8']
   const wrong = []
-  for (let block = 0x300; block < 0xac00; block += block === 0x3380 ? 0x7100 : 0x80) {
+  for (let block = 0; block < 0x20000; block += 0x80) {
     const characters = Array.from({ length: 0x80 }, (_, at) => String.fromCodePoint(block + at))
     const marks = characters.filter((it) => /\p{M}/u.test(it))
     const viramas = marks.filter((it) => stringWidth(`क${it}क`) < 2)
     const kinds = [characters, characters, marks, viramas, others].filter((it) => it.length > 0)
-    for (let count = 0; count < (marks.length > 0 ? 3000 : 300); count++) {
+    for (let count = 0; count < (marks.length > 0 ? 3000 : block < 0x3400 ? 300 : 30); count++) {
       const text = Array.from({ length: 5 }, () => pick(pick(kinds))).join('')
       if (textWidth(text) !== stringWidth(text)) wrong.push(text)
     }
