@@ -1,7 +1,7 @@
 // This script regenerates docs/reference/commands.md, either in full (`npm run manual`) or for some
 // commands (`npm run manual -- get put`). It builds first, because it runs the examples. It also
 // regenerates the table of fields in docs/reference/output-formats.md, and the tables that the
-// reference shares with the help topics.
+// manual shares with the help topics.
 import '../../test/support/s3/aws-isolation.mjs'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'

@@ -1,4 +1,4 @@
-// Tests that the reference has the same exit codes, variables and formats as the help topics.
+// Tests that the manual has the same exit codes, variables and formats as the help topics.
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { generatedParts, startMarker, topicPages, withTopicTables } from './topic-tables.js'

@@ -1,12 +1,14 @@
-// Generates the parts of the reference that the topics of `tsctl help` print too. A page marks each
+// Generates the parts of the manual that the topics of `tsctl help` print too. A page marks each
 // part with a pair of comments, which name it.
 import { type VariableGroup, variableGroups } from '../../src/cli/framework/manual/environment.js'
 import { exitCodeDescriptions } from '../../src/cli/framework/manual/exit-codes.js'
 import { formatDescriptions } from '../../src/cli/framework/manual/formatting.js'
 
-export const topicPages: readonly URL[] = ['exit-codes.md', 'contexts.md', 'output-formats.md'].map(
-  (name) => new URL(`../../docs/reference/${name}`, import.meta.url),
-)
+export const topicPages: readonly URL[] = [
+  'guides/scripting.md',
+  'reference/exit-codes.md',
+  'reference/output-formats.md',
+].map((name) => new URL(`../../docs/${name}`, import.meta.url))
 
 const formatTable = (header: readonly string[], rows: readonly (readonly string[])[]): string =>
   [header, header.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |\n`).join('')

@@ -1,5 +1,6 @@
 // This module describes the exit codes. `tsctl help exit-codes` prints the descriptions, and
-// `npm run manual` writes them into docs/reference/exit-codes.md. Links are relative to that page.
+// `npm run manual` writes the meanings into docs/guides/scripting.md, and the cases into
+// docs/reference/exit-codes.md. Each link is relative to the page that its text goes to.
 import type { ExitCode } from '../../../platform/process/exit-codes.js'
 import { formatLabeled, formatLines, withoutLinks } from './layout.js'
 
@@ -20,11 +21,14 @@ export const exitCodeDescriptions: Readonly<
       'a timeout, a rejected request, an unknown flag, and a value that a flag cannot parse.',
   },
   2: {
-    meaning: 'The login failed. A few commands use this code for [other failures](#code-2) too.',
+    meaning:
+      'The login failed. A few commands use this code for ' +
+      '[other failures](../reference/exit-codes.md#code-2) too.',
     cases: [
       'The server rejected the login, or no server responded to the login. `doctor` and ' +
         '`endpoint health` exit with 1 instead, and `snapshot save` exits with 5.',
-      '`wait --timeout`, `watch --timeout` or `lease keep-alive --strict` reached no server.',
+      '`wait --timeout`, `watch --timeout` or `lease keep-alive --strict` reached no server. ' +
+        'With `--count`, `watch` exits with 7 instead.',
       '`--endpoints` is empty.',
       '`lease list`, `lease timetolive` or `lease keep-alive --once` failed.',
       '`tsctl server` could not parse a flag.',
@@ -37,7 +41,7 @@ export const exitCodeDescriptions: Readonly<
   },
   4: { meaning: '`-w`, `--where`, `--sort-by` or `get --order` has an unsupported value.' },
   5: {
-    meaning: 'The command [did not finish](#code-5).',
+    meaning: 'The command [did not finish](../reference/exit-codes.md#code-5).',
     cases: [
       'The server canceled a watch, for example because its revision was compacted.',
       '`snapshot save` saved nothing.',
@@ -46,7 +50,9 @@ export const exitCodeDescriptions: Readonly<
   },
   6: { meaning: 'Standard output could not be written, for example because the disk is full.' },
   7: {
-    meaning: 'The [result is negative](#code-7), for example because a condition was false.',
+    meaning:
+      'The [result is negative](../reference/exit-codes.md#code-7), for example because a ' +
+      'condition was false.',
     cases: [
       'The condition of a write was false, as with `put --if-absent`, or with a `txn --if` that ' +
         'has no `--else`.',
@@ -98,6 +104,9 @@ export function formatExitCodesHelp(): string {
     formatLines(introduction),
     codes.join(''),
     `For scripts:\n${notes.map((note) => formatLabeled('  - ', note)).join('')}`,
-    formatLines('docs/reference/exit-codes.md has the details.'),
+    formatLines(
+      'docs/guides/scripting.md explains strict mode, and docs/reference/exit-codes.md has the ' +
+        'details of the codes.',
+    ),
   ].join('\n')
 }
