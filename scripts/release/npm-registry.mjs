@@ -2,6 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import fs from 'node:fs'
+import path from 'node:path'
 /** @import { Release } from './release.mjs' */
 
 /**
@@ -29,7 +30,7 @@ export function publishPackage(release) {
   if (published === undefined) {
     const otherTag = isPrerelease ? 'next' : 'backport'
     const flags = ['--access=public', `--tag=${isLatest(release) ? 'latest' : otherTag}`]
-    return upload(id, [tarball, ...flags])
+    return upload(release, flags)
   }
   const digest = createHash('sha512').update(fs.readFileSync(tarball)).digest('base64')
   if (published !== `sha512-${digest}`) {
@@ -41,10 +42,11 @@ export function publishPackage(release) {
 /**
  * npm hides a new version while it scans it, and meanwhile rejects a second upload with 409. The
  * contents of the first upload cannot be compared until then, so the release must not continue.
- * @type {(id: string, args: string[]) => void}
+ * @type {(release: Release, flags: string[]) => void}
  */
-function upload(id, args) {
-  const { status, stdout } = spawnSync('npm', ['publish', ...args, '--json'], {
+function upload(release, flags) {
+  const id = `${release.name}@${release.version}`
+  const { status, stdout } = spawnSync('npm', ['publish', release.tarball, ...flags, '--json'], {
     encoding: 'utf8',
     stdio: ['ignore', 'pipe', 'inherit'],
     // The result lists every file of the package.
@@ -52,17 +54,34 @@ function upload(id, args) {
   })
   if (status === 0) return console.log(`${id} is uploaded; npm shows it after scanning it`)
   const { error } = stdout ? parseViewOutput(stdout) : {}
-  if (error?.code === 'ENEEDAUTH') {
-    throw new Error(
-      `cannot publish ${id}: npm has no trusted publisher for this workflow, or it has expired; ` +
-        'create it as docs/internals/releasing.md describes, and then run this job again',
-    )
-  }
+  // The job has no token of its own, so npm reports every failed login as ENEEDAUTH.
+  if (error?.code === 'ENEEDAUTH') throw new Error(describeRefusedLogin(release, flags))
   if (error?.code !== 'E409') throw new Error(`cannot publish ${id}: ${error?.summary ?? status}`)
   throw new Error(
     `npm is still scanning an earlier upload of ${id}, which can take 15 minutes or more; ` +
       `wait until \`npm view ${id}\` shows it, and then run this job again`,
   )
+}
+
+/**
+ * Returns the error for a refused login, with the commands that publish the tarball by hand. npm
+ * can refuse even a correct trusted publisher (https://github.com/npm/cli/issues/9969). The
+ * commands download this run's artifact, because `publishPackage` then accepts no other build.
+ * @type {(release: Release, flags: string[]) => string}
+ */
+function describeRefusedLogin({ name, version, repository, runId, folder, tarball }, flags) {
+  const id = `${name}@${version}`
+  return `cannot publish ${id}: npm did not accept this workflow as a trusted publisher.
+If the trusted publisher is missing or has expired, create it as docs/internals/releasing.md
+describes, and use "Re-run failed jobs". If npm still refuses, publish this run's tarball by hand:
+
+  cd "$(mktemp -d)" &&
+    gh run download ${runId} --repo ${repository?.name} --name files &&
+    npm login &&
+    npm publish ./${path.relative(folder, tarball)} ${flags.join(' ')}
+
+That version then has no provenance on npm. Wait until \`npm view ${id}\` shows it, and then use
+"Re-run failed jobs" to publish the rest of the release.`
 }
 
 /**

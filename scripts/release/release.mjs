@@ -9,7 +9,9 @@ import path from 'node:path'
  * @property {string} tag
  * @property {boolean} isPrerelease
  * @property {boolean} isTagged whether the workflow runs for the tag, and may therefore publish
- * @property {{ url: string, image: string } | undefined} repository undefined outside a workflow
+ * @property {{ name: string, url: string, image: string } | undefined} repository undefined outside
+ *   a workflow
+ * @property {string | undefined} runId the ID of the workflow's run
  * @property {string} folder the folder for everything that the steps produce
  * @property {string} assets the folder of the files that users download
  * @property {string} tarball
@@ -37,6 +39,7 @@ export function describeRelease({ name, version }, { env, folder }) {
     isPrerelease: version.includes('-'),
     isTagged,
     repository: describeRepository(env),
+    runId: env.GITHUB_RUN_ID,
     folder,
     assets,
     tarball: path.join(assets, `tsctl-${version}.tgz`),
@@ -48,5 +51,5 @@ export function describeRelease({ name, version }, { env, folder }) {
 function describeRepository({ GITHUB_SERVER_URL: server, GITHUB_REPOSITORY: name }) {
   if (!server || !name) return undefined
   // npm's provenance needs the exact spelling, and the name of an image must be in lowercase.
-  return { url: `${server}/${name}`, image: `ghcr.io/${name.toLowerCase()}` }
+  return { name, url: `${server}/${name}`, image: `ghcr.io/${name.toLowerCase()}` }
 }

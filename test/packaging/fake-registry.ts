@@ -9,7 +9,7 @@ import { testDir } from '../support/disks/test-dirs.js'
 
 type Respond = (request: IncomingMessage, body: string) => [status: number, json: unknown]
 
-/** Starts a registry for the current test, and returns a function that runs Node with it. */
+/** Starts a registry for the current test, and returns a function that runs a program with it. */
 export async function startFakeRegistry(respond: Respond) {
   const server = createServer(async (request, response) => {
     const [status, json] = respond(request, await text(request))
@@ -28,15 +28,11 @@ export async function startFakeRegistry(respond: Respond) {
     npm_config_registry: `http:${registry}`,
     npm_config_update_notifier: 'false',
   }
-  return (args: string[], env = {}, { hasToken = true } = {}) =>
+  return (args: string[], env = {}, { hasToken = true, program = process.execPath } = {}) =>
     new Promise<{ code: unknown; stdout: string; stderr: string }>((resolve) => {
       const login = hasToken && { [`npm_config_${registry}:_authToken`]: 'npm-token' }
-      execFile(
-        process.execPath,
-        args,
-        { env: { ...baseEnv, ...login, ...env } },
-        (error, stdout, stderr) =>
-          resolve({ code: error === null ? 0 : error.code, stdout, stderr }),
+      execFile(program, args, { env: { ...baseEnv, ...login, ...env } }, (error, stdout, stderr) =>
+        resolve({ code: error === null ? 0 : error.code, stdout, stderr }),
       )
     })
 }

@@ -1,6 +1,6 @@
 // This module runs the steps that publish a release. npm is real and has a local registry. docker
 // and gh are fakes that record their arguments, and fail if the second one equals the variable
-// FAILING.
+// FAILING. The owner's gh can only download the artifact of the run.
 import { execFileSync } from 'node:child_process'
 import fs from 'node:fs'
 import path from 'node:path'
@@ -15,6 +15,9 @@ import { testDir } from '../../support/disks/test-dirs.js'
 import { startFakeRegistry } from '../fake-registry.js'
 
 export const { name, version } = manifest
+
+/** With these variables, npm 11 asks the registry to exchange the workflow's token for its own. */
+const workflowIdentity = { GITHUB_ACTIONS: 'true', NPM_ID_TOKEN: 'workflow-token' }
 
 /** Creates a complete release of small files, and a registry on which `latest` is published. */
 export async function createRelease({ latest }: { latest?: string } = { latest: '0.0.0' }) {
@@ -31,6 +34,7 @@ export async function createRelease({ latest }: { latest?: string } = { latest: 
     GITHUB_REF_TYPE: 'tag',
     GITHUB_REF_NAME: `v${version}`,
     GITHUB_ACTOR: 'owner',
+    GITHUB_RUN_ID: '42',
     GITHUB_OUTPUT: `${folder}/outputs`,
   }
   const release = describeRelease(manifest, { env, folder })
@@ -43,6 +47,8 @@ export async function createRelease({ latest }: { latest?: string } = { latest: 
       `#!/bin/sh\necho ${tool} "$@" >> ${folder}/calls; echo '{"digest":"sha256:1"}'; [ "$2" != "$FAILING" ]`,
     )
   }
+  const download = 'run download 42 --repo Owner/Name --name files'
+  write('owner-bin/gh', `#!/bin/sh\n[ "$*" = '${download}' ] && cp -R '${release.assets}' .`)
   const pack = (description: string) => {
     write('package/package.json', JSON.stringify({ name, version, description }))
     execFileSync('tar', ['-czf', release.tarball, 'package'], { cwd: folder })
@@ -51,9 +57,18 @@ export async function createRelease({ latest }: { latest?: string } = { latest: 
   pack('the first build')
 
   const uploads = []
-  const registry = { isScanning: false, hasPublisher: true }
-  const runNode = await startFakeRegistry(({ method, headers }, body) => {
+  const registry = { isScanning: false, acceptsPublisher: true, uploadStatus: 200 }
+  const run = await startFakeRegistry(({ method, url = '', headers }, body) => {
+    if (url.startsWith('/-/npm/v1/oidc/token/exchange/')) {
+      return [404, { message: 'OIDC token exchange error - package not found' }]
+    }
+    // These two responses complete `npm login` at once.
+    const doneUrl = `http://${headers.host}/-/done`
+    if (url === '/-/v1/login') return [200, { loginUrl: doneUrl, doneUrl }]
+    if (url === '/-/done') return [200, { token: 'npm-token' }]
     if (method === 'PUT') {
+      if (registry.uploadStatus !== 200)
+        return [registry.uploadStatus, { error: 'upload rejected' }]
       if (headers.authorization !== 'Bearer npm-token') return [403, {}]
       if (uploads.length > 0) return [409, { error: 'the version is staged' }]
       uploads.push(JSON.parse(body))
@@ -64,15 +79,19 @@ export async function createRelease({ latest }: { latest?: string } = { latest: 
     return [200, { name, versions, 'dist-tags': { latest, ...shown?.['dist-tags'] } }]
   })
   const step = (line: string, overrides = {}) =>
-    runNode(
+    run(
       ['scripts/release/main.mjs', ...line.split(' '), `--folder=${folder}`],
-      {
-        ...env,
-        ...overrides,
-      },
-      { hasToken: registry.hasPublisher },
+      { ...env, ...(!registry.acceptsPublisher && workflowIdentity), ...overrides },
+      { hasToken: registry.acceptsPublisher },
     )
-  return { release, step, pack, read, uploads, registry }
+  /** Runs shell commands as on the owner's machine, which has neither a workflow nor a token. */
+  const runAsOwner = (commands: string) => {
+    const home = testDir()
+    const PATH = `${folder}/owner-bin:${process.env.PATH}`
+    const ownerEnv = { PATH, HOME: home, TMPDIR: home, npm_config_browser: 'false' }
+    return run(['-c', commands], ownerEnv, { hasToken: false, program: 'sh' })
+  }
+  return { release, step, runAsOwner, pack, read, uploads, registry }
 }
 
 export const failure = (text: string) => ({ code: 1, stderr: expect.stringContaining(text) })
