@@ -18,6 +18,10 @@ interface ItemContext {
 
 const keyValueFields = ['key', 'create_revision', 'mod_revision', 'version', 'value', 'lease']
 
+/**
+ * An item has a key, a value, and `mod_revision` or `create_revision`. Its other fields and the
+ * name of its file do not matter.
+ */
 export function isDumpItem(fields: Fields, { position, format }: ItemContext): boolean {
   const has = (...names: string[]): boolean => names.some((name) => name in fields)
   if (!has('key', 'keyBase64') || !has('mod_revision', 'create_revision')) return false
@@ -28,6 +32,8 @@ export function isDumpItem(fields: Fields, { position, format }: ItemContext): b
   if (has('value', 'valueBase64')) return position !== 'document' || format === undefined
 
   // Without a value, the object needs further evidence, because settings may have these two names.
+  // That is a base64 key in the list `kvs`. Without --format, it may also be the three integers of
+  // a key-value, or a base64 key in an object that has only the fields of a key-value.
   const isEncoded = typeof fields.key === 'string' && Boolean(decodeBase64(fields.key)?.length)
   if (position === 'kvs' && isEncoded) return true
   if (format !== undefined) return false
