@@ -12,8 +12,9 @@ export function globalFlagsSection(): string {
   })
   return `## Flags of every command
 
-Each of these flags has a variable, such as \`${envVariableName('write-out')}\` for \`--write-out\`.
-Those of \`--context\` and \`--strict\` are \`${envVariableName('context')}\`
+You can also set each of these flags with an environment variable,
+such as \`${envVariableName('write-out')}\` for \`--write-out\`.
+The variables for \`--context\` and \`--strict\` are \`${envVariableName('context')}\`
 and \`${envVariableName('strict')}\`.
 
 ${formatTable(rows)}`

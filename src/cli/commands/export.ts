@@ -44,7 +44,7 @@ export const exportCommand = defineCommand({
       .option('--nested', 'write nested YAML for editing and `import --to-prefix`', false)
       .conflicts('nested', ['to-dir', 'manifest'])
       .option('--to-dir <dir>', 'write one file per key to this directory', parseLocalPath)
-      .option('--prune', 'with --to-dir: also remove the files that no export wrote', false)
+      .option('--prune', 'with --to-dir: also remove files that tsctl did not write', false)
       .conflicts('prune', ['manifest'])
       .option(
         '--manifest',

@@ -122,7 +122,7 @@ export const memberCommand = defineGroup({
         )
         .option(
           '--data-dir <dir>',
-          "empty the member's data directory, and keep its old files",
+          "empty the member's data directory by moving its files to a dated folder",
           textOf('path'),
         )
         .option(

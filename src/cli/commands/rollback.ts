@@ -59,7 +59,7 @@ export const rollbackCommand = defineCommand({
         )
         .option(
           '--fingerprint <hash>',
-          'with --changes: refuse other changes than those that an undo was printed for',
+          'with --changes: fail unless the changes match this hash from a printed undo command',
         )
         .option(
           '--moved-from <prefix>',

@@ -55,7 +55,7 @@ const declareFlags = (command: ArgsDeclaration) =>
     .option('--then <request>', 'operation to run if all comparisons succeed', appendValue, [])
     .option(
       '--else <request>',
-      'operation to run if a comparison fails; without --else, that exits with code 7',
+      'operation to run if a comparison fails; without --else, the exit code is then 7',
       appendValue,
       [],
     )

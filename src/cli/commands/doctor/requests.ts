@@ -102,6 +102,7 @@ function assessLoginTime(
     const times = `login takes ${Math.round(loginMs)} ms, and --dial-timeout is ${dialTimeoutMs} ms`
     return { ...finding, seen: `${finding.seen}: ${times}` }
   }
+  // The network's round trips do not count, because a distant cluster is not a slow cluster.
   const serverMs = loginMs - loginRoundTrips * (connection.roundTripMs ?? 0)
   if (serverMs <= slowLoginMs) return undefined
   return problemFinding({ symptom: 'slowLogin', facts: { ...facts, ms: serverMs.toFixed(0) } })

@@ -43,6 +43,10 @@ export async function removeIfPresent(
   }
 }
 
+/**
+ * The member list stands in for the response, so `-w json` and `-w protobuf` print the members as
+ * they do after a removal. The other formats print no row.
+ */
 function reportAbsence(ctx: CommandContext, ref: MemberRef, list: MemberListResponse): Removal {
   ctx.hint(`the cluster has no member ${goQuote(ref.argument)}, so there is nothing to remove`)
   return { response: list, memberId: undefined }

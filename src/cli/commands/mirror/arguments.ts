@@ -27,18 +27,21 @@ export const declareDestinationFlags = <Flags>(command: ArgsDeclaration<Flags>) 
     .option('--to <cluster>', 'the destination cluster (URL or context)', parseClusterFlag)
     .option(
       '--position-key <key>',
-      'key of the position (default /.tsctl/mirror/ + destination prefix)',
+      'key that stores the position (default /.tsctl/mirror/ + destination prefix)',
     )
 
 export const declareMirrorArgs = <Flags>(command: ArgsDeclaration<Flags>) =>
   declareDestinationFlags(
     command.argument('<prefix>', 'key').argument('[new-prefix]', 'key'),
-  ).option('--separator <string>', 'separator between key path segments (default: as before, or /)')
+  ).option(
+    '--separator <string>',
+    'separator between key path segments (default: the stored setting, or /)',
+  )
 
 export const declareLeasesFlag = <Flags>(command: ArgsDeclaration<Flags>) =>
   command.option(
     '--leases <rule>',
-    'for leased keys: skip, or drop their lease (default: as before, or skip)',
+    'for leased keys: skip, or drop their lease (default: the stored setting, or skip)',
     parseChoice(
       ['skip', 'drop'],
       'must be skip (leave out leased keys) or drop (copy them without a lease)',

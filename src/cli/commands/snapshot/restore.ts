@@ -104,7 +104,7 @@ const declareFlags = (command: ArgsDeclaration) =>
     .option('--mark-compacted', 'mark all revisions up to the bumped one as compacted', false)
     .option(
       '--start-revision <revision>',
-      'start at this revision, compacted up to it; `clock`: microseconds since 1970',
+      'start at this revision and compact up to it; `clock` means microseconds since 1970',
       parseStartRevision,
     )
     .option('--replace', 'restore into an existing --data-dir, and keep its old files', false)
@@ -198,7 +198,10 @@ function withClockRevision(restore: RestoreOptions, nowMs: number): RestoreOptio
   )
 }
 
-/** A restore into DATA/member would create DATA/member/member, which no server reads. */
+/**
+ * A restore into DATA/member would create DATA/member/member, which no server reads. The contents
+ * of the folder decide, because a data directory may itself be called `member`.
+ */
 async function checkNotMemberFolder(ctx: CommandContext, restore: RestoreOptions): Promise<void> {
   const dir = dataDirOf(restore)
   const folder = await findMemberFolder(dir, restore, ctx.files)

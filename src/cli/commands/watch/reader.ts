@@ -1,6 +1,7 @@
 // This module ends a watch whose pipe has no reader. That end is a success, so it must not hide a
 // failure that the watch would report without a write. It therefore happens only while the watch
 // is idle: the server has accepted it, its stream is intact, and every response has been handled.
+// A running command of the watch therefore finishes first.
 
 import type { Timer } from '../../../platform/time/clock.js'
 import type { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'

@@ -223,6 +223,7 @@ const requestOf = ({ createRequest, stateFile, only }: ResumableWatchOptions): W
   // `--only put` receives the deletions too. They keep its position ahead of the compactions, and
   // distinguish a deleted key from one that a restore has lost. A second watch could receive them
   // without their values, but etcd does not order the events of two watches.
+  // With --prev-kv or --diff, the watch therefore downloads the value of every deleted key.
   ...(only === 'delete' && { filters: [WatchCreateRequest_FilterType.NOPUT] }),
 })
 

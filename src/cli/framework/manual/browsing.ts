@@ -25,7 +25,8 @@ syntax, and ^ and $ match at every line break.
 
 To match only at the start of a value, begin the expression with (?s)^(?<!.)
 
-With --deleted, it searches the cluster's history and the context's backup.
+With --deleted, the command searches for deleted keys in the cluster's history, and in the
+continuous backup if the context names one.
 - match the last path segment of the key
 < tsctl put /app/db/host db1
 < tsctl put /app/db/port 5432
@@ -47,14 +48,14 @@ $ tsctl find /app --name 'h*' -0 | xargs -0 -r -n1 tsctl del
 $ tsctl find /app --deleted -l
 * Keys may contain newlines, so use -0 or -w jsonl.
 * Size units match the output: 10k is 10,000 bytes, and 10Ki is 10,240.
-* Start a regular expression with \`(?i)\` to ignore case. An expression
-with lookaround or backreferences fails with exit code 1 if it needs too many steps, or more than
-30 seconds for one key or value.
+* Start a regular expression with \`(?i)\` to ignore case.
+* A regular expression with lookaround or backreferences fails with exit code 1 if it needs too many
+steps, or more than 30 seconds for one key or value.
 
 # du
 Prints the space used by each entry directly under PREFIX, largest first: the size of its keys and
 values, and the number of keys. For a snapshot file, the second column shows the space used by old
-revisions and deleted keys, which \`compaction\` followed by \`defrag\` frees.
+revisions and deleted keys. To free that space, run \`compaction\` and then \`defrag\`.
 - show what uses the most space
 < tsctl put /app/log "$(seq 500)"
 < tsctl put /app/mode live
@@ -63,14 +64,15 @@ $ tsctl du /app
 < tsctl put /app/log short
 < tsctl snapshot save backup.db
 $ tsctl du /app --from backup.db -w table
-* There is no row with the total. For the total of /app/, run \`du\` on its parent, and read the row
-app/. \`--columns bytes\` prints exact numbers.
+* There is no row with the total. For the total of /app/, run \`du /\`, and read the row app/.
+\`--columns bytes\` prints exact numbers.
 
 # browse
 Opens a terminal UI for keys, their values and their history. Press ? to list the shortcuts.
 
-Each change is previewed first, is written only if the key was not modified concurrently, and can be
-undone with u. With --from, it shows a backup or an earlier state, read-only.
+The UI previews each change, and writes it only if no other client has changed the key in the
+meantime. Press u to undo a change. With --from, the UI shows a backup or an earlier state, which
+you cannot change.
 - browse a cluster
 $ tsctl browse /app/
 ! interactive
@@ -84,7 +86,8 @@ Serves a web UI on this machine and prints its URL. The UI shows the key tree wi
 history, all retained revisions, space usage, member health and permissions. With --from, it shows a
 backup or the data directory of a stopped member.
 
-The UI is read-only unless --write is set. Changes then work as in \`browse\`.
+The UI is read-only unless --write is set. With --write, you can preview, apply and undo changes as
+in \`browse\`.
 - browse a cluster
 $ tsctl ui /app/
 ! runs until interrupted
@@ -101,9 +104,10 @@ Prints every change to a key, oldest first. With a trailing slash, prints the ch
 under that prefix. etcd keeps changes until they are compacted; for a key that has not changed since
 the last compaction, only its latest change remains.
 
-With --who, it shows the user who made each change, if authentication was enabled. Only a member's
-log records this, so --from must be the data directory of a stopped member, or a copy of it. For
-Kubernetes objects, it shows the program that last modified them.
+With --who, the command shows the user who made each change, if authentication was enabled. User
+names are recorded only in a member's write-ahead log (WAL), so --from must name the data directory
+of a stopped member, or a copy of that directory. For a Kubernetes object, --who shows the program
+that last modified the object.
 
 A deletion has no value: --where value.state=done omits deletions, and value.state!=done includes
 them.
@@ -124,10 +128,12 @@ Compares the keys at and under PREFIX. \`+\` marks an added key, \`-\` a deleted
 changed value. --from is the old side and --to is the new side; each defaults to the current state
 of the cluster. Only values are compared, not when or how often they were written.
 
-With two prefixes, it compares the keys under them, and prints key names under the second prefix.
+With two prefixes, the command compares the keys under the first prefix with the keys under the
+second. The output shows each key with the second prefix.
 
-A side can also be any input of \`import\`. The names in a settings file, or in a folder (--files),
-are placed under PREFIX. Complete keys, as in the output of \`get\`, are used unchanged.
+--from and --to also accept any file that \`import\` reads. The names in a settings file, or in a
+folder that you read with --files, are relative to PREFIX. A file that contains full keys, such as
+the output of \`get -w json\`, is compared without adding PREFIX.
 - compare with an older revision
 < tsctl put /app/mode live
 < tsctl put /app/port 80

@@ -4,27 +4,34 @@
 // note for scripts.
 export const bulkPages = `# export
 Prints the keys at and under PREFIX with their values, from the cluster or, with --from, from a
-backup or an older revision. Binary values are base64-encoded, in fields named accordingly. The last
-line marks the export as complete. Other commands can read the file with --from, like a backup.
+backup or an older revision. Binary data is encoded in base64, in a field such as \`valueBase64\`.
+The last line marks the export as complete. Other commands can read the file with --from, like a
+backup.
 
-With --nested, it writes nested YAML for editing, which \`import --to-prefix PREFIX\` reads. Keys
-with a lease are left out, and all others must be text.
+With --nested, the command writes nested YAML that you can edit, and then import with
+\`import --to-prefix PREFIX\`. Keys with a lease are left out. All other keys and their values must
+be text.
 
-With --to-dir, it writes one file per key, for up to 100,000 keys, into a directory that \`import\`
-can read. A later export removes only the files that an earlier one wrote.
-docs/reference/file-formats.md describes the file names.
+With --to-dir, the command writes one file per key, for up to 100,000 keys, into a directory that
+\`import\` can read. When you export into the same directory again, tsctl removes outdated files
+only if an earlier export wrote them, or if you add --prune. docs/reference/file-formats.md
+describes the file names.
 
-With --manifest, it writes Kubernetes objects for kubectl: a single object, all objects of a kind, a
-namespace, or a CustomResourceDefinition with its objects. It leaves out what Kubernetes or an
-operator recreates. Standard error names what may not come back and, for an earlier moment of a
-cluster, the commands to run. If an object cannot be read or converted, the exit code is 1.
-docs/guides/kubernetes.md has the procedures.
+With --manifest, the command writes Kubernetes objects for kubectl: a single object, all objects of
+a kind, a namespace, or a CustomResourceDefinition with its objects. It leaves out the objects that
+Kubernetes or an operator recreates. On standard error, it warns about anything that applying the
+export may not restore. If you export an earlier state of a cluster, it also prints the commands to
+run there. If an object cannot be read or converted, the exit code is 1. docs/guides/kubernetes.md
+has the procedures.
 
-With --manifest and --deleted, it exports the last state before the deletion began, and writes
-nothing unless every object can be read. --from then names the history to search, such as a backup,
-and a moment in it ends the search. For a key or a prefix, --since skips earlier deletions.
+With --manifest and --deleted, the command exports deleted objects as they were before their
+deletion began. It writes nothing unless it can read every object. To search the history of a
+backup, name the backup in --from. If you add a time or a revision, as in FOLDER@14:05, the search
+ends there. When you export a key or a prefix, --since skips the deletions before a given time or
+revision.
 
-With --format env, keys become environment variables, named as for \`env\`.
+With --format env, the command writes a line NAME=value for each key. The variables have the same
+names as in \`tsctl env\`.
 - export everything under app
 < tsctl put app/name shop
 < tsctl put app/port 80
@@ -54,10 +61,10 @@ Runs a command with the keys at and under PREFIX as environment variables. With 
 the key \`app/db/host\` becomes DB_HOST. The keys are read once, before the command starts, and
 override existing variables of the same name.
 
-The command is not started if two keys map to the same variable, if a value is not text, or if a key
-maps to PATH, NODE_OPTIONS, BASH_ENV, LD_… or DYLD_…, because these control which code runs.
-Others, such as PYTHONPATH, cause a warning. No such list is complete, so use --only if others may
-write under PREFIX.
+The command is not started if two keys map to the same variable, or if a value is not text. It is
+also not started if a key maps to PATH, NODE_OPTIONS, BASH_ENV, LD_… or DYLD_…, because these
+variables control which code runs. Similar variables, such as PYTHONPATH, cause only a warning.
+tsctl cannot know every dangerous variable, so use --only if other people can write under PREFIX.
 - run a program that is configured through its environment
 < tsctl put app/db/host db1
 $ tsctl env app -- sh -c 'echo $DB_HOST'
@@ -75,12 +82,14 @@ Writes the keys from a file, or from standard input if the file is \`-\`. It acc
 \`get -w json\`, \`get -w jsonl\` or \`consul kv export\`. Values are stored exactly as written, so
 1.10 stays 1.10. docs/reference/file-formats.md has the rules of each format.
 
-Only an export shows that it is complete. With any other input, --prune needs --to-prefix and
-deletes no leased key, whatever --leases says. --prune also refuses likely mistakes, such as a
-\`.json\` file that is not JSON.
+--prune deletes the keys that are not in the file. Unless the file was written by \`export\`, tsctl
+cannot check that it is complete. For such a file, --prune needs --to-prefix, and never deletes a
+key that has a lease, regardless of --leases. --prune also refuses input that is probably a mistake,
+such as a \`.json\` file that is not JSON.
 
-Keys that are modified concurrently are skipped, and so by default are keys with a lease in the file
-or the cluster. After an interruption, run the same command again to finish.
+A key is skipped if another client changes it during the import. By default, a key is also skipped
+if it has a lease in the file or in the cluster. After an interruption, run the same command again
+to finish.
 - import an existing settings file
 < echo '{"db":{"host":"a","port":5432}}' > settings.json
 $ tsctl import settings.json --to-prefix shop
@@ -100,17 +109,22 @@ $ tsctl import settings.json --to-prefix shop --prune --dry-run --exit-code
 Restores changed or deleted keys.
 
 --deleted restores the keys that no longer exist, with their last values, and changes no other key.
-If they come from several deletions, it lists those and asks for a confirmation. With --from, it
-restores the keys that exist or once existed in that source and are missing from the cluster.
+If the keys were removed by several separate deletions, the command lists the deletions and asks for
+confirmation. If you add --from, the command restores every key that the cluster lacks and that the
+source has or once had.
 
---from alone restores the state at a revision or time, or that of a backup or another cluster. On a
-terminal, it asks before it overwrites a value. Newer keys are kept unless --prune is set.
+--from without --deleted restores the keys as they were at a revision or time, or as they are in a
+backup or another cluster. On a terminal, the command asks before it overwrites a value. Keys that
+do not exist in the source are kept, unless you add --prune.
 
---changes undoes the given revisions. With a key and none of these flags, the command changes
-nothing and exits with 128, but prints the command that restores the key's previous value.
+--changes undoes the changes that were made in the given revisions.
 
-Keys that are modified concurrently are skipped, and so by default are keys with a lease, now or in
-the source. After an interruption, run the same command again to finish.
+If you give a key without --deleted, --from or --changes, the command changes nothing and exits with
+128. It prints the command that would restore the key's previous value.
+
+A key is skipped if another client changes it during the rollback. By default, a key is also skipped
+if it has a lease in the cluster or in the source. After an interruption, run the same command again
+to finish.
 - restore deleted keys
 < tsctl txn --then "put app/a 1" --then "put app/b 2"
 < tsctl del app/ --prefix
@@ -125,24 +139,31 @@ $ tsctl rollback app/a --from backup.db
 - preview the changes
 < tsctl put app/b 3
 $ tsctl rollback app --from backup.db --dry-run --diff
-* In a script, deleting keys needs --yes, and so does restoring keys from several deletions. Without
-it, nothing is written and the exit code is 7.
-* The exit code is also 7 if keys were modified concurrently; those keys are listed.
-* Compacted deletions, leased keys, and keys that --changes leaves because they were written again
-cause only warnings. The exit code is then 0, except in a move.
-* With --exit-code, it is 7 if a key was skipped or --deleted restored nothing. With --dry-run too,
-it is 7 if there are changes or a leased key differs. docs/reference/exit-codes.md has the cases.
+* In a script, you must add --yes to delete keys, or to restore keys from several separate
+deletions. Without --yes, nothing is written and the exit code is 7.
+* If another client changes keys during the rollback, the command lists those keys and exits with 7.
+* The command warns, but exits with 0, if it skips a key that has a lease, or if --deleted cannot
+search compacted history. The same applies if --changes skips a key that was written again later.
+* With --moved-from, which undoes a \`copy --move\`, any skipped key gives exit code 7.
+* With --exit-code, the exit code is 7 if a key was skipped, or if --deleted found nothing to
+restore.
+* With --exit-code and --dry-run, the exit code is 7 if there is something to change, even in a key
+that would be skipped because of its lease. docs/reference/exit-codes.md lists all cases.
 
 # copy
 Copies a key and everything under it to another prefix or, with --to, to another cluster. With
---prune, it also deletes destination keys that are not in the source. It refuses a new prefix that
-seems to lack a shell variable, as \`/prod/$APP\` or an empty one can, unless --force is set.
+--prune, it also deletes destination keys that are not in the source.
 
-With --move, it renames the keys within one cluster. Each key is written and deleted in the same
-transaction, so a key that is skipped keeps its old name. The exit code is then 7.
+--prune refuses a new prefix that looks like the result of an unset shell variable. Examples are an
+empty prefix, and \`/prod/\` where \`/prod/$APP\` was meant. To use such a prefix anyway, add
+--force.
 
-Keys that are modified concurrently are skipped, and so by default are keys with a lease on either
-side. After an interruption, run the same command again to finish.
+With --move, the command renames the keys within one cluster. One transaction writes the new key and
+deletes the old key. If a key is skipped, it keeps its old name, and the command exits with 7.
+
+A key is skipped if another client changes it during the copy. By default, a key is also skipped if
+it has a lease in the source or in the destination. After an interruption, run the same command
+again to finish.
 - keep a copy before a change
 < tsctl put app/a 1
 $ tsctl copy app old/app

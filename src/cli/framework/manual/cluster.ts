@@ -5,12 +5,12 @@
 export const clusterPages = `# status
 Prints the state of the whole cluster, whichever member --endpoints points to: each member's role,
 health, database size, lag and response time, the alarms, and how many more failures the cluster can
-tolerate. The members must agree on the cluster, its leader, its members and the revision. Only
-\`doctor\` compares their data.
+tolerate. The command also checks that the members agree on the cluster ID, the leader, the member
+list and the revision. To compare the members' data, use \`doctor\`.
 
-If the context names a backup, the output on a terminal also shows how up to date it is. A backup
-that has stopped or cannot be restored, or whose cluster has started empty, causes a warning on
-standard error, which does not change the exit code.
+If the context names a continuous backup, the output on a terminal also shows how up to date the
+backup is. The command warns on standard error if the backup has stopped or cannot be restored, or
+if the cluster has lost its data and started empty. These warnings do not change the exit code.
 - check whether the cluster is healthy
 $ tsctl status
 - refresh continuously until Ctrl-C
@@ -24,14 +24,16 @@ $ tsctl status --wait 5m --count 3
 - print the name of the leader
 $ tsctl status --where role=leader --columns name
 * The exit code is 1 if a member is unhealthy or cannot be checked, or if an alarm is active. With
---wait, it is 7 instead. --where does not change it. With --exit-code, --wait also waits until a
-member matches --where.
-* With --count, the exit code is 7 if the cluster is healthy but too few members match. Learners
-count too, unless you add \`--where role!=learner\`.
-* A login needs a leader. If the members that respond have none, each row is named after an
-endpoint, and the exit code is 1. Any other failed login gives 2.
-* With --columns in \`simple\`, and in \`json\`, \`jsonl\`, \`yaml\` and \`csv\`, standard output
-contains only the members, and the summary line is reported as the error.
+--wait, the exit code is 7 instead. The command checks all members, even those that --where does not
+select.
+* With both --wait and --exit-code, the command also waits until a member matches --where.
+* With --count, the exit code is 7 if the cluster is healthy but too few members match --where.
+Learners count too, unless you add \`--where role!=learner\`.
+* If the cluster has no leader, tsctl cannot log in to read the member list. It then prints one row
+for each endpoint, and exits with 1. If the server rejects the login, the exit code is 2.
+* The formats \`json\`, \`jsonl\`, \`yaml\` and \`csv\` print only the members, without the summary
+line. The same applies to the format \`simple\` with --columns. If the cluster is unhealthy, the
+error message names the problems.
 
 # member
 A cluster of 3 members tolerates 1 failure, and a cluster of 5 tolerates 2. Change one member at a
@@ -66,10 +68,11 @@ $ tsctl member add host-2 --learner --peer-urls=http://10.0.0.2:2380 --if-absent
 * \`--columns id\` prints only the member's ID, in hexadecimal, as other commands take it.
 \`-w json\` prints IDs in decimal, unless you add --hex.
 * The lines that begin with ETCD_ can be sourced by the shell that starts the member.
-* --if-absent accepts a member that has exactly these peer URLs, and this name or none yet, whether
-or not it is a learner. The exit code is 1 if another member has the name or one of the URLs.
-* Without a quorum, --if-absent waits for --command-timeout, and then accepts only a member that has
-not started. A login with a password fails without a quorum.
+* With --if-absent, a member counts as already added if it has exactly the given peer URLs, and
+either has the given name or has not started yet. It may be a learner or a voting member. The exit
+code is 1 if a different member has the name or one of the URLs.
+* If the cluster has no quorum, --if-absent waits for --command-timeout. It then succeeds only if
+the member was already added and has not started yet. A login with a password always needs a quorum.
 
 # member remove
 Permanently removes a member from the cluster. The member stops, and its data directory cannot be
@@ -79,20 +82,22 @@ $ tsctl member remove m3
 ! needs a cluster of three
 - remove the member on a machine that was shut down, in a script that may run again
 $ tsctl member remove 10.0.0.3 --if-present
-* A host selects a member if no member has that ID or name, and exactly one has the host in a peer
-or client URL. Names are not resolved in DNS. Under the name etcdctl, only IDs are accepted.
-* If --if-present finds no member, it says so on standard error, and the exit code is 0. \`-w json\`
-and \`-w protobuf\` then print the members as after a removal, and the other formats print no row.
-* --if-present needs a quorum. The exit code is 1 if the argument is ambiguous, or may be another
-spelling of a member, such as its ID in decimal or its client URL.
-* A member has no name until it starts. While the cluster has such a member, --if-present accepts
-only an ID, a URL or an IP address as absent.
+* You can also name the member by its host, if exactly one member has that host in a peer or client
+URL. Host names are not resolved in DNS. When tsctl is invoked as etcdctl, it accepts only IDs.
+* If --if-present finds no such member, the command says so on standard error, and exits with 0.
+* --if-present needs a quorum. The exit code is 1 if the argument matches several members, or if it
+only resembles a member, for example because it is the member's ID in decimal or its client URL.
+* A member has no name until it starts. While the cluster has such a member, --if-present fails for
+a name that it cannot find. Give an ID, a peer URL or an IP address instead.
 
 # member replace
 Removes a member, whether it has failed or not, and adds a learner with the same name. It then
-prints the commands that start and promote the new member. On the member's own machine, --data-dir
-also empties its data directory. With that flag, a member that was already removed can be named by
-its ID. On a terminal, the command asks before it removes a member that has not failed.
+prints the commands that start and promote the new member. On a terminal, the command asks before it
+removes a member that has not failed.
+
+To reuse the member's machine, run the command there with --data-dir, which also empties the data
+directory. The old files move to a dated folder. With --data-dir, you can also give the ID of a
+member that was already removed.
 - replace the lost machine of m3 with 10.0.0.9
 $ tsctl member replace m3 --peer-urls http://10.0.0.9:2380
 ! needs a cluster of three
@@ -100,7 +105,7 @@ $ tsctl member replace m3 --peer-urls http://10.0.0.9:2380
 $ tsctl member replace m3 --data-dir /var/lib/etcd
 ! needs a cluster of three
 * The commands are printed to standard error. If the old member was removed but the new one could
-not be added, the exit code is 1, and the printed command completes the replacement.
+not be added, the exit code is 1. Run the printed command to complete the replacement.
 
 # member update
 Changes the peer URLs at which the other members reach a member.
@@ -122,9 +127,9 @@ $ tsctl endpoint health --cluster
 $ tsctl endpoint status --cluster -w table
 
 # endpoint health
-Reads a key through each endpoint. An endpoint is healthy if it responds, its cluster has a leader
-and no alarm, and it does not report a full disk or full memory. Use --local for liveness probes
-that restart members.
+Reads a key through each endpoint. An endpoint is healthy if it responds, if its cluster has a
+leader and no alarm, and if the member does not report a full disk or full memory. For a liveness
+probe that restarts the member when it fails, use --local.
 - check every member
 $ tsctl endpoint health --cluster -w table
 - run a liveness probe for one member
@@ -166,9 +171,11 @@ $ tsctl alarm disarm
 
 # defrag
 Returns the free space in the database file to the file system. An etcd member does not serve
-requests during defragmentation, so defragment one member at a time. With --cluster --rolling, each
-member must be healthy and caught up before the next one starts. The leader goes last, and first
-transfers leadership if another member took longer than a second.
+requests during defragmentation, so defragment one member at a time. With --cluster --rolling, the
+command waits until each member is healthy and has caught up before it starts the next one.
+
+With --rolling, the leader is defragmented last. If any other member took longer than a second to
+defragment, the leader first transfers leadership.
 - defragment the members in --endpoints
 $ tsctl defrag
 - defragment a cluster that is in use
@@ -181,16 +188,21 @@ $ tsctl defrag --cluster --compact 0 --disarm
 $ tsctl defrag --data-dir /var/lib/etcd
 ! needs a data directory
 * The exit code is 1 if any endpoint fails. The other endpoints are still defragmented.
-* Without --rolling, a member has --command-timeout to finish, by default 5 seconds. After that,
-the error is "context deadline exceeded". For a large database, pass --command-timeout 5m.
-* A member that --min-free skips is not a failure. One whose free space is unknown is defragmented.
-* --compact N first does \`compaction --keep N --physical\`, unless --rolling finds a member
-unhealthy. On etcd 3.4, the free space is unknown after it.
-* --disarm never disarms CORRUPT. It disarms nothing, and the exit code is 1, if a member has failed
-or is known to be still over its quota. A member that is skipped does not prevent it.
+* Without --rolling, each member must finish within --command-timeout, which is 5 seconds by
+default. A member that takes longer fails with "context deadline exceeded". For a large database,
+pass --command-timeout 5m.
+* Skipping a member because of --min-free is not a failure. If the free space of a member is
+unknown, the member is defragmented. On etcd 3.4, the free space is always unknown after --compact
+has run.
+* --compact N first runs \`compaction --keep N --physical\`. With --rolling, nothing is compacted if
+a member is unhealthy.
+* --disarm clears only the alarm NOSPACE, never CORRUPT. If a member fails, or is still over its
+quota, the alarm stays active and the exit code is 1. The alarm is cleared even if
+--skip-unreachable has skipped a member.
 * --rolling stops at the first failure and lists the remaining members.
-* --cluster waits for a member that is down, and then fails. With --skip-unreachable, it names that
-member on standard error and succeeds. A member that status shows as not checked is not skipped.
+* If a member is down, --cluster waits for it and then fails. With --skip-unreachable, the command
+skips that member, names it on standard error, and succeeds. It does not skip a member that
+\`status\` shows as "not checked", because that member may be running.
 
 # move-leader
 Transfers leadership to another member, for example before you stop the leader. --endpoints must
@@ -205,8 +217,9 @@ $ tsctl move-leader m2 --cluster
 - list the IDs of the members that can take over
 $ tsctl endpoint status --cluster --where isLeader=false --where isLearner=false --columns id
 ! needs a cluster of three
-* --cluster connects to the leader at its client URL, or else through --endpoints. Other members may
-be down. The variable ETCDCTL_CLUSTER does not apply to this command.
+* With --cluster, tsctl connects to the leader's client URL. If that fails, it tries to reach the
+leader through --endpoints. Other members may be down.
+* The variable ETCDCTL_CLUSTER does not apply to this command.
 
 # downgrade
 Prepares a cluster for members of the previous minor version. Run \`validate\`, then \`enable\`, and
@@ -227,7 +240,7 @@ Switches the cluster to the behavior of the older version, so that older members
 $ tsctl downgrade enable 3.6
 
 # downgrade cancel
-Cancels a downgrade in which no member has been replaced yet.
+Cancels a downgrade. Use it only before the first member has been replaced.
 - stay on the current version
 < tsctl downgrade enable 3.6
 $ tsctl downgrade cancel

@@ -5,9 +5,11 @@
 export const contextPages = `# context
 A context is a named cluster configuration: endpoints, certificates, user, and restrictions on what
 commands may change. Select one for a single command with \`--context NAME\` or TSCTL_CONTEXT, or
-for all later commands with \`context use\`. With \`--endpoints\`, only a context that you name
-applies. It keeps its restrictions, and supplies TLS, the login and the proxy if the endpoints are
-its own. ETCDCTL_ENDPOINTS disables a context unless you name it.
+make it the default context for all later commands with \`context use\`.
+
+The default context is ignored if you pass --endpoints or set ETCDCTL_ENDPOINTS. If you pass
+--endpoints and also name a context, the restrictions of that context still apply. Its settings for
+TLS, the login and the proxy apply only if the context lists those endpoints.
 
 Contexts are stored in \`$XDG_CONFIG_HOME/tsctl/config.yaml\` or \`~/.config/tsctl/config.yaml\`,
 which you can also edit by hand.
@@ -29,7 +31,7 @@ $ tsctl context set dev
 - make a context read-only
 $ tsctl context set dev --read-only
 $ tsctl --context dev put a 1
-* Any command that the context forbids exits with code 7 and sends nothing.
+* Any command that the context forbids exits with code 7 and writes nothing.
 
 # context use
 Sets the default context for all later commands that do not specify a cluster.
@@ -41,8 +43,8 @@ $ tsctl context use --none
 * The default context is ignored when tsctl is invoked as etcdctl.
 
 # context list
-Lists the names of all contexts, and on a terminal their endpoints and which one is in use.
-Other output formats show more details.
+Lists the names of all contexts. On a terminal, it also shows their endpoints, and marks the context
+that is in use. Other output formats show more details.
 - list the names, then show a table
 < tsctl context set dev --endpoints 10.0.0.1:2379
 < tsctl context set prod --endpoints 10.0.0.2:2379 --protect /registry/

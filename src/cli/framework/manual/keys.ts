@@ -48,7 +48,7 @@ $ tsctl get /limits --raw > limits.json
 $ tsctl get /app/mode --default live
 - exit with code 7 if no key begins with /jobs/
 $ tsctl get /jobs/ --prefix --keys-only --limit 1 --exit-code
-* A missing key prints nothing, and the exit code is 0. With --raw, it is 7.
+* A missing key prints nothing, and the exit code is 0. With --raw, the exit code is 7.
 * Each key and each value is followed by a newline. If your values contain newlines, use -w jsonl,
 which prints one object per line.
 * Keys and values are printed as raw bytes. To see unprintable bytes, use -w table or --hex.
@@ -85,12 +85,12 @@ $ tsctl put worker/3 http://10.0.0.7:80 --while -- ./serve
 * \`OK\` means that a majority of the members have the value on disk.
 * If the condition of --if-absent, --if-rev or --if-value is false, nothing is written and the exit
 code is 7.
-* With --while, tsctl exits with the code of your command.
+* With --while, tsctl exits with the exit code of your command.
 + If the key already exists, --while does not start your command, and the exit code is 7.
 + If the machine that runs \`put --while\` fails, the key expires after 10 seconds. --ttl changes
 that time.
-+ If the key of --while expires during an outage, tsctl writes the key again. If the cluster then
-rejects the user or the client certificate, tsctl terminates your command and exits with 1.
++ If the key expires during an outage, \`put --while\` writes the key again. If the cluster rejects
+the user or the client certificate for that write, tsctl terminates your command and exits with 1.
 
 # del
 Deletes a single key, the range from KEY up to RANGE_END, or, with --prefix, all keys that begin
@@ -109,13 +109,14 @@ $ tsctl del tmp/ --prefix --prev-kv
 < tsctl put /jobs/2 '{"state":"running"}'
 $ tsctl del /jobs/ --prefix --where value.state=done
 * Deleting a missing key prints 0, and the exit code is 0.
-+ --dry-run warns if a protected prefix of the context would stop the deletion. The exit code stays
-0, also with --strict. A read-only context previews a deletion without a warning.
++ If the context protects one of the keys, --dry-run warns that the deletion would be refused. The
+exit code is still 0, even with --strict.
 + With --where, --name or --regex, tsctl first reads the keys, and then deletes them in batches. The
-deletion is therefore not atomic. If another client changes a key in between, that key is kept, and
-the exit code is 7.
-+ --where keeps a key whose value lacks the field of the condition. With <, <=, > or >=, it also
-keeps a key whose field cannot be compared, such as null or text.
+deletion is therefore not atomic. If another client changes a key after tsctl has read it, that key
+is kept, and the exit code is 7.
++ With --where, a key is not deleted if its value lacks the field that the condition tests. If the
+condition uses <, <=, > or >=, the key is also kept if that field cannot be compared, for example
+because it is null or text.
 
 # txn
 Runs a transaction atomically: if all comparisons are true, one list of requests runs, and otherwise
@@ -141,8 +142,8 @@ $
 $ END
 - try to create the key again, which gives exit code 7
 $ tsctl txn --if 'create("leader") = "0"' --then 'put leader host-2'
-* The first line of the output is SUCCESS or FAILURE. FAILURE gives exit code 0, unless you use --if
-without --else. The exit code is then 7.
+* The first line of the output is SUCCESS or FAILURE. After FAILURE, the exit code is 7 if you used
+--if without --else, and 0 otherwise.
 * Invalid input exits with code 3 and changes nothing.
 * Each --then or --else takes one request. A value with spaces needs its own quotes, as in --then
 'put a "b c"'.
@@ -152,9 +153,10 @@ without --else. The exit code is then 7.
 Discards the history of all keys before a revision. Current values are kept. The freed space is
 reused for new data; run \`defrag\` to return it to the file system.
 
-If the context's backup lacks some of these revisions, the command waits for its agent (2 seconds,
-or 10 for a bucket) and then warns. It also warns if it cannot read the backup within 5 seconds.
-After a warning, --keep asks for confirmation on a terminal.
+If the context names a continuous backup, the command first checks that the backup has the revisions
+that will be discarded. It gives the backup a few seconds to catch up, and warns if revisions are
+still missing or the backup cannot be read. With --keep on a terminal, the command then asks for
+confirmation. Otherwise it compacts despite the warning.
 - keep only the latest value of each key
 < tsctl put a 1
 < tsctl put a 2
@@ -162,7 +164,7 @@ $ tsctl compaction 3
 - older revisions can no longer be read
 $ tsctl get a --rev 2
 * A revision that is already compacted or in the future is an error, with exit code 1.
-* With --keep, a cluster that is already compacted that far is not an error.
+* With --keep, the command succeeds even if the old revisions are already compacted.
 
 # watch
 Prints changes to a key, a range or, with --prefix, all keys that begin with KEY, until it is
@@ -189,53 +191,53 @@ $ tsctl watch jobs/ --prefix --initial --state jobs.rev -w jsonl -- ./work
 * A command after \`--\` gets the event in ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY, ETCD_WATCH_VALUE
 and ETCD_WATCH_REVISION. The first three are in double quotes, with escapes such as \\n. If the
 command fails, the watch exits with 1.
-* If no server is reachable at the start, a plain watch keeps trying. With --timeout, it gives up
-after that time, and exits with 2.
-* The exit code is 5 if --rev is compacted, or if the member loses its leader.
+* If no server is reachable at the start, the watch keeps trying by default. With --timeout, it
+gives up after that time, and exits with 2.
+* The exit code is 5 if the revision in --rev has been compacted, or if the member that serves the
+watch loses its leader.
 + The value of a DELETE event is an empty line.
-+ On Linux, the watch exits with 0 once the reader of its pipe has gone, as in
-\`tsctl watch KEY | grep -m1 done\`. If your command is running, it finishes first.
-+ A watch with --count or -i notices that only when it prints again. So does a watch that may still
-fail to start, or that --strict may still refuse.
-+ On other systems, and with a named FIFO or a socket, every watch notices that only when it prints
-again. To wait for one event everywhere, use \`tsctl watch KEY --count 1 --where value=done\`.
++ On Linux, the watch exits with 0 when the program that reads its output exits, as in
+\`tsctl watch KEY | grep -m1 done\`. On other systems, or with flags such as --count, -i or
+--strict, the watch may keep running until it prints the next event. To wait for one event on any
+system, use \`tsctl watch KEY --count 1 --where value=done\`.
 + The watch resumes after a lost connection, and after a quick restart of its member.
 + As in etcdctl, the watch exits with 5 once its member has had no leader for some seconds. With
---state, the watch reports the outage and waits instead. If --timeout ends that wait, the exit code
-is 5.
+--state, the watch reports the outage and waits instead. If --timeout expires during the outage, the
+exit code is 5.
 + With --user, the watch exits with 2 if no server is reachable at the start. To make it wait for a
 server, add --timeout.
-+ With --initial, the watch begins with a read. If no server responds within --command-timeout, the
-exit code is 1.
-+ For the keys of --initial, ETCD_WATCH_REVISION is the revision at which tsctl read the keys.
-+ With \`-w jsonl\`, your command also gets the event on standard input, as one line of JSON. Use
-this for large values: a variable that exceeds the system's limit (128 KiB on Linux) is then left
-unset.
++ With --initial, the watch begins by reading the existing keys. If no server responds to that read
+within --command-timeout, the exit code is 1.
++ For the existing keys that --initial reports, ETCD_WATCH_REVISION is the revision at which tsctl
+read the keys.
++ With \`-w jsonl\`, your command also gets the event on standard input, as one line of JSON. Read
+large values from there, because tsctl then omits any ETCD_WATCH_ variable that exceeds the system's
+size limit (128 KiB on Linux).
 + With --state, the watch resumes where its previous run stopped. Give each watch its own file. A
 missing or empty file means that this is the first run.
-+ The state is saved after each batch of events or keys. If the watch is stopped or your command
-fails within a batch, the next run repeats that batch. If it was the first batch of --initial, the
-next run starts again, and does not report the keys that were deleted in between.
-+ A watch with --state ends if changes that it has not received are compacted, or if the cluster was
-restored. It then exits with 5 in its first run, and with 1 in a later run. With --initial, it
-continues instead, and warns that it may have missed deletions.
-+ With --only put, the watch still receives the deletions, because it needs them to resume and to
-notice a restore. With --prev-kv or --diff, it therefore downloads the value of every deleted key.
++ The state file is saved after each batch of events or keys. If the watch is stopped or your
+command fails within a batch, the next run repeats that batch.
++ If a watch is stopped during the first batch of --initial, the next run lists the keys from the
+beginning. It does not report the keys that were deleted between the two runs.
++ A watch with --state fails if the cluster was restored, or if changes were compacted before the
+watch received them. The exit code is 5 in the first run, and 1 in a run that resumed from the state
+file. With --initial, the watch continues instead, and warns that it may have missed deletions.
 + An event that does not match --where is not printed, does not count for --count, and does not run
 your command.
 + A deletion has no value. \`--where value.state=done\` therefore omits deletions, and
-\`--where value.state!=done\` includes them. A comparison of the value, such as
-\`--where 'value.n<3'\`, omits them.
+\`--where value.state!=done\` includes them. A condition with <, <=, > or >=, such as
+\`--where 'value.n<3'\`, also omits deletions.
 + With -i, each line of standard input is \`progress\` or \`watch KEY\`. Such a line accepts only
 --prefix, --rev, --prev-kv and --progress-notify. Put --decode and --where on the command line.
 
 # edit
 Opens the value of a key in the editor set by VISUAL or EDITOR, and stores the result when the
-editor exits. A value that was valid JSON or YAML must remain valid. If the key was modified
-concurrently, nothing is written, and the path of a file with your edit is printed.
+editor exits. A value that was valid JSON or YAML must remain valid. If another client has changed
+the key in the meantime, the command writes nothing, and prints the path of a file that contains
+your edit.
 
-The key keeps its lease. If the value had no trailing newline, the one that editors add is removed.
-For Kubernetes objects, use \`kubectl edit\`.
+The key keeps its lease. If the original value did not end with a newline, tsctl removes the final
+newline that the editor adds. For Kubernetes objects, use \`kubectl edit\`.
 - use a graphical editor, which needs a flag to wait
 $ export EDITOR="code --wait"
 $ tsctl edit app/settings
@@ -250,8 +252,8 @@ is unchanged.
 # wait
 Waits until a key exists, is deleted or has a value. Use it in scripts that start services in order.
 
-A key matches if it exists and meets --value and --where. With --prefix, the command waits until
---count keys match at the same revision or, with --deleted, until none does.
+A key matches if it exists and meets --value and --where. With --prefix and --count N, the command
+waits until at least N keys match at the same time. With --deleted, it waits until no key matches.
 - return immediately if the key already exists
 < tsctl put db/ready yes
 $ tsctl wait db/ready
@@ -269,7 +271,7 @@ $ tsctl wait jobs/ --prefix --deleted --where value.state=running
 
 # lease
 A lease is a timer on the server. When it expires, its keys are deleted. A program renews its lease
-while it runs, so its keys disappear if it dies.
+while it runs, so the keys disappear if the program dies.
 - list the leases with their remaining time and keys
 $ tsctl lease list --columns id,ttl,keys
 - create a lease of 60 seconds, and print its ID
@@ -287,7 +289,7 @@ Creates a lease that expires after TTL seconds, and prints its ID.
 $ tsctl lease grant 60
 * You cannot watch a lease, but you can watch its keys. When the lease ends, each key gets a DELETE
 event.
-* The ID is the second field of the output. With --columns id, it is the whole output.
+* The ID is the second field of the output. To print only the ID, add \`--columns id\`.
 
 # lease revoke
 Revokes a lease immediately and deletes its keys.
@@ -301,10 +303,12 @@ Prints the remaining TTL of a lease in seconds.
 - show the remaining TTL and the attached keys
 < tsctl put --lease=32695410dcc0ca06 worker/1 alive
 $ tsctl lease timetolive 32695410dcc0ca06 --keys
-* An expired lease prints "already expired", and the exit code is 0. With --exit-code, it is 7.
+* For an expired lease, the command prints "already expired", and exits with 0. With --exit-code, it
+exits with 7.
 
 # lease list
-Prints the IDs of all leases. On a terminal, -w table adds the remaining time and the first keys.
+Prints the IDs of all leases. On a terminal, -w table also shows each lease's remaining time and its
+first few keys.
 - list all leases
 $ tsctl lease list
 - show the TTL that each lease was granted, and its keys
@@ -315,5 +319,5 @@ Renews a lease until the command is interrupted or the lease expires.
 - renew once
 $ tsctl lease keep-alive --once 32695410dcc0ca06
 * If the lease has expired or does not exist, the command prints "expired or revoked", and exits
-with 0. With --once, the exit code is then 2.
+with 0. With --once, it exits with 2 instead.
 `

@@ -11,9 +11,10 @@ $ tsctl mirror follow /app --to dr
 $ tsctl mirror status --to dr --max-lag 1m
 
 # mirror follow
-Copies the keys under PREFIX to another cluster, and then every change, until it is stopped. Its
-position is stored in the destination, so it resumes after a restart. A second agent waits as a
-standby. At the first start, the destination prefix must be empty or equal to the source.
+Runs the mirror agent, which copies the keys under PREFIX to another cluster, and then copies every
+change until it is stopped. The agent stores its position in the destination, so it resumes after a
+restart. If you start a second agent for the same mirror, that agent waits as a standby. At the
+first start, the destination prefix must be empty or have the same keys and values as the source.
 
 The mirror stops if the source was restored or another client changes the copy, because the copy may
 then hold the only newer data.
@@ -23,23 +24,28 @@ $ tsctl mirror follow /app --to dr
 - use another prefix, and serve metrics
 $ tsctl mirror follow /app /standby/app --to dr --metrics 127.0.0.1:9380
 ! runs until interrupted
-* The exit code is 0 after a signal, or after a promotion while the agent runs.
-* It is 7 if the mirror has stopped, was promoted earlier, or cannot start.
+* The exit code is 0 after SIGINT or SIGTERM, or if \`mirror promote\` ends the mirror while the
+agent runs.
+* The exit code is 7 if the mirror has stopped, was promoted earlier, or cannot start.
 
 # mirror status
-Prints the state, the lag and the number of keys of the mirrors in a destination, or of the one with
-this destination prefix. It does not need the source. An idle mirror shows a lag of up to 15 s.
+Prints the state, the lag and the number of keys of each mirror in the destination cluster. With
+PREFIX, it prints only the mirror that has this destination prefix. The command does not need the
+source cluster. An idle mirror shows a lag of up to 15 seconds.
 - check all mirrors from a monitoring system
 $ tsctl mirror status --to dr --max-lag 1m
 ! needs a second cluster
-* The exit code is 1 if there is no mirror, or if one has stopped or cannot be read.
-* With --max-lag, it is also 1 if a mirror is promoted or further behind, or its copy was changed.
+* The exit code is 1 if there is no mirror, or if a mirror has stopped or cannot be read.
+* With --max-lag, the exit code is also 1 if a mirror lags by more than that time, if it was
+promoted, or if another client has changed the copy.
 
 # mirror promote
-Ends a mirror, so that applications can write to the copy. Stop the writers of the source first.
-The command waits for the last changes, compares all keys, and makes every agent exit. A copy that
-is already promoted is compared again. The keys of Kubernetes need a destination that is compacted
-beyond the revision of the source.
+Ends a mirror, so that applications can write to the copy. First stop the applications that write to
+the source. The command waits for the last changes, compares all keys, and makes every agent exit.
+If the mirror is already promoted, the command compares the keys again.
+
+To promote a copy of the keys of Kubernetes, the destination must be compacted at a higher revision
+than the source has reached. docs/guides/mirror.md describes how to prepare the destination.
 - rehearse the switch
 $ tsctl mirror promote /app --to dr --dry-run
 ! needs a second cluster
@@ -50,7 +56,7 @@ $ tsctl mirror promote /app --to dr
 $ tsctl mirror promote /app --to dr --force
 ! needs a second cluster
 * The exit code is 7 if a check refused the promotion, or if --force promoted an unusable copy.
-* It is 1 or 2 if a cluster does not respond, for example because it has no quorum.
+* The exit code is 1 or 2 if a cluster does not respond, for example because it has no quorum.
 
 # mirror reset
 Makes the copy equal to the source, as \`copy --prune\` does, so that an agent can continue.
@@ -59,6 +65,8 @@ Whatever exists only in the copy is deleted. Stop the agents first, and start th
 $ tsctl mirror reset /app --to dr --dry-run
 $ tsctl mirror reset /app --to dr
 ! needs a second cluster
-* Without a terminal, overwriting or deleting keys, or taking over a promoted copy, needs --yes.
-* A reset that fails after it may have changed a key leaves the mirror stopped.
+* In a script, you must add --yes to overwrite or delete keys, or to reset a mirror that was
+promoted.
+* If a reset fails partway, the copy may be incomplete, and the mirror stays stopped until a reset
+succeeds.
 `

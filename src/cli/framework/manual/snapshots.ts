@@ -3,8 +3,8 @@
 // command, `!` reason why the example is not run for the docs, and `*` note for scripts.
 export const snapshotPages = `# backup
 A continuous backup records every change to a cluster in a directory. Commands with --from can read
-it at any point in time: FOLDER@14:05, FOLDER@20m, FOLDER@1756. For a single-file backup, see
-\`snapshot save\`.
+the backup as it was at a time (FOLDER@14:05), some time ago (FOLDER@20m) or at a revision
+(FOLDER@1756). For a single-file backup, see \`snapshot save\`.
 - record every change until Ctrl-C
 $ tsctl backup follow /backup/prod
 - check that the backup is up to date
@@ -12,9 +12,9 @@ $ tsctl backup status /backup/prod --max-lag 1m
 
 # backup follow
 Runs the backup agent, which takes a snapshot and then records every change until it is stopped.
-After a crash, it resumes where it left off. It verifies each new snapshot, replaces one that can no
-longer be used, and with --keep-for prunes the backup. The backup can also be in an S3 bucket:
-s3://BUCKET/PREFIX.
+After a crash, it resumes where it left off. The agent verifies each new snapshot, and replaces a
+snapshot that can no longer be used. With --keep-for, it also removes old data. The backup can also
+be in an S3 bucket: s3://BUCKET/PREFIX.
 - back up to a directory
 $ tsctl backup follow /backup/prod --keep-for 14d
 ! needs a running backup agent
@@ -40,12 +40,12 @@ $ tsctl backup status /backup/prod --max-lag 1m
 $ tsctl backup status /backup/prod --ranges
 ! needs a running backup agent
 * The exit code is 1 if the backup is further behind than --max-lag, or cannot be restored.
-* A cluster that has lost its data and started empty causes a warning. With --max-lag and without
-FOLDER, the exit code is 1.
+* The command warns if the cluster has lost its data and started empty. If you pass --max-lag and
+omit FOLDER, the exit code is then 1.
 
 # backup verify
-Reads the whole backup, rebuilds each snapshot from the previous one and the changes in between, and
-compares the two. With --live, it also compares the backup's hash with the cluster's.
+Reads the whole backup, and checks that each snapshot equals the previous snapshot plus the changes
+that were recorded in between. With --live, it also compares the backup's hash with the cluster's.
 Without FOLDER, it uses the backup that the context names.
 - verify a backup against the cluster
 $ tsctl backup verify /backup/prod --live
@@ -54,9 +54,12 @@ $ tsctl backup verify /backup/prod --live
 
 # backup prune
 Removes the oldest snapshots of a backup, each with the changes up to the next snapshot. Every point
-in time within the retention period remains readable. The oldest snapshot that will remain is
-verified first. Clock jumps and pauses of more than a day do not count as age. Without FOLDER, it
-uses the backup that the context names.
+in time within the retention period remains readable. Before it removes anything, the command
+verifies the oldest snapshot that will remain. Without FOLDER, it uses the backup that the context
+names.
+
+A jump of the agent's clock, or a pause of the agent for more than a day, does not count toward the
+age of a snapshot.
 - keep two weeks, with a preview first
 $ tsctl backup prune /backup/prod --keep-for 14d --dry-run
 $ tsctl backup prune /backup/prod --keep-for 14d
@@ -76,9 +79,10 @@ $ tsctl snapshot restore backup.db --data-dir restored.etcd
 Saves a snapshot of the member at the endpoint to a file. The file appears only once it is
 completely on disk. Use \`-\` to write to standard output.
 
-With --keep, the argument is an existing folder or s3://BUCKET/PREFIX. The command saves
-etcd-CLUSTER-TIME-rREVISION.db from a healthy member, verifies it, and then removes the cluster's
-oldest files of that pattern. docs/reference/backup.md has the rules.
+With --keep, the argument is an existing folder or s3://BUCKET/PREFIX. The command saves a snapshot
+of a healthy member there, under the name etcd-CLUSTER-TIME-rREVISION.db, and verifies it. It then
+removes the oldest files that have such a name and belong to the same cluster.
+docs/reference/backup.md has the rules.
 - save a snapshot with the date in its name
 $ tsctl snapshot save "backup-$(date +%F).db"
 - keep the 14 newest snapshots in a folder
@@ -99,18 +103,24 @@ $ tsctl snapshot save s3://backups/prod.db
 $ tsctl snapshot save salvaged.db --from /var/lib/etcd --salvage
 ! needs a stopped member
 * If the command is interrupted, it leaves no file behind and exits with code 5.
-* An existing file is replaced, unless --if-absent is set. So is a link, with a warning.
-* While the cluster's revision is below that of one of its files, --keep saves, removes nothing, and
-exits with code 7.
-* If a backup's cluster has lost its data and started empty, --from needs a moment, such as
-FOLDER@h1. Without one, the exit code is 7.
-* --salvage never writes to its source. If the saved snapshot may lack something, it prints what,
-and exits with code 7.
+* An existing file is replaced, unless --if-absent is set. If the path is a symbolic link, the
+snapshot replaces the link itself, and the command warns.
+* With --keep, the exit code is 7 if the cluster's revision is lower than that of an earlier
+snapshot in the folder, as after a restore. The new snapshot is saved, but no old snapshot is
+removed.
+* If the cluster has lost its data and started empty, you must tell --from which state of its
+continuous backup to save. For example, FOLDER@h1 is the last state before the cluster's first loss
+or restore. If you give only FOLDER, the exit code is 7.
+* --salvage never writes to its source. If the saved snapshot may be incomplete, the command prints
+what may be missing, and exits with code 7.
 
 # snapshot status
-Prints the hash, revision, key count and size of a snapshot file, and checks its digest.
-Under the name tsctl, it takes several files, or a folder or prefix of \`snapshot save --keep\`, and
-then has the column \`file\`.
+Prints the hash, revision, key count and size of a snapshot file, and checks the file against its
+digest, which is the checksum at the end of the file.
+
+You can also pass several files, or the folder or S3 prefix that \`snapshot save --keep\` writes to.
+The output then has the additional column \`file\`. When tsctl is invoked as etcdctl, it accepts
+only one file.
 - inspect a snapshot
 < tsctl put a 1
 < tsctl snapshot save backup.db
@@ -119,13 +129,16 @@ $ tsctl snapshot status backup.db -w table
 < tsctl snapshot save before-upgrade.db
 $ tsctl snapshot status *.db -w table
 * A damaged file does not keep the others from being listed. -w json prints a line for each file.
-* The exit code is 1 if a page or the digest is wrong. A copy of member/snap/db has no digest, so
-damage inside its values goes unnoticed.
+* The exit code is 1 if a database page is damaged, or if the digest does not match. A copy of
+member/snap/db has no digest, so damage inside its values goes unnoticed.
 
 # snapshot verify
-Reads every page and record of a snapshot file and reports any problems. Only the digest verifies
-the values. With "digest missing", as for a copy of member/snap/db, only the structure was checked,
-and a restore needs --skip-hash-check. Like \`snapshot status\`, it takes several files.
+Reads every page and record of a snapshot file and reports any problems. Like \`snapshot status\`,
+it takes several files.
+
+Damage inside a value can be detected only through the digest, which is the checksum at the end of
+the file. A copy of member/snap/db has no digest. For such a file, the command checks only the
+structure and prints "digest missing", and a restore needs --skip-hash-check.
 - verify a snapshot
 < tsctl snapshot save backup.db
 $ tsctl snapshot verify backup.db
@@ -141,17 +154,18 @@ $ tsctl snapshot hashkv backup.db
 Creates the data directory of a new member from a snapshot file, or from a continuous backup such as
 /backup/prod@20m.
 
-For several members, stop the old cluster, and restore the same file once for each, with its own
---name and --initial-advertise-peer-urls. Give all of them the same --initial-cluster and
---start-revision, and the same new --initial-cluster-token, so that a member that was not restored
-cannot join. docs/guides/disaster-recovery.md has the procedure.
+To restore a cluster of several members, stop the old cluster, and restore the same file once for
+each member. Give each member its own --name and --initial-advertise-peer-urls. Give all members the
+same --initial-cluster and --start-revision. Also give them the same new --initial-cluster-token, so
+that a member that was not restored cannot join. docs/guides/disaster-recovery.md has the procedure.
 
-Clients may have seen revisions that the snapshot lacks. With --start-revision, none is used again.
+Clients may have seen revisions that are newer than the snapshot. Use --start-revision, so that the
+restored cluster does not use those revision numbers again.
 
-With --replace, a stopped member is restored in its own data directory, which must exist. Give the
---wal-dir that etcd runs with, if any. The old files move to member.DATE in that directory; owner,
-mode, links and mount points stay. If the command is interrupted while it moves files, etcd does not
-start until you run it again.
+With --replace, a stopped member is restored in its own data directory, which must exist. If etcd
+runs with --wal-dir, pass the same flag here. The old files move to the folder member.DATE inside
+the data directory. The directory keeps its owner, mode, links and mount points. If the command is
+interrupted while it moves files, etcd does not start until you run the command again.
 - restore a single member
 < tsctl snapshot save backup.db
 $ tsctl snapshot restore backup.db --data-dir restored.etcd
@@ -167,15 +181,13 @@ $ tsctl snapshot restore backup.db --data-dir /var/lib/etcd --replace --start-re
 * The error "snapshot missing hash" means that the file is an incomplete snapshot, or a copy of a
 member's database. Use --skip-hash-check only for such a copy. \`snapshot verify\` checks either
 file.
-* DATA/member/snap/db may lack the last writes, which are in the WAL beside it. To include them,
-restore the file that \`snapshot save FILE --from DATA\` saves. With --skip-hash-check, the restore
-warns of such a WAL and continues.
-* Without --replace, a data directory that is not empty is refused; the exit code is then 1.
-* --replace refuses the folder DATA/member of a data directory, and names DATA instead. A data
-directory may itself be called member.
-* If the data directory has no member but a direct subfolder has one, as /var/lib/etcd/default on
-Debian, --replace names that subfolder in a warning. While that member is in use, the restore is
-refused unless you add --force.
-* If the data directory has a member of its own, --replace warns of a member in a direct subfolder
-only while that member is in use, and continues.
+* The database file of a member, DATA/member/snap/db, may lack the last writes, which are only in
+the member's write-ahead log (WAL). To include those writes, run \`snapshot save FILE --from DATA\`,
+and restore FILE. If you restore the database file itself with --skip-hash-check, the command warns
+about the WAL and continues.
+* Without --replace, the command exits with 1 if the data directory is not empty.
+* With --replace, --data-dir must be the directory that etcd runs with, such as
+/var/lib/etcd/default on Debian. If you name its parent, the command warns that the member in the
+subfolder is not replaced. If that member is running and the parent has no member of its own, the
+restore is refused unless you add --force.
 `

@@ -44,12 +44,13 @@ $ tsctl check datascale --load s
 ! takes a minute
 
 # top
-Shows which prefixes are written most, and why the cluster is slow: the load and the disk latency of
-each member, the writes and the growth of each prefix, and findings with their remedies.
+Shows which prefixes are written most, and why the cluster is slow. It reports the load and the disk
+latency of each member, and the writes and the growth of each prefix. It also lists the problems
+that it finds, with their remedies.
 
 On a terminal, it shows the last 10 seconds and redraws every second. Press ? to list the shortcuts.
-With --for, with another format or in a pipe, it measures once (10 seconds by default) and prints a
-report.
+If you pass --for, choose an output format or redirect the output, the command measures once and
+prints a report. By default, it measures for 10 seconds.
 
 It changes nothing: it reads the members' /metrics and the alarms, and watches the prefix. etcd's
 API shows neither which keys are read nor which client writes.
@@ -62,7 +63,8 @@ $ tsctl top /registry --for 30s -w markdown
 - find out what was written last night
 $ tsctl top --from /backup/prod --since 02:00 --until 03:00
 ! needs a backup
-* Findings do not change the exit code. It is 1 if nothing could be measured.
+* The problems that the command finds do not change the exit code. The exit code is 1 if nothing
+could be measured.
 * docs/guides/monitoring.md describes the columns and the fields of a report.
 
 # doctor
@@ -71,20 +73,25 @@ every step of a request: name, address, TCP, TLS, HTTP/2, version, login, permis
 leader, a read and a write. It then checks the quota, fragmentation, alarms, clock, history, and the
 backup that the context names. The members' metrics reveal slow disks, slow peers and unusual load.
 
-It also compares the members' data, which needs the role root and makes each member in turn read its
-whole database. If the database is nearly full, it reads the keys for up to 20 seconds to find the
-cause.
+The command also compares the members' data. The comparison needs the role root, and makes each
+member in turn read its whole database. If the database is nearly full, the command reads keys for
+up to 20 seconds to find out what fills it.
 
-It changes nothing. The test write is a transaction whose condition is always false: it is committed
-to the log, but uses no quota, creates no revision, and works even if the database is full.
+The command changes nothing. Its test write is a transaction whose condition is always false: it is
+committed to the log, but uses no quota, creates no revision, and works even if the database is
+full.
 
-With --from, it checks without a server whether etcd will start on the data directory of a stopped
-member, and with the right data. It also reports which etcd versions can open the files, and what
-would break an upgrade. With --endpoints or --context, it checks that the running members have this
-one's writes. For a snapshot or backup, it runs the checks that need no WAL.
+With --from, the command checks the data directory of a stopped member, and needs no server. It
+checks whether etcd will start on that directory, and whether etcd will then have the right data. It
+also reports which etcd versions can open the files, and what would break an upgrade. If you add
+--endpoints or --context, it also checks that the running members have all writes of the stopped
+member.
 
-For a damaged data directory, it plans the recovery from the source that loses least.
-docs/guides/disaster-recovery.md has the procedures.
+--from also accepts a snapshot or a backup. The command then skips the checks that need a member's
+write-ahead log (WAL).
+
+If the data directory is damaged, the command prints a recovery plan that loses as little data as
+possible. docs/guides/disaster-recovery.md has the procedures.
 - diagnose the cluster
 $ tsctl doctor
 ! prints times and sizes that vary
@@ -101,12 +108,12 @@ $ tsctl doctor --from /var/lib/etcd --lost m2 --lost m3
 $ tsctl doctor --where 'problem!=' --columns problem
 ! depends on the cluster
 * The exit code is 1 if a check fails or, with --strict, if there is a warning.
-* A terminal gets one line for each kind of check that passed, and then the problems.
+* On a terminal, the command prints one line for each kind of check that passed, and then the
+problems.
 * A failing endpoint is only a warning if another endpoint works.
-* A member counts as down after a second, eight round trips or a --command-timeout on the command
-line, whichever is longest. --timeout sets a fixed limit instead.
-* A login, a read or a write counts as slow only by its time beyond the network's round trips.
-* A login may take up to 15 seconds, and is a failure if it exceeds --dial-timeout.
+* A member counts as down if it does not respond within a second. That limit grows on a slow link,
+or if you pass a longer --command-timeout. --timeout sets a fixed limit instead.
+* The login check fails if the login takes longer than --dial-timeout.
 
 # completion
 Prints a shell script that completes commands, flags, flag values, keys and lease IDs.
@@ -126,7 +133,8 @@ $ tsctl completion powershell | Out-String | Invoke-Expression
 ! only PowerShell has these commands
 
 # options
-Lists the global flags, which every command accepts. The help of a command lists only a few.
+Lists the global flags, which every command accepts. The help of each command lists only a few of
+them.
 
 # help
 Prints the description, flags and examples of a command. It also has the topics \`environment\`,
@@ -139,7 +147,7 @@ $ tsctl help environment
 # server
 Runs one member of an etcd-compatible cluster, with nothing else to install. It accepts etcd's
 flags, their ETCD_ environment variables, and --config-file. The data directory has etcd's format,
-so each server can take over from the other.
+so etcd and \`tsctl server\` can each start on the other's directory.
 
 By default, it serves clients on localhost:2379 and stores its data in ./default.etcd.
 - run a single member
@@ -151,20 +159,22 @@ $ tsctl server --data-dir= --listen-client-urls=http://127.0.0.1:0
 - use the configuration of an existing etcd
 $ tsctl server --config-file /etc/etcd/etcd.conf.yml
 ! runs until interrupted
-* SIGTERM and SIGINT stop it cleanly.
-* Once it is ready, it prints \`serving clients on URL\` to standard output. The log goes to
+* SIGTERM and SIGINT stop the server cleanly.
+* Once the server is ready, it prints \`serving clients on URL\` to standard output. The log goes to
 standard error. If both streams have the same destination, only log lines are written.
 
 # run
 Starts an in-memory server on a free port, runs a command, and stops the server when the command
 exits. It is intended for tests and CI jobs. The server's address is passed to the command in
-ETCDCTL_ENDPOINTS and TSCTL_SERVER_URL.
-The variables for TLS, the user, discovery and the context are removed.
+ETCDCTL_ENDPOINTS and TSCTL_SERVER_URL. The variables for TLS, the user, discovery and the context
+are removed from the command's environment.
 
-The --load flags fill the server first: with keys, as \`import\` does, and with users and roles, as
-\`auth import\` does. If that enables authentication, the command has to log in.
+The --load-* flags fill the server before the command starts. They load keys as \`import\` does, and
+users and roles as \`auth import\` does. If the file of --load-access enables authentication, the
+command has to log in.
 
-Unlike \`server\`, it logs only warnings and errors by default, and none about slow requests.
+Unlike \`tsctl server\`, this server logs only warnings and errors by default, and does not warn
+about slow requests.
 - run a test suite that needs etcd
 $ tsctl run -- npm test
 ! needs a project
@@ -186,20 +196,23 @@ keys.
 $ tsctl lock nightly -- echo working
 - give up if another machine is running the job
 $ tsctl lock nightly --wait 0 -- echo working
-* tsctl exits with the command's exit code, or with 7 if --wait has passed. However short --wait is,
-the cluster has --command-timeout to respond. If it does not, the exit code is 1.
+* tsctl exits with the command's exit code, or with 7 if the lock is still taken when --wait
+expires.
+* The exit code is 1 if the cluster does not respond. Even with a very short --wait, tsctl waits up
+to --command-timeout for that response.
 * The command receives the lock's key in ETCD_LOCK_KEY and its revision in ETCD_LOCK_REV.
-* The command gets no standard input, as in etcdctl. With --stdin, it gets that of tsctl.
+* The command gets no standard input, as in etcdctl. With --stdin, it inherits the standard input of
+tsctl.
 * The lock is released when the command exits, even if its background processes keep running.
 * If the lease is lost, the command and the processes that it started receive SIGTERM, and then
-SIGKILL. docs/reference/exit-codes.md has the times, and what follows a signal.
-* If only the lock's key is deleted, tsctl prints a warning and the command continues without the
-lock.
+SIGKILL. docs/reference/exit-codes.md describes the delays, and how tsctl forwards signals.
+* If another client deletes the lock's key but the lease still exists, tsctl prints a warning, and
+the command continues without the lock.
 
 # elect
-Campaigns in the election NAME with a proposal, usually the host name. Once elected, it prints the
-key and the proposal, and remains leader until it is interrupted. With --listen, it prints each
-leader instead of campaigning.
+Campaigns to become the leader in the election NAME. The proposal is the value that the leader
+publishes, usually its host name. Once elected, it prints the key and the proposal, and remains
+leader until it is interrupted. With --listen, it prints each leader instead of campaigning.
 - become the leader
 $ tsctl elect scheduler host-1
 ! runs until interrupted

@@ -26,12 +26,13 @@ $ tsctl --user root:secret auth disable
 
 # auth export
 Prints all users with their roles, all roles with their permissions, and whether authentication is
-enabled, as the YAML file that \`auth import\` reads. With -w json the file is JSON, and the formats
-with columns print one row for each permission and for each role of a user. Passwords cannot be
-read, and are never exported. This command requires the root role.
+enabled, as the YAML file that \`auth import\` reads. With -w json, the file is JSON. Formats with
+columns, such as \`table\` and \`csv\`, print one row for each permission of a role, and one row for
+each role of a user. Passwords cannot be read, and are never exported. This command requires the
+root role.
 
-With --from, it reads a snapshot, a data directory or a backup. A backup has the users and roles of
-its last snapshot before the chosen revision or time.
+With --from, it reads a snapshot, a data directory or a backup. For a continuous backup, the command
+prints the users and roles from the last snapshot before the chosen revision or time.
 - export users and roles
 < tsctl user add ann:secret
 < tsctl role add app
@@ -43,12 +44,13 @@ $ tsctl auth export -w table
 
 # auth import
 Makes users, roles and permissions match a YAML or JSON file, or standard input if the file is
-\`-\`. A user or role in the file gets exactly what the file lists. Others are kept, unless --prune
-is set. The user root and the user who runs the command are never deleted and never lose the role
-root. docs/reference/file-formats.md describes the file. This command requires the root role.
+\`-\`. Each user in the file gets exactly the listed roles, and each role gets exactly the listed
+permissions. Users and roles that are not in the file are kept, unless --prune is set. The user root
+and the user who runs the command are never deleted and never lose the role root.
+docs/reference/file-formats.md describes the file. This command requires the root role.
 
-A password is read from the variable or file that \`passwordFrom\` names, when the user is created.
-Existing users keep their passwords, unless --reset-passwords is set.
+When the command creates a user, it reads the password from the variable or file that the user's
+field \`passwordFrom\` names. Existing users keep their passwords, unless --reset-passwords is set.
 
 The whole file is checked before the first change. Additions are applied first, and authentication
 is enabled last. After an interruption, run the same command again to finish.
@@ -58,8 +60,8 @@ is enabled last. After an interruption, run the same command again to finish.
 $ tsctl auth import access.yaml --dry-run
 - apply them, and delete all other users and roles
 $ tsctl auth import access.yaml --prune --yes
-* In a script, deleting users or roles and disabling authentication need --yes. Without it, nothing
-is changed and the exit code is 7.
+* In a script, you must add --yes to delete users or roles, or to disable authentication. Without
+--yes, nothing is changed and the exit code is 7.
 
 # auth status
 Prints whether authentication is enabled.
@@ -67,11 +69,12 @@ Prints whether authentication is enabled.
 $ tsctl auth status
 
 # auth token
-Logs in and prints a token. A login takes about 100 ms in every command, so a script is several
-times faster if it sets ETCDCTL_AUTH_JWT_TOKEN once. The token then replaces the user and password.
+Logs in and prints a token. Without a token, every command logs in, which takes about 100 ms. A
+script is therefore several times faster if it logs in once, and puts the token in
+ETCDCTL_AUTH_JWT_TOKEN. Later commands then use the token instead of the user and password.
 
-By default, a token lasts 5 minutes. It is not renewed, so give commands that run longer a user
-instead. docs/reference/contexts.md lists what ends a token.
+By default, a token lasts 5 minutes. tsctl does not renew the token, so use --user for commands that
+run longer. docs/reference/contexts.md lists the events that invalidate a token.
 - log in once for a whole script
 $ token=$(tsctl --user root:secret auth token) && export ETCDCTL_AUTH_JWT_TOKEN=$token
 $ tsctl get /app/name
@@ -92,8 +95,9 @@ $ tsctl auth can-i write /app/ --prefix
 
 # auth who-can
 Lists every user who may read or write a key or a whole range, with the roles and permissions that
-allow it. The role root allows everything, even if it was never added. Matching roles that no user
-has are listed too. Write permission includes deletion. This command requires the root role.
+allow it. The role root allows everything, even if it was never created with \`role add\`. A role
+that allows the access is listed even if no user has that role. Write permission includes deletion.
+This command requires the root role.
 - list the users who may change a key
 < tsctl user add ann:secret
 < tsctl role add app
@@ -208,8 +212,9 @@ $ tsctl role list
 
 # role grant-permission
 Grants a role permission to read, write or both (\`readwrite\`) on a single key, the range up to
-ENDKEY, or, with --prefix, all keys that begin with KEY. A grant replaces the role's permission for
-the same keys, so \`write\` after \`read\` removes \`read\`; a terminal gets a warning.
+ENDKEY, or, with --prefix, all keys that begin with KEY. A grant replaces the role's earlier
+permission for the same keys. For example, granting \`write\` after \`read\` removes \`read\`. On a
+terminal, the command warns about that.
 - allow reading and writing everything under /app/
 < tsctl role add editor
 $ tsctl role grant-permission editor readwrite /app/ --prefix
