@@ -15,6 +15,7 @@ import { tlsFixture } from '../../support/network/tls-fixture.js'
 import { firstSeeds, isScheduledTier, repetitions } from '../../support/runner/repetitions.js'
 import { allOrSample } from '../../support/runner/sample.js'
 import { needsLinux } from '../../support/runner/skipping.js'
+import { withStepTimeout } from '../../support/runner/step-timeout.js'
 import { eventually, type Program } from '../../support/servers/cluster.js'
 import { startCluster } from '../../support/servers/embedded-cluster.js'
 import { freePorts, needsEtcd } from '../../support/servers/real-etcd.js'
@@ -63,7 +64,7 @@ async function startMembers(program: Program, seed: number, folder: string) {
   })
 }
 
-async function runScenario(program: Program, seed: number): Promise<void> {
+async function runScenario(program: Program, seed: number, beginStep: (name: string) => void) {
   const random = seededRandom(seed)
   using contexts = await withContexts()
   const { folder } = contexts
@@ -155,6 +156,7 @@ async function runScenario(program: Program, seed: number): Promise<void> {
 
   async function apply(name: keyof typeof events): Promise<void> {
     history.push(name)
+    beginStep(history.join(', '))
     await events[name]()
     await writeKey()
     await Promise.all([...workers].map(([id, worker]) => checkWorker(id, worker)))
@@ -167,6 +169,7 @@ async function runScenario(program: Program, seed: number): Promise<void> {
     for (const [name, start] of Object.entries(starters)) {
       const id = `${context}-${name}-${program}${seed}`
       const deps = { id, folder: path.join(folder, id), context, env, root, createClient }
+      beginStep(`the start of ${id}`)
       const worker = await start(deps)
       workers.set(id, worker)
       await checkWorker(id, worker)
@@ -191,6 +194,7 @@ async function runScenario(program: Program, seed: number): Promise<void> {
     await apply('changePassword')
     for (const name of shuffled(routine)) await apply(name)
     if (isScheduledTier) await apply('outlastLeases')
+    beginStep('the stop of the workers')
     await Promise.all([...workers.values()].map((worker) => worker.stop()))
   } catch (error) {
     for (const worker of workers.values()) worker.stop().catch(() => {})
@@ -203,9 +207,11 @@ const seeds = allOrSample(firstSeeds(repetitions({ always: 2, all: 8 })))
 // The two scenarios of one member mostly wait. More at once would starve their clients.
 test.for(seeds)(
   'the bundled server, seed %i',
-  { ...needsLinux, concurrent: !isScheduledTier },
-  (seed) => runScenario('tsctl', seed),
+  { ...needsLinux, concurrent: !isScheduledTier, timeout: 0 },
+  (seed) => withStepTimeout((beginStep) => runScenario('tsctl', seed, beginStep)),
 )
 
 if (isScheduledTier)
-  test.for(seeds)('etcd, seed %i', needsEtcd, (seed) => runScenario('etcd', seed))
+  test.for(seeds)('etcd, seed %i', { ...needsEtcd, timeout: 0 }, (seed) =>
+    withStepTimeout((beginStep) => runScenario('etcd', seed, beginStep)),
+  )
