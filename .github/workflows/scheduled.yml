@@ -39,7 +39,7 @@ jobs:
           - kubernetes
           - benchmark
     runs-on: ubuntu-24.04
-    # This is GitHub's maximum. The longest steps take about 80 minutes on two cores.
+    # This is GitHub's maximum. docs/internals/scripts.md has the duration of each step.
     timeout-minutes: 360
     # The drills mount file systems. The init process reaps the processes that tests leave without a
     # parent.
