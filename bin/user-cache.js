@@ -20,7 +20,7 @@ const fileNamePattern = /^node-v\d[^/]*\.code(\.\d+)?$/
 
 /**
  * Returns the caches for the chunks in `chunkFolder`, or undefined if the user has no folder that
- * is safe and writable.
+ * is safe and usable.
  * @param {string} chunkFolder
  */
 function openUserCache(chunkFolder) {
@@ -92,9 +92,11 @@ function prepareFolder() {
   if (!protectsEntries(parent)) return undefined
   const folder = path.join(parent, `tsctl-code-cache-${process.geteuid?.()}`)
   if (!fs.existsSync(folder)) attempt(() => fs.mkdirSync(folder, 0o700))
-  fs.accessSync(folder, fs.constants.W_OK)
   const stats = fs.lstatSync(folder)
-  return stats.isDirectory() && isPrivate(stats) ? folder : undefined
+  if (!stats.isDirectory() || !isPrivate(stats)) return undefined
+  // A read-only folder is useful if it has been filled, as during the build of a container image.
+  const isWritable = attempt(() => fs.accessSync(folder, fs.constants.W_OK) ?? true)
+  return isWritable || fs.readdirSync(folder).length > 0 ? folder : undefined
 }
 
 /**

@@ -266,7 +266,19 @@ describe('the cache', skipWhen(process.platform === 'win32', 'Windows has no suc
     expect(fs.readdirSync(folder).filter((it) => !it.includes('-run-'))).toEqual([])
   })
 
-  test("leaves a read-only folder alone, and uses Node's own cache if there is one", async () => {
+  test('reads a folder that was filled and then made read-only', async () => {
+    const { home, tmp, cacheState } = createUser()
+    const uid = process.geteuid?.() === 0 ? nobody : undefined
+    fs.chmodSync(installations, 0o755)
+    for (const it of uid ? [home, tmp] : []) fs.chownSync(it, nobody, nobody)
+    expect(await cacheState({ uid })).toBe('missing')
+    const folder = path.join(tmp, folderName(uid))
+    fs.chmodSync(folder, 0o500)
+    const state = await cacheState({ uid }).finally(() => fs.chmodSync(folder, 0o700))
+    expect(state).toBe('accepted')
+  })
+
+  test("leaves an empty read-only folder alone, and uses Node's own cache if there is one", async () => {
     const { home, tmp, cacheState } = createUser()
     // Root could write to the folder.
     const uid = process.geteuid?.() === 0 ? nobody : undefined
