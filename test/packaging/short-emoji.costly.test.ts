@@ -1,3 +1,4 @@
+// This test checks that string-width gives the same widths after the bundler has changed it.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import path from 'node:path'

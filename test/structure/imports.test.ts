@@ -173,6 +173,7 @@ const packages: Readonly<Record<string, readonly string[]>> = {
   'properties-file': ['data/documents'],
   socks: ['connection'],
   'string-width': ['cli/output'],
+  'get-east-asian-width': ['cli/output'],
   vitest: ['sdk/test-server'],
   ws: ['server/http'],
   yaml: ['cli/framework', 'cli/commands', 'data/documents', 'data/keyspace'],

@@ -18,7 +18,9 @@ const kind = {
   nonJoiner: 8,
   /** A control character, a zero-width space or a mark of direction. */
   separator: 9,
-  other: 10,
+  /** A letter of a rare script, which a virama may or may not join. */
+  rareLetter: 10,
+  other: 11,
 } as const
 
 const characterClass = (...ranges: readonly string[]): RegExp =>
@@ -29,18 +31,19 @@ const plainPattern = characterClass(
   String.raw` -~\xa0-\xac\xae-\u02ff\u1e00-\u1fff\u0370-\u0482\u048a-\u052f`,
   String.raw`\u2010-\u2027\u2030-\u205f\u20a0-\u20bf\u2100-\u22ff\u2500-\u25fc`,
   String.raw`\u3000-\u3029\u3041-\u3096\u309b-\u312f\u3400-\u9fff\uac00-\ud7a3\uff01-\uff60`,
+  String.raw`\u2600-\u27bf\ue000-\uf8ff\u{1f300}-\u{1f3fa}\u{1f400}-\u{1faff}`,
 )
 
 /** The characters whose effect does not follow from their category. */
 const irregularPattern = characterClass(
-  // These begin an escape sequence, or make an emoji of the character before them.
-  String.raw`\x1b\x9b\u20e3\ufe0f\u{e0020}-\u{e007f}`,
+  // These begin an escape sequence, or make an emoji with the character before them.
+  String.raw`\x1b\x9b\u20e3\ufe0f\u{1f1e6}-\u{1f1ff}\u{1f3fb}-\u{1f3ff}\u{e0020}-\u{e007f}`,
   // Hangul jamo and the vowels of Kirat Rai form syllables.
   String.raw`\u1100-\u11ff\ua960-\ua97f\ud7b0-\ud7ff\u{16d63}\u{16d67}-\u{16d6a}`,
   // These join any character after them.
   String.raw`\u0600-\u0605\u06dd\u070f\u0890\u0891\u08e2\u0d4e\u{110bd}\u{110cd}\u{111c2}\u{111c3}`,
   String.raw`\u{113d1}\u{1193f}\u{11941}\u{11a3a}\u{11a84}-\u{11a89}\u{11d46}\u{11f02}`,
-  // These viramas join consonants that `consonantPattern` lacks.
+  // These are the viramas of the rare scripts.
   String.raw`\u1a60\u1b44\u1bab\u1cf5\u1cf6\ua9c0\uaaf6\u{10a3f}\u{11133}\u{113d0}\u{1193e}`,
   String.raw`\u{11a47}\u{11a99}\u{11f42}`,
 )
@@ -50,6 +53,11 @@ const consonantPattern = characterClass(
   String.raw`\u0a95-\u0ab9\u0af9\u0b15-\u0b39\u0b5c-\u0b5f\u0b71\u0c15-\u0c39\u0c58-\u0c5a`,
   String.raw`\u0d15-\u0d3a\u1000-\u102a\u103f\u1050-\u1055\u105a-\u105d\u1061\u1065\u1066`,
   String.raw`\u106e-\u1070\u1075-\u1081\u108e\u1780-\u17b3`,
+)
+
+/** The other scripts whose consonants a virama can join, such as Balinese and Javanese. */
+const rareScriptPattern = characterClass(
+  String.raw`\u1a20-\u1bbf\ua980-\ua9ff\uaa60-\uaaff\uabc0-\uabff\u{10a00}-\u{11f5f}`,
 )
 
 /** The web page loads this module too, and a browser has no `process`. */
@@ -71,11 +79,12 @@ function classify(codePoint: number): number {
   if (irregularPattern.test(character)) return kind.other
   if (/[\p{Mn}\p{Me}]/u.test(character)) return kind.nonspacingMark
   if (/[\p{Cc}\p{Cf}]/u.test(character)) return kind.separator
-  if (/[\p{Cs}\p{Zl}\p{Zp}\p{DI}\p{Emoji_Presentation}]/u.test(character)) return kind.other
+  if (/[\p{Cs}\p{Zl}\p{Zp}\p{DI}]/u.test(character)) return kind.other
   if (/\p{Grapheme_Extend}/u.test(character)) return isWide ? kind.other : kind.extendingMark
   if (isWide) return kind.wide
   // The segmenter may know a newer version of Unicode than the patterns do.
   if (/\p{Cn}/u.test(character)) return kind.other
+  if (rareScriptPattern.test(character)) return kind.rareLetter
   return consonantPattern.test(character) ? kind.consonant : kind.narrow
 }
 
@@ -86,8 +95,8 @@ let kinds: Uint8Array | undefined
 function sumWidths(text: string): number | undefined {
   kinds ??= new Uint8Array(0x110000)
   let width = 0
-  let hasLetter = false
-  let followsConsonant = false
+  /** The kind of the last character that was no mark. */
+  let base: number = kind.separator
   let followsVirama = false
   for (let index = 0; index < text.length; index++) {
     const code = text.codePointAt(index) ?? 0
@@ -95,18 +104,22 @@ function sumWidths(text: string): number | undefined {
     kinds[code] ||= classify(code)
     const current = kinds[code]
     if (current === kind.nonspacingMark) continue
-    if (current === kind.virama) followsVirama = joinsAfterAnyLetter ? hasLetter : followsConsonant
-    else if (current === kind.joiner) {
+    const hasLetter = base !== kind.separator
+    if (current === kind.virama) {
+      if (base === kind.rareLetter) return undefined
+      followsVirama = joinsAfterAnyLetter ? hasLetter : base === kind.consonant
+    } else if (current === kind.joiner) {
       if (mayBeEmoji(text.charCodeAt(index + 1))) return undefined
-    } else if (current === kind.other) return undefined
+    } else if (current === kind.other || (current === kind.rareLetter && followsVirama))
+      return undefined
     else if (!hasLetter && (current === kind.extendingMark || current === kind.nonJoiner))
       return undefined
     else if (current === kind.extendingMark) width++
     else {
       if (current === kind.wide) width += 2
-      else if (current === kind.narrow || (current === kind.consonant && !followsVirama)) width++
-      hasLetter = current !== kind.separator
-      followsConsonant = current === kind.consonant
+      else if (current === kind.narrow || current === kind.rareLetter) width++
+      else if (current === kind.consonant && !followsVirama) width++
+      base = current
       followsVirama = false
     }
   }
@@ -118,7 +131,7 @@ const mayBeEmoji = (code: number): boolean => code >= 0x203c || code === 0xa9 ||
 /** Compiling this takes three milliseconds, which only text with such a cluster pays. */
 let wideClusterPattern: RegExp | undefined
 
-/** Matches an emoji, or a Korean syllable as macOS decomposes it. */
+/** Matches an emoji of several code points, or a Korean syllable as macOS decomposes it. */
 function compileWideClusterPattern(): RegExp {
   const picture = String.raw`\p{Extended_Pictographic}`
   const withSkinTone = String.raw`\p{Emoji_Modifier_Base}\p{Emoji_Modifier}`
@@ -128,7 +141,6 @@ function compileWideClusterPattern(): RegExp {
     withSkinTone,
     String.raw`\p{RGI_Emoji_Tag_Sequence}`,
     String.raw`[${picture}&&\p{Emoji}]\ufe0f`,
-    String.raw`[${picture}&&\p{Emoji_Presentation}]`,
     String.raw`\p{RGI_Emoji_Flag_Sequence}`,
     String.raw`[#*0-9]\ufe0f?\u20e3`,
     String.raw`[\u1100-\u1112][\u1161-\u1175][\u11a8-\u11c2]?`,

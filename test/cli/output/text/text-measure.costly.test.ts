@@ -16,6 +16,13 @@ test('every character, and every emoji in its forms, is as wide as string-width 
   expect(texts.filter((text) => textWidth(text) !== stringWidth(text))).toEqual([])
 })
 
+test('a virama joins the same letters as in string-width, also across scripts', () => {
+  const characters = Array.from({ length: 0x20000 }, (_, code) => String.fromCodePoint(code))
+  const letters = characters.filter((it) => /\p{L}/u.test(it) && stringWidth(it) === 1)
+  const texts = letters.flatMap((it) => [`क्${it}`, `${it}्क`])
+  expect(texts.filter((text) => textWidth(text) !== stringWidth(text))).toEqual([])
+})
+
 test('the letters and marks of each script, in any order, are as wide as string-width says', () => {
   const random = seededRandom(1)
   const pick = <T>(items: T[]) => items[random(items.length)] as T
