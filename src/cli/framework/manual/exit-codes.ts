@@ -28,7 +28,7 @@ export const exitCodeDescriptions: Readonly<
       'The server rejected the login, or no server responded to the login. `doctor` and ' +
         '`endpoint health` exit with 1 instead, and `snapshot save` exits with 5.',
       '`wait --timeout`, `watch --timeout` or `lease keep-alive --strict` reached no server. ' +
-        'With `--count`, `watch` exits with 7 instead.',
+        'With `--count` and without a login, `watch` exits with 7 instead.',
       '`--endpoints` is empty.',
       '`lease list`, `lease timetolive` or `lease keep-alive --once` failed.',
       '`tsctl server` could not parse a flag.',

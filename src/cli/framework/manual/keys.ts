@@ -192,7 +192,7 @@ $ tsctl watch jobs/ --prefix --initial --state jobs.rev -w jsonl -- ./work
 and ETCD_WATCH_REVISION. The first three are in double quotes, with escapes such as \\n. If the
 command fails, the watch exits with 1.
 * If no server is reachable at the start, the watch keeps trying by default. With --timeout, it
-gives up after that time. The exit code is then 2, or 7 if you pass --count.
+gives up after that time. The exit code is then 2, or 7 if you pass --count and need no login.
 * The exit code is 5 if the revision in --rev has been compacted, or if the member that serves the
 watch loses its leader.
 + The value of a DELETE event is an empty line.
