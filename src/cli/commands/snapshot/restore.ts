@@ -37,8 +37,10 @@ import {
   requireOneArg,
   UsageError,
 } from '../../framework/command.js'
-import { shellQuote } from '../../framework/hints/shell-quote.js'
-import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
+import {
+  formatSuggestedCommand,
+  quoteForLocalShell,
+} from '../../framework/hints/suggested-command.js'
 import { withSpinner } from '../../framework/terminal/progress-line.js'
 import { yesFlag } from './confirm-users.js'
 import { checkLaggingDatabase } from './lagging-database.js'
@@ -208,7 +210,7 @@ async function checkNotMemberFolder(ctx: CommandContext, restore: RestoreOptions
   if (folder?.dataDir === undefined) return
   throw new CommandError(
     `data-dir "${dir}" is the folder "member" of a data directory, so nothing was restored; ` +
-      `to replace that member, specify --data-dir ${shellQuote(folder.dataDir)}`,
+      `to replace that member, specify --data-dir ${quoteForLocalShell(folder.dataDir)}`,
   )
 }
 
@@ -232,14 +234,14 @@ async function checkNestedMembers(
     ctx.warning(
       `Warning: the member in ${running}, a subfolder of data-dir "${dataDir}", is in use and is ` +
         'not replaced; to replace that member, stop it and repeat the restore with ' +
-        `--data-dir ${shellQuote(running)}`,
+        `--data-dir ${quoteForLocalShell(running)}`,
     )
     return
   }
   if (running !== undefined && !force) {
     throw new CommandError(
       `data-dir "${dataDir}" has no member, but its subfolder ${running} has one that is in use; ` +
-        `to replace that member, stop it and specify --data-dir ${shellQuote(running)}; ` +
+        `to replace that member, stop it and specify --data-dir ${quoteForLocalShell(running)}; ` +
         'to create a second member beside it, add --force',
     )
   }

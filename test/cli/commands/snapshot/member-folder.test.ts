@@ -1,9 +1,11 @@
 // Tests `snapshot restore --replace` with a --data-dir that is, or only looks like, DATA/member.
-import { cp, mkdir, readdir, realpath, rename, rm, symlink } from 'node:fs/promises'
+import { cp, mkdir, readdir, realpath, rename, rm } from 'node:fs/promises'
 import path from 'node:path'
-import { beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, type TestContext, test } from 'vitest'
+import { quoteForLocalShell } from '../../../../src/cli/framework/hints/suggested-command.js'
 import { lastLine, run } from '../../../support/cli/run.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
+import { symlinkOrSkip, usePlatform } from '../../../support/programs/other-systems.js'
 import { recordedFile } from '../../../support/storage/snapshot-files.js'
 
 let root: string
@@ -18,18 +20,19 @@ beforeEach(async () => {
 const restore = (dataDir: string, ...flags: string[]) =>
   run(['snapshot', 'restore', recordedFile, '--data-dir', dataDir, '--strict=all', ...flags])
 
-const link = (target: string, name: string) => symlink(target, name).then(() => name)
+const link = (target: string, name: string, { skip }: TestContext) =>
+  symlinkOrSkip(target, name, skip).then(() => name)
 
-test.each<[string, () => Promise<unknown> | string]>([
+test.for<[string, (context: TestContext) => Promise<unknown> | string]>([
   ['its plain path', () => member],
   ['a trailing slash', () => `${member}/`],
   ['a final dot', () => `${member}/.`],
   ['two final dots', () => `${member}/snap/..`],
   ['a relative path', () => path.relative('.', member)],
-  ['a link to it', () => link(member, path.join(root, 'link'))],
+  ['a link to it', (context) => link(member, path.join(root, 'link'), context)],
   [
     'a link in its place',
-    () => rename(member, `${root}/disk`).then(() => link(`${root}/disk`, member)),
+    (context) => rename(member, `${root}/disk`).then(() => link(`${root}/disk`, member, context)),
   ],
   ['a lost database', () => rm(`${member}/snap`, { recursive: true }).then(() => member)],
   ['a lost WAL', () => rm(`${member}/wal`, { recursive: true }).then(() => member)],
@@ -41,18 +44,26 @@ test.each<[string, () => Promise<unknown> | string]>([
         return member
       }),
   ],
-])('DATA/member is refused with %s, and DATA is named', async (_, prepare) => {
+])('DATA/member is refused with %s, and DATA is named', async ([, prepare], context) => {
   await restore(data)
-  const dataDir = String(await prepare())
+  const dataDir = String(await prepare(context))
   const listFiles = () => readdir(root, { recursive: true })
   const before = await listFiles()
   const result = await restore(dataDir, '--replace', '--force')
   expect([result.code, lastLine(result)]).toEqual([
     1,
-    expect.stringContaining(`--data-dir ${data}`),
+    expect.stringContaining(`--data-dir ${quoteForLocalShell(data)}`),
   ])
-  expect(lastLine(result)).not.toContain(`--data-dir ${member}`)
+  expect(lastLine(result)).not.toContain(`--data-dir ${quoteForLocalShell(member)}`)
   expect(await listFiles()).toEqual(before)
+})
+
+test('on Windows, DATA is quoted for PowerShell', async () => {
+  const spaced = path.join(root, 'my data')
+  await restore(spaced)
+  usePlatform('win32')
+  const result = await restore(path.join(spaced, 'member'), '--replace')
+  expect(lastLine(result)).toContain(`--data-dir "${spaced}"`)
 })
 
 test.each<[string, () => Promise<unknown>, boolean]>([
