@@ -7,7 +7,6 @@ import path from 'node:path'
 import { build } from 'rolldown'
 import { buildConstants, root } from './options.mjs'
 import { embeddedPage } from './page.mjs'
-import { shortEmoji } from './short-emoji.mjs'
 
 /**
  * Nearly every command loads these modules and their static imports, so they share one chunk. By
@@ -90,15 +89,7 @@ export async function bundleCli({ input, plugins = [], define = {}, output }) {
     // Without this, a chunk that imports gen/rpc.ts would load the codecs of every service.
     treeshake: { moduleSideEffects: [{ test: /[\\/]etcd[\\/]gen[\\/]/, sideEffects: false }] },
     preserveEntrySignatures: 'allow-extension',
-    plugins: [
-      ...plugins,
-      lazyBuiltins,
-      withoutUnusedModules,
-      asciiWidth,
-      lazyWidth,
-      shortEmoji,
-      embeddedPage,
-    ],
+    plugins: [...plugins, lazyBuiltins, withoutUnusedModules, asciiWidth, lazyWidth, embeddedPage],
     onLog(level, log, report) {
       report(level === 'warn' ? 'error' : level, log)
     },

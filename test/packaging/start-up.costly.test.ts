@@ -105,14 +105,21 @@ test.each([
   ['订单-é-ที่นี่-⚠️👍🏽🇩🇪👩‍💻', false],
   ['नमस्ते-বাংলা-தமிழ்-অ্যাপ-1️⃣-ລາວ-שָׁלוֹם-می‌خواهم', false],
   ['𝐀-𐐀-𞤀-\ue0a0-\u00ad\ufeff-🏴\u{e0067}\u{e0062}\u{e0073}\u{e0063}\u{e0074}\u{e007f}', false],
-  ['\u1100', true],
-])('a table with the key %s evaluates string-width: %s', async (key, isEvaluated) => {
+  ['\u1100-🇦-ꦲꦏ꧀ꦱꦫ', false],
+  ['\u1100', true, ['--width=80']],
+])('a table with the key %s evaluates string-width: %s', async (key, isEvaluated, flags = []) => {
   // The library creates a segmenter when it is evaluated.
   const spy = `data:text/javascript,Intl.Segmenter = class extends Intl.Segmenter {
     constructor() { super(); console.error('segmenter') } }`
   const args = ['get', key, '-w', 'table', `--endpoints=${server.endpoint}`, '--command-timeout=1m']
   await recordChunks(script, ['put', key, 'v'], server)
-  const { stderr } = await promisify(execFile)(process.execPath, ['--import', spy, script, ...args])
+  const { stderr } = await promisify(execFile)(process.execPath, [
+    '--import',
+    spy,
+    script,
+    ...args,
+    ...flags,
+  ])
   expect(stderr.includes('segmenter')).toBe(isEvaluated)
 })
 

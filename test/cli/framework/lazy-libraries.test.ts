@@ -31,9 +31,8 @@ function staticImports(files: readonly string[]): string[] {
   return [...reachable]
 }
 
-/** The bundle itself defers string-width, which `start-up.costly.test.ts` checks. */
 const drawingLibraries = (files: readonly string[]): string[] =>
-  staticImports(files).filter((name) => /^(chalk|ora|cli-table3)$/.test(name))
+  staticImports(files).filter((name) => /^(chalk|ora|cli-table3|string-width)$/.test(name))
 
 test('no command except browse imports a rendering library statically', () => {
   const commands = filesMatching(/^src\/cli\/commands\/(?!browse)[^/]+$/)

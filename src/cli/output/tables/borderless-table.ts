@@ -4,9 +4,12 @@ import type { TextColumn } from '../columns/column.js'
 import type { Notice } from '../notice.js'
 import type { Terminal } from '../terminal.js'
 import type { Span, StyledText, TextStyle } from '../text/colors.js'
-import { textWidth } from '../text/text-measure.js'
+import { commonTextWidth } from '../text/common-width.js'
 
 const gap = '  '
+
+/** Like a table with borders, a list in a pipe starts no segmenter for rare text. */
+const pipeWidth = (text: string): number => commonTextWidth(text) ?? text.length
 
 interface BorderlessOptions {
   /** The terminal to fit the table to. Without one, lines can have any length. */
@@ -26,13 +29,14 @@ export function formatBorderlessTable(
       notice: undefined,
     }
   }
+  const widthOf = terminal?.textWidth ?? pipeWidth
   const shown =
     fitted?.columns ??
     columns.map((column) => ({
       ...column,
       width: column.cells.reduce(
-        (width, cell) => Math.max(width, textWidth(cell)),
-        textWidth(column.title),
+        (width, cell) => Math.max(width, widthOf(cell)),
+        widthOf(column.title),
       ),
     }))
   const formatLine = (texts: readonly string[], isHeader = false): StyledText => {
@@ -41,7 +45,7 @@ export function formatBorderlessTable(
       const text = texts[index] ?? ''
       const style = isHeader ? undefined : styleOf?.(column, text)
       const span: Span = style === undefined ? text : [style, text]
-      const padding = ' '.repeat(Math.max(0, column.width - textWidth(text)))
+      const padding = ' '.repeat(Math.max(0, column.width - widthOf(text)))
       const start = index === 0 ? '' : gap
       if (!column.isLeftAligned) return [start + padding, span]
       return [start, span, index === lastIndex ? '' : padding]

@@ -1,7 +1,10 @@
 // This module measures text without dividing it into grapheme clusters. It exists because
-// string-width is slow to start on Node, which a small table would notice. Its results are those of
-// the library. It declines malformed sequences and the conjuncts of a few rare scripts.
+// string-width and its segmenter are slow to start on Node, which a small table would notice. Its
+// results are those of the library. It declines malformed sequences, unassigned code points and the
+// conjuncts of a few rare scripts.
 import { eastAsianWidth } from 'get-east-asian-width'
+
+export const isAscii = (text: string): boolean => /^[\x20-\x7e]*$/.test(text)
 
 /** How a character affects the width. */
 const kind = {
@@ -14,7 +17,7 @@ const kind = {
   /** Such a mark has a column, but does not keep a virama from joining two consonants. */
   extendingMark: 6,
   joiner: 7,
-  /** The non-joiner and the Thai and Lao vowel AM have no column, and end a joined cluster. */
+  /** Like the non-joiner and the Thai vowel AM, it has no column and ends a joined cluster. */
   nonJoiner: 8,
   /** A control character, a zero-width space or a mark of direction. */
   separator: 9,
@@ -43,15 +46,21 @@ const irregularPattern = characterClass(
   // These join any character after them.
   String.raw`\u0600-\u0605\u06dd\u070f\u0890\u0891\u08e2\u0d4e\u{110bd}\u{110cd}\u{111c2}\u{111c3}`,
   String.raw`\u{113d1}\u{1193f}\u{11941}\u{11a3a}\u{11a84}-\u{11a89}\u{11d46}\u{11f02}`,
+  // These Tibetan vowels have the combining class 0, but decompose into marks of other classes.
+  String.raw`\u0f73\u0f75\u0f81`,
   // These are the viramas of the rare scripts.
   String.raw`\u1a60\u1b44\u1bab\u1cf5\u1cf6\ua9c0\uaaf6\u{10a3f}\u{11133}\u{113d0}\u{1193e}`,
   String.raw`\u{11a47}\u{11a99}\u{11f42}`,
 )
 
-const consonantPattern = characterClass(
+const indianConsonantPattern = characterClass(
   String.raw`\u0915-\u0939\u0958-\u095f\u0978-\u097f\u0995-\u09b9\u09dc-\u09df\u09f0\u09f1`,
   String.raw`\u0a95-\u0ab9\u0af9\u0b15-\u0b39\u0b5c-\u0b5f\u0b71\u0c15-\u0c39\u0c58-\u0c5a`,
-  String.raw`\u0d15-\u0d3a\u1000-\u102a\u103f\u1050-\u1055\u105a-\u105d\u1061\u1065\u1066`,
+  String.raw`\u0d15-\u0d3a`,
+)
+
+const burmeseOrKhmerConsonantPattern = characterClass(
+  String.raw`\u1000-\u102a\u103f\u1050-\u1055\u105a-\u105d\u1061\u1065\u1066`,
   String.raw`\u106e-\u1070\u1075-\u1081\u108e\u1780-\u17b3`,
 )
 
@@ -60,13 +69,21 @@ const rareScriptPattern = characterClass(
   String.raw`\u1a20-\u1bbf\ua980-\ua9ff\uaa60-\uaaff\uabc0-\uabff\u{10a00}-\u{11f5f}`,
 )
 
-/** The web page loads this module too, and a browser has no `process`. */
+/** The web page loads this module too. A browser has no `process`, and counts as Unicode 17. */
 const runtime = globalThis as { process?: { versions: { unicode?: string | undefined } } }
 
 /** The library follows the runtime's version of Unicode, in which the rule for viramas differs. */
-const unicodeVersion = Number.parseInt(runtime.process?.versions.unicode ?? '', 10)
+const unicodeVersion = Number.parseInt(runtime.process?.versions.unicode ?? '17', 10)
+const joinsAcrossAnyMark = unicodeVersion >= 17
 const joinsBurmeseAndKhmer = unicodeVersion >= 17
 const joinsAfterAnyLetter = unicodeVersion >= 18
+
+/** Whether a mark has the combining class 0, across which normalization reorders no other marks. */
+const isStarter = (mark: string): boolean =>
+  `\u0345${mark}\u0334`.normalize('NFD').startsWith('\u0345')
+
+/** Before Unicode 17, a virama joins no consonants across such a mark. */
+const endsConjunct = (mark: string): boolean => !joinsAcrossAnyMark && isStarter(mark)
 
 function classify(codePoint: number): number {
   const character = String.fromCodePoint(codePoint)
@@ -75,17 +92,23 @@ function classify(codePoint: number): number {
   if (character === '\u200d') return kind.joiner
   if ('\u200c\u0e33\u0eb3'.includes(character)) return kind.nonJoiner
   if ('\u094d\u09cd\u0acd\u0b4d\u0c4d\u0d4d'.includes(character)) return kind.virama
-  if ('\u1039\u17d2'.includes(character)) return joinsBurmeseAndKhmer ? kind.virama : kind.other
+  if (joinsBurmeseAndKhmer && '\u1039\u17d2'.includes(character)) return kind.virama
   if (irregularPattern.test(character)) return kind.other
-  if (/[\p{Mn}\p{Me}]/u.test(character)) return kind.nonspacingMark
+  if (/[\p{Mn}\p{Me}]/u.test(character))
+    return endsConjunct(character) ? kind.nonJoiner : kind.nonspacingMark
   if (/[\p{Cc}\p{Cf}]/u.test(character)) return kind.separator
   if (/[\p{Cs}\p{Zl}\p{Zp}\p{DI}]/u.test(character)) return kind.other
-  if (/\p{Grapheme_Extend}/u.test(character)) return isWide ? kind.other : kind.extendingMark
+  if (/\p{Grapheme_Extend}/u.test(character)) {
+    if (isWide) return kind.other
+    return endsConjunct(character) ? kind.narrow : kind.extendingMark
+  }
   if (isWide) return kind.wide
   // The segmenter may know a newer version of Unicode than the patterns do.
   if (/\p{Cn}/u.test(character)) return kind.other
   if (rareScriptPattern.test(character)) return kind.rareLetter
-  return consonantPattern.test(character) ? kind.consonant : kind.narrow
+  if (burmeseOrKhmerConsonantPattern.test(character))
+    return joinsBurmeseAndKhmer ? kind.consonant : kind.narrow
+  return indianConsonantPattern.test(character) ? kind.consonant : kind.narrow
 }
 
 /** The kind of each code point that has occurred, or 0. */
@@ -103,25 +126,44 @@ function sumWidths(text: string): number | undefined {
     if (code > 0xffff) index++
     kinds[code] ||= classify(code)
     const current = kinds[code]
-    if (current === kind.nonspacingMark) continue
-    const hasLetter = base !== kind.separator
-    if (current === kind.virama) {
-      if (base === kind.rareLetter) return undefined
-      followsVirama = joinsAfterAnyLetter ? hasLetter : base === kind.consonant
-    } else if (current === kind.joiner) {
-      if (mayBeEmoji(text.charCodeAt(index + 1))) return undefined
-    } else if (current === kind.other || (current === kind.rareLetter && followsVirama))
-      return undefined
-    else if (!hasLetter && (current === kind.extendingMark || current === kind.nonJoiner))
-      return undefined
-    else if (current === kind.extendingMark) width++
-    else {
-      if (current === kind.wide) width += 2
-      else if (current === kind.narrow || current === kind.rareLetter) width++
-      else if (current === kind.consonant && !followsVirama) width++
-      base = current
-      followsVirama = false
+    // A mark or a joiner continues the loop, so that `base` stays the character before it.
+    switch (current) {
+      case kind.narrow:
+        width += 1
+        break
+      case kind.wide:
+        width += 2
+        break
+      case kind.nonspacingMark:
+        continue
+      case kind.consonant:
+        if (!followsVirama) width += 1
+        break
+      case kind.virama:
+        if (base === kind.rareLetter) return undefined
+        followsVirama = joinsAfterAnyLetter ? base !== kind.separator : base === kind.consonant
+        continue
+      case kind.extendingMark:
+        if (base === kind.separator) return undefined
+        width += 1
+        continue
+      case kind.joiner:
+        if (mayBeEmoji(text.charCodeAt(index + 1))) return undefined
+        continue
+      case kind.nonJoiner:
+        if (base === kind.separator) return undefined
+        break
+      case kind.rareLetter:
+        if (followsVirama) return undefined
+        width += 1
+        break
+      case kind.separator:
+        break
+      default:
+        return undefined
     }
+    base = current
+    followsVirama = false
   }
   return width
 }
@@ -133,7 +175,8 @@ let wideClusterPattern: RegExp | undefined
 
 /** Matches an emoji of several code points, or a Korean syllable as macOS decomposes it. */
 function compileWideClusterPattern(): RegExp {
-  const picture = String.raw`\p{Extended_Pictographic}`
+  // A code point that is reserved for pictures may be another symbol in the segmenter's Unicode.
+  const picture = String.raw`[\p{Extended_Pictographic}--\p{Cn}]`
   const withSkinTone = String.raw`\p{Emoji_Modifier_Base}\p{Emoji_Modifier}`
   const part = String.raw`(?:${withSkinTone}|${picture}\ufe0f?)`
   const forms = [
@@ -151,9 +194,11 @@ function compileWideClusterPattern(): RegExp {
 
 /** Returns the number of terminal columns of the text, or undefined if it has another character. */
 export function commonTextWidth(text: string): number | undefined {
-  const width = sumWidths(text)
+  const width = isAscii(text) ? text.length : sumWidths(text)
   if (width !== undefined) return width
   wideClusterPattern ??= compileWideClusterPattern()
-  // An ideograph has the same width.
-  return sumWidths(text.replace(wideClusterPattern, '\u4e00'))
+  // An ideograph is as wide as such a cluster.
+  const simplified = text.replace(wideClusterPattern, '\u4e00')
+  // An emoji selector that follows no emoji is an ordinary mark, like the text selector.
+  return sumWidths(simplified.replace(/(?<!\p{Emoji})\ufe0f/gu, '\ufe0e'))
 }

@@ -10,8 +10,6 @@
 import stringWidth from 'string-width'
 import { commonTextWidth } from './common-width.js'
 
-export const isAscii = (text: string): boolean => /^[\x20-\x7e]*$/.test(text)
-
 let segmenter: Intl.Segmenter | undefined
 
 export function segment(text: string): Intl.Segments {
@@ -78,8 +76,7 @@ function runOf(codePoint: number, previous?: Run): Run {
 }
 
 /** Returns the number of terminal columns that the text occupies. */
-export const textWidth = (text: string): number =>
-  isAscii(text) ? text.length : (commonTextWidth(text) ?? measureInRuns(text))
+export const textWidth = (text: string): number => commonTextWidth(text) ?? measureInRuns(text)
 
 function measureInRuns(text: string): number {
   let width = 0

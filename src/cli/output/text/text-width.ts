@@ -1,5 +1,6 @@
 // This module wraps and truncates text by the number of terminal columns that it occupies.
-import { isAscii, segment, textWidth } from './text-measure.js'
+import { isAscii } from './common-width.js'
+import { segment, textWidth } from './text-measure.js'
 
 export { textWidth }
 

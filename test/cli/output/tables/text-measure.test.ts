@@ -5,7 +5,7 @@ import type { FormatSettings } from '../../../../src/cli/output/result.js'
 import { alignColumns } from '../../../../src/cli/output/tables/aligned-columns.js'
 import { formatRowList } from '../planned.js'
 
-const names = ['ที่นี่', 'नमस्ते', '🫠🥲', '漢字', 'plain']
+const names = ['ที่นี่', 'नमस्ते', '🫠🥲', '漢字', 'plain', 'မန္တလေး', 'ខ្មែរ', 'น้ำ\ufe0f']
 
 async function print(rows: readonly string[], settings: Partial<FormatSettings> = {}) {
   const columns = [{ name: 'name', value: (name: string) => name }]
@@ -17,7 +17,7 @@ async function print(rows: readonly string[], settings: Partial<FormatSettings> 
 const lineWidths = (text: string): Set<number> =>
   new Set(text.match(/.+/g)?.map((line) => stringWidth(line)))
 
-test.each([1, 20])('a table of %i times five rows is the same with --width', async (count) => {
+test.each([1, 20])('a table of %i times these rows is the same with --width', async (count) => {
   const rows = Array.from({ length: count }, () => names).flat()
   const table = await print(rows)
   expect(lineWidths(table).size).toBe(1)
@@ -26,6 +26,12 @@ test.each([1, 20])('a table of %i times five rows is the same with --width', asy
 
 test('columns without borders are aligned in a pipe', () => {
   expect(lineWidths(alignColumns(names.map((name) => [name, 'x']))).size).toBe(1)
+})
+
+test('a conjunct of a rare script counts as one column only with --width', async () => {
+  const rows = ['ꦲꦏ꧀ꦱꦫ', 'plain text']
+  expect(lineWidths(await print(rows, { width: 80 })).size).toBe(1)
+  expect(await print(rows)).toBe(await print(rows, { imitatesEtcdctl: true }))
 })
 
 test('under the name etcdctl, a mark still counts as a column', async () => {
