@@ -170,7 +170,11 @@ function sumWidths(text: string): number | undefined {
 
 const mayBeEmoji = (code: number): boolean => code >= 0x203c || code === 0xa9 || code === 0xae
 
-/** Compiling this takes three milliseconds, which only text with such a cluster pays. */
+/** Every cluster that `wideClusterPattern` matches has one of these characters. */
+const wideClusterPartPattern =
+  /\u200d|\ufe0f|\u20e3|[\u1161-\u1175\u{1f1e6}-\u{1f1ff}\u{1f3fb}-\u{1f3ff}\u{e007f}]/u
+
+/** Compiling this takes five milliseconds, which only text with such a cluster pays. */
 let wideClusterPattern: RegExp | undefined
 
 /** Matches an emoji of several code points, or a Korean syllable as macOS decomposes it. */
@@ -195,7 +199,7 @@ function compileWideClusterPattern(): RegExp {
 /** Returns the number of terminal columns of the text, or undefined if it has another character. */
 export function commonTextWidth(text: string): number | undefined {
   const width = isAscii(text) ? text.length : sumWidths(text)
-  if (width !== undefined) return width
+  if (width !== undefined || !wideClusterPartPattern.test(text)) return width
   wideClusterPattern ??= compileWideClusterPattern()
   // An ideograph is as wide as such a cluster.
   const simplified = text.replace(wideClusterPattern, '\u4e00')
