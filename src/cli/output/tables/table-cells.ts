@@ -59,7 +59,7 @@ export class ColumnCells<Row> {
       comparedIndexes: this.#comparedIndexes,
     }
     if (customTitle === undefined) return column
-    const title = truncateCell(displayText(Buffer.from(customTitle)))
+    const title = truncateCell(displayValue(Buffer.from(customTitle)))
     return { ...column, title, defaultTitle: column.title }
   }
 }

@@ -49,6 +49,7 @@ describe('formats', () => {
 
   test.each([
     ['table', 'a\x1b[2Jb', '| "a\\x1b[2Jb" |'],
+    ['table', 'نام\u200cها', '| نام\u200cها  |'],
     ['markdown', 'a|<b>\x1b', '| `a\\|<b>\\x1b` |'],
     ['csv', '=1+1', `"'=1+1"\n`],
     ['csv', '-A1', `"'-A1"\n`],
