@@ -1,7 +1,7 @@
 // This module measures text without dividing it into grapheme clusters. It exists because
 // string-width and its segmenter are slow to start on Node, which a small table would notice. Its
-// results are those of the library. It declines malformed sequences, unassigned code points and the
-// conjuncts of a few rare scripts.
+// results are those of the library, as `text-measure.ts` corrects them. It declines malformed
+// sequences, unassigned code points and the conjuncts of a few rare scripts.
 import { eastAsianWidth } from 'get-east-asian-width'
 
 export const isAscii = (text: string): boolean => /^[\x20-\x7e]*$/.test(text)
@@ -17,7 +17,7 @@ const kind = {
   /** Such a mark has a column, but does not keep a virama from joining two consonants. */
   extendingMark: 6,
   joiner: 7,
-  /** Like the non-joiner and the Thai vowel AM, it has no column and ends a joined cluster. */
+  /** Like the zero-width non-joiner, it has no column and ends a joined cluster. */
   nonJoiner: 8,
   /** A control character, a zero-width space or a mark of direction. */
   separator: 9,
@@ -90,7 +90,7 @@ function classify(codePoint: number): number {
   const isWide = eastAsianWidth(codePoint) === 2
   if (plainPattern.test(character)) return isWide ? kind.wide : kind.narrow
   if (character === '\u200d') return kind.joiner
-  if ('\u200c\u0e33\u0eb3'.includes(character)) return kind.nonJoiner
+  if (character === '\u200c') return kind.nonJoiner
   if ('\u094d\u09cd\u0acd\u0b4d\u0c4d\u0d4d'.includes(character)) return kind.virama
   if (joinsBurmeseAndKhmer && '\u1039\u17d2'.includes(character)) return kind.virama
   if (irregularPattern.test(character)) return kind.other
@@ -192,7 +192,7 @@ function compileWideClusterPattern(): RegExp {
     String.raw`[#*0-9]\ufe0f?\u20e3`,
     String.raw`[\u1100-\u1112][\u1161-\u1175][\u11a8-\u11c2]?`,
   ]
-  const continuation = String.raw`[\p{M}\u200c\u200d\u0e33\u0eb3\uff9e\uff9f]`
+  const continuation = String.raw`[\p{M}\u200c\u200d\uff9e\uff9f]`
   return new RegExp(`(?:${forms.join('|')})(?!${continuation})`, 'gv')
 }
 

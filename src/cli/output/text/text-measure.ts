@@ -75,8 +75,15 @@ function runOf(codePoint: number, previous?: Run): Run {
   return run
 }
 
+/**
+ * A terminal gives the Thai and Lao vowel AM a column, as it does the vowel AA. string-width gives
+ * AM none, because it continues a cluster but is no mark.
+ */
+const replaceVowelAm = (text: string): string => text.replace(/[\u0e33\u0eb3]/g, '\u0e32')
+
 /** Returns the number of terminal columns that the text occupies. */
-export const textWidth = (text: string): number => commonTextWidth(text) ?? measureInRuns(text)
+export const textWidth = (text: string): number =>
+  commonTextWidth(text) ?? measureInRuns(replaceVowelAm(text))
 
 function measureInRuns(text: string): number {
   let width = 0

@@ -1,9 +1,9 @@
 // These tests check that every kind of table measures text alike, also without a width to fit.
-import stringWidth from 'string-width'
 import { expect, test } from 'vitest'
 import type { FormatSettings } from '../../../../src/cli/output/result.js'
 import { alignColumns } from '../../../../src/cli/output/tables/aligned-columns.js'
 import { formatRowList } from '../planned.js'
+import { referenceWidth } from '../text/reference-width.js'
 
 const names = ['ที่นี่', 'नमस्ते', '🫠🥲', '漢字', 'plain', 'မန္တလေး', 'ខ្មែរ', 'น้ำ\ufe0f']
 
@@ -15,7 +15,7 @@ async function print(rows: readonly string[], settings: Partial<FormatSettings> 
 }
 
 const lineWidths = (text: string): Set<number> =>
-  new Set(text.match(/.+/g)?.map((line) => stringWidth(line)))
+  new Set(text.match(/.+/g)?.map((line) => referenceWidth(line)))
 
 test.each([1, 20])('a table of %i times these rows is the same with --width', async (count) => {
   const rows = Array.from({ length: count }, () => names).flat()
