@@ -23,7 +23,6 @@ import {
   drawRecords,
   drawTable,
   libraryWidth,
-  pipeWidth,
   spaceInBox,
   type TableAppearance,
   toTableText,
@@ -32,6 +31,7 @@ import { createStreamingTable, type StreamingTable } from '../tables/streaming-t
 import { ColumnCells, createTableCellRenderer } from '../tables/table-cells.js'
 import { loadTerminal, type Terminal } from '../terminal.js'
 import { loadPaint } from '../text/colors.js'
+import { pipeWidth } from '../text/width-estimate.js'
 import { formatUserDetail, progressLine } from './response-text.js'
 
 /** What decides how a table looks. `terminal` is set if the table must fit a width. */

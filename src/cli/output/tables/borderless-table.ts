@@ -4,12 +4,9 @@ import type { TextColumn } from '../columns/column.js'
 import type { Notice } from '../notice.js'
 import type { Terminal } from '../terminal.js'
 import type { Span, StyledText, TextStyle } from '../text/colors.js'
-import { commonTextWidth } from '../text/common-width.js'
+import { pipeWidth } from '../text/width-estimate.js'
 
 const gap = '  '
-
-/** Like a table with borders, a list in a pipe starts no segmenter for rare text. */
-const pipeWidth = (text: string): number => commonTextWidth(text) ?? text.length
 
 interface BorderlessOptions {
   /** The terminal to fit the table to. Without one, lines can have any length. */

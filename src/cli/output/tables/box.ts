@@ -13,7 +13,7 @@ import type { TextColumn } from '../columns/column.js'
 import type { TableStyle } from '../result.js'
 import type { Terminal } from '../terminal.js'
 import { noPaint, type Paint, renderSpans, type TextStyle } from '../text/colors.js'
-import { commonTextWidth, isAscii } from '../text/common-width.js'
+import { isAscii, pipeWidth } from '../text/width-estimate.js'
 
 type Row = readonly string[]
 
@@ -183,12 +183,6 @@ function measureCell(cell: string, widthOf: Layout['widthOf']): number {
 
 /** Returns the width of a line as cli-table3 measures it, with an old version of string-width. */
 export const libraryWidth = (line: string): number => (isAscii(line) ? line.length : strlen(line))
-
-/**
- * Returns the width of a line in a table that has no width to fit. Measuring the rare text that
- * `commonTextWidth` declines would start a segmenter, which makes a small table a fifth slower.
- */
-export const pipeWidth = (line: string): number => commonTextWidth(line) ?? libraryWidth(line)
 
 interface Layout extends Pick<TableText, 'titles' | 'defaultTitles' | 'isLeftAligned'> {
   /** The width of each column. No line of a cell may be wider. */

@@ -5,10 +5,10 @@
 // each distinct run is measured once.
 //
 // string-width and the segmenter take tens of milliseconds to start, which most text must not
-// cost. `commonTextWidth` therefore comes first, and the bundle evaluates the library at its first
+// cost. `estimateWidth` therefore comes first, and the bundle evaluates the library at its first
 // call; see `cli-bundle.mjs`.
 import stringWidth from 'string-width'
-import { commonTextWidth } from './common-width.js'
+import { estimateWidth } from './width-estimate.js'
 
 let segmenter: Intl.Segmenter | undefined
 
@@ -82,8 +82,10 @@ function runOf(codePoint: number, previous?: Run): Run {
 const replaceVowelAm = (text: string): string => text.replace(/[\u0e33\u0eb3]/g, '\u0e32')
 
 /** Returns the number of terminal columns that the text occupies. */
-export const textWidth = (text: string): number =>
-  commonTextWidth(text) ?? measureInRuns(replaceVowelAm(text))
+export function textWidth(text: string): number {
+  const { width, isExact } = estimateWidth(text)
+  return isExact ? width : measureInRuns(replaceVowelAm(text))
+}
 
 function measureInRuns(text: string): number {
   let width = 0

@@ -1,6 +1,7 @@
 // This module wraps and truncates text by the number of terminal columns that it occupies.
-import { isAscii } from './common-width.js'
+
 import { segment, textWidth } from './text-measure.js'
+import { isAscii } from './width-estimate.js'
 
 export { textWidth }
 

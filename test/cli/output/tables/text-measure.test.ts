@@ -28,10 +28,10 @@ test('columns without borders are aligned in a pipe', () => {
   expect(lineWidths(alignColumns(names.map((name) => [name, 'x']))).size).toBe(1)
 })
 
-test('a conjunct of a rare script counts as one column only with --width', async () => {
-  const rows = ['ꦲꦏ꧀ꦱꦫ', 'plain text']
-  expect(lineWidths(await print(rows, { width: 80 })).size).toBe(1)
-  expect(await print(rows)).toBe(await print(rows, { imitatesEtcdctl: true }))
+test('a malformed sequence leaves its row aligned in a pipe', async () => {
+  const rows = ['ที่นี่ 🇩', '\u1100 👩\u200d💻', 'plain text']
+  expect(await print(rows)).toBe(await print(rows, { width: 80 }))
+  expect(lineWidths(alignColumns(rows.map((name) => [name, 'x']))).size).toBe(1)
 })
 
 test('under the name etcdctl, a mark still counts as a column', async () => {

@@ -1,7 +1,7 @@
 // This module measures text without dividing it into grapheme clusters. It exists because
-// string-width and its segmenter are slow to start on Node, which a small table would notice. Its
-// results are those of the library, as `text-measure.ts` corrects them. It declines malformed
-// sequences, unassigned code points and the conjuncts of a few rare scripts.
+// string-width and its segmenter are slow to start on Node, which makes a small table a fifth
+// slower. For ordinary text, its result is that of `textWidth`. In a malformed sequence or in a
+// conjunct of a rare script, it counts each character by itself, as `wcwidth()` does.
 import { eastAsianWidth } from 'get-east-asian-width'
 
 export const isAscii = (text: string): boolean => /^[\x20-\x7e]*$/.test(text)
@@ -23,7 +23,10 @@ const kind = {
   separator: 9,
   /** A letter of a rare script, which a virama may or may not join. */
   rareLetter: 10,
-  other: 11,
+  /** The width of these depends on their neighbors. Each kind names the width in isolation. */
+  irregularInvisible: 11,
+  irregularNarrow: 12,
+  irregularWide: 13,
 } as const
 
 const characterClass = (...ranges: readonly string[]): RegExp =>
@@ -33,7 +36,7 @@ const characterClass = (...ranges: readonly string[]): RegExp =>
 const plainPattern = characterClass(
   String.raw` -~\xa0-\xac\xae-\u02ff\u1e00-\u1fff\u0370-\u0482\u048a-\u052f`,
   String.raw`\u2010-\u2027\u2030-\u205f\u20a0-\u20bf\u2100-\u22ff\u2500-\u25fc`,
-  String.raw`\u3000-\u3029\u3041-\u3096\u309b-\u312f\u3400-\u9fff\uac00-\ud7a3\uff01-\uff60`,
+  String.raw`\u3000-\u3029\u3041-\u3096\u309b-\u312f\uff01-\uff60`,
   String.raw`\u2600-\u27bf\ue000-\uf8ff\u{1f300}-\u{1f3fa}\u{1f400}-\u{1faff}`,
 )
 
@@ -85,6 +88,11 @@ const isStarter = (mark: string): boolean =>
 /** Before Unicode 17, a virama joins no consonants across such a mark. */
 const endsConjunct = (mark: string): boolean => !joinsAcrossAnyMark && isStarter(mark)
 
+function classifyIrregular(character: string, isWide: boolean): number {
+  if (/[\p{Mn}\p{Me}\p{Cc}\p{DI}]/u.test(character)) return kind.irregularInvisible
+  return isWide ? kind.irregularWide : kind.irregularNarrow
+}
+
 function classify(codePoint: number): number {
   const character = String.fromCodePoint(codePoint)
   const isWide = eastAsianWidth(codePoint) === 2
@@ -93,18 +101,18 @@ function classify(codePoint: number): number {
   if (character === '\u200c') return kind.nonJoiner
   if ('\u094d\u09cd\u0acd\u0b4d\u0c4d\u0d4d'.includes(character)) return kind.virama
   if (joinsBurmeseAndKhmer && '\u1039\u17d2'.includes(character)) return kind.virama
-  if (irregularPattern.test(character)) return kind.other
+  if (irregularPattern.test(character)) return classifyIrregular(character, isWide)
   if (/[\p{Mn}\p{Me}]/u.test(character))
     return endsConjunct(character) ? kind.nonJoiner : kind.nonspacingMark
   if (/[\p{Cc}\p{Cf}]/u.test(character)) return kind.separator
-  if (/[\p{Cs}\p{Zl}\p{Zp}\p{DI}]/u.test(character)) return kind.other
+  if (/[\p{Cs}\p{Zl}\p{Zp}\p{DI}]/u.test(character)) return classifyIrregular(character, isWide)
   if (/\p{Grapheme_Extend}/u.test(character)) {
-    if (isWide) return kind.other
+    if (isWide) return kind.irregularWide
     return endsConjunct(character) ? kind.narrow : kind.extendingMark
   }
   if (isWide) return kind.wide
   // The segmenter may know a newer version of Unicode than the patterns do.
-  if (/\p{Cn}/u.test(character)) return kind.other
+  if (/\p{Cn}/u.test(character)) return kind.irregularNarrow
   if (rareScriptPattern.test(character)) return kind.rareLetter
   if (burmeseOrKhmerConsonantPattern.test(character))
     return joinsBurmeseAndKhmer ? kind.consonant : kind.narrow
@@ -114,10 +122,24 @@ function classify(codePoint: number): number {
 /** The kind of each code point that has occurred, or 0. */
 let kinds: Uint8Array | undefined
 
-/** Returns undefined if the text needs other rules than those of `kind`. */
-function sumWidths(text: string): number | undefined {
-  kinds ??= new Uint8Array(0x110000)
+/** There are too many ideographs and Hangul syllables to classify each, and they are all alike. */
+const createKinds = (): Uint8Array =>
+  new Uint8Array(0x110000)
+    .fill(kind.wide, 0x3400, 0xa000)
+    .fill(kind.wide, 0xac00, 0xd7a4)
+    .fill(kind.wide, 0x20000, 0x2fffe)
+
+export interface WidthEstimate {
+  /** The number of terminal columns. */
+  readonly width: number
+  /** It is false if dividing the text into grapheme clusters might give another width. */
+  readonly isExact: boolean
+}
+
+function sumWidths(text: string): WidthEstimate {
+  kinds ??= createKinds()
   let width = 0
+  let isExact = true
   /** The kind of the last character that was no mark. */
   let base: number = kind.separator
   let followsVirama = false
@@ -140,39 +162,40 @@ function sumWidths(text: string): number | undefined {
         if (!followsVirama) width += 1
         break
       case kind.virama:
-        if (base === kind.rareLetter) return undefined
+        if (base === kind.rareLetter) isExact = false
         followsVirama = joinsAfterAnyLetter ? base !== kind.separator : base === kind.consonant
         continue
       case kind.extendingMark:
-        if (base === kind.separator) return undefined
+        if (base === kind.separator) isExact = false
         width += 1
         continue
       case kind.joiner:
-        if (mayBeEmoji(text.charCodeAt(index + 1))) return undefined
+        if (mayBeEmoji(text.charCodeAt(index + 1))) isExact = false
         continue
       case kind.nonJoiner:
-        if (base === kind.separator) return undefined
+        if (base === kind.separator) isExact = false
         break
       case kind.rareLetter:
-        if (followsVirama) return undefined
+        if (followsVirama) isExact = false
         width += 1
         break
       case kind.separator:
         break
       default:
-        return undefined
+        isExact = false
+        if (current !== kind.irregularInvisible) width += current === kind.irregularWide ? 2 : 1
     }
     base = current
     followsVirama = false
   }
-  return width
+  return { width, isExact }
 }
 
 const mayBeEmoji = (code: number): boolean => code >= 0x203c || code === 0xa9 || code === 0xae
 
-/** Every cluster that `wideClusterPattern` matches has one of these characters. */
+/** Every cluster that `wideClusterPattern` matches has such a part. */
 const wideClusterPartPattern =
-  /\u200d|\ufe0f|\u20e3|[\u1161-\u1175\u{1f1e6}-\u{1f1ff}\u{1f3fb}-\u{1f3ff}\u{e007f}]/u
+  /\ufe0f|\u20e3|[\u1161-\u1175\u{1f1e6}-\u{1f1ff}\u{1f3fb}-\u{1f3ff}\u{e007f}]|\u200d[©®\u203c-\u{1ffff}]/u
 
 /** Compiling this takes five milliseconds, which only text with such a cluster pays. */
 let wideClusterPattern: RegExp | undefined
@@ -192,17 +215,23 @@ function compileWideClusterPattern(): RegExp {
     String.raw`[#*0-9]\ufe0f?\u20e3`,
     String.raw`[\u1100-\u1112][\u1161-\u1175][\u11a8-\u11c2]?`,
   ]
-  const continuation = String.raw`[\p{M}\u200c\u200d\uff9e\uff9f]`
-  return new RegExp(`(?:${forms.join('|')})(?!${continuation})`, 'gv')
+  return new RegExp(forms.join('|'), 'gv')
 }
 
-/** Returns the number of terminal columns of the text, or undefined if it has another character. */
-export function commonTextWidth(text: string): number | undefined {
-  const width = isAscii(text) ? text.length : sumWidths(text)
-  if (width !== undefined || !wideClusterPartPattern.test(text)) return width
+/** A wide cluster is replaced with this ideograph, which has the same width. */
+const placeholder = '\u4e00'
+
+/** Matches a cluster that is longer than what `placeholder` has replaced. */
+const continuedClusterPattern = /\u4e00[\p{M}\uff9e\uff9f\u200c\u200d]/u
+
+export function estimateWidth(text: string): WidthEstimate {
+  if (isAscii(text)) return { width: text.length, isExact: true }
+  if (!wideClusterPartPattern.test(text)) return sumWidths(text)
   wideClusterPattern ??= compileWideClusterPattern()
-  // An ideograph is as wide as such a cluster.
-  const simplified = text.replace(wideClusterPattern, '\u4e00')
-  // An emoji selector that follows no emoji is an ordinary mark, like the text selector.
-  return sumWidths(simplified.replace(/(?<!\p{Emoji})\ufe0f/gu, '\ufe0e'))
+  const simplified = text.replace(wideClusterPattern, placeholder)
+  const { width, isExact } = sumWidths(simplified)
+  return { width, isExact: isExact && !continuedClusterPattern.test(simplified) }
 }
+
+/** Returns the width of a line in a table that has no width to fit. */
+export const pipeWidth = (line: string): number => estimateWidth(line).width
