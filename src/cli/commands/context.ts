@@ -27,6 +27,7 @@ import { describeOrigin, formatSetting } from '../framework/flags/settings.js'
 import { formatSuggestedCommand } from '../framework/hints/suggested-command.js'
 import { booleanKind, type Column, listKind } from '../output/columns/column.js'
 import type { SimpleRowWriter } from '../output/row-list.js'
+import { estimateWidth } from '../output/text/width-estimate.js'
 import { fieldsFromEnv, fieldsFromFlags } from './context/fields.js'
 import { kubeadmFolder, readKubeadmFields } from './context/kubeadm.js'
 
@@ -191,12 +192,13 @@ async function runList(ctx: CommandContext): Promise<void> {
       protectedPrefixes: (guard?.protected ?? []).map(({ prefix }) => prefix),
     }
   })
-  const nameWidth = Math.max('NAME'.length, ...rows.map(({ name }) => name.length))
-  const header = `${'NAME'.padEnd(nameWidth)}  ENDPOINTS`
+  const nameWidth = Math.max('NAME'.length, ...rows.map(({ name }) => estimateWidth(name).width))
+  const padName = (name: string): string => name + ' '.repeat(nameWidth - estimateWidth(name).width)
+  const header = `${padName('NAME')}  ENDPOINTS`
   const { settings } = ctx
   const writeRow: SimpleRowWriter<ListRow> = (out, row) => {
     const mark = row.name === settings.context?.name ? '  (in use)' : ''
-    const wideLine = `${row.name.padEnd(nameWidth)}  ${row.endpoints.join(',')}${mark}`.trimEnd()
+    const wideLine = `${padName(row.name)}  ${row.endpoints.join(',')}${mark}`.trimEnd()
     out.text(`${ctx.out.terminalWidth === undefined ? row.name : wideLine}\n`)
   }
   await ctx.out.printRows(listColumns, [rows], writeRow, { header })

@@ -62,6 +62,17 @@ test.each([
   expect(contexts.text()).toBe('contexts: { x: { endpoints: x:1 } }\n')
 })
 
+test('context list aligns names of wide characters on a terminal', async () => {
+  using contexts = await withContexts(
+    'contexts: { 東京一: { endpoints: a:1 }, dev: { endpoints: b:1 } }\n',
+  )
+  const { stdout } = await contexts.run(['context', 'list'], {
+    terminal: { columns: 80 },
+    env: { NO_COLOR: '1' },
+  })
+  expect(String(stdout)).toBe('NAME    ENDPOINTS\n東京一  a:1\ndev     b:1\n')
+})
+
 test('context use warns on a terminal if an environment variable overrides the context', async () => {
   using contexts = await withContexts('contexts: { a: { endpoints: a:1 } }\n')
   const environment = { terminal: { columns: 200 }, env: { ETCDCTL_ENDPOINTS: 'b:1' } }
