@@ -105,23 +105,25 @@ test.each([
   ['订单-é-ที่นี่-⚠️👍🏽🇩🇪👩‍💻', false],
   ['नमस्ते-বাংলা-தமிழ்-অ্যাপ-1️⃣-ລາວ-שָׁלוֹם-می‌خواهم', false],
   ['𝐀-𐐀-𞤀-\ue0a0-\u00ad\ufeff-🏴\u{e0067}\u{e0062}\u{e0073}\u{e0063}\u{e0074}\u{e007f}', false],
-  ['\u1100-🇦-ꦲꦏ꧀ꦱꦫ', false],
-  ['\u1100', true, ['--width=80']],
-])('a table with the key %s evaluates string-width: %s', async (key, isEvaluated, flags = []) => {
-  // The library creates a segmenter when it is evaluated.
+  ['\u1100', true],
+])('a fitted table with the key %s evaluates string-width: %s', async (key, isEvaluated) => {
+  expect(await startsSegmenter(key, ['--width=400'])).toBe(isEvaluated)
+})
+
+test('a table in a pipe does not evaluate string-width, even for irregular text', async () => {
+  expect(await startsSegmenter('\u1100-🇦-ꦲꦏ꧀ꦱꦫ', [])).toBe(false)
+})
+
+/** The library creates a segmenter when it is evaluated. */
+async function startsSegmenter(key: string, flags: string[]): Promise<boolean> {
   const spy = `data:text/javascript,Intl.Segmenter = class extends Intl.Segmenter {
     constructor() { super(); console.error('segmenter') } }`
   const args = ['get', key, '-w', 'table', `--endpoints=${server.endpoint}`, '--command-timeout=1m']
+  args.push(...flags)
   await recordChunks(script, ['put', key, 'v'], server)
-  const { stderr } = await promisify(execFile)(process.execPath, [
-    '--import',
-    spy,
-    script,
-    ...args,
-    ...flags,
-  ])
-  expect(stderr.includes('segmenter')).toBe(isEvaluated)
-})
+  const { stderr } = await promisify(execFile)(process.execPath, ['--import', spy, script, ...args])
+  return stderr.includes('segmenter')
+}
 
 test('the fast path does not load the full CLI, and uses the caches', async () => {
   const chunks = await recordChunks(script, ['get', 'k', `--endpoints=${server.endpoint}`])
