@@ -49,6 +49,8 @@ describe('formats', () => {
 
   test.each([
     ['table', 'a\x1b[2Jb', '| "a\\x1b[2Jb" |'],
+    ['table', 'a\u202eb', '| "a\\u202eb" |'],
+    ['table', 'a\bb\tc', '| "a\\bb\\tc" |'],
     ['table', 'نام\u200cها', '| نام\u200cها  |'],
     ['markdown', 'a|<b>\x1b', '| `a\\|<b>\\x1b` |'],
     ['csv', '=1+1', `"'=1+1"\n`],

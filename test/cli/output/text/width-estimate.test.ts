@@ -20,14 +20,14 @@ const loadFor = (unicode: string): typeof estimateWidth =>
     process: { versions: { unicode } },
   })
 
-const texts = ['မန္တလေး', 'ខ្មែរ', 'क्ष', 'क़्ष', 'कु्क', 'কা্ক', 'क्က']
+const texts = ['မန္တလေး', 'ខ្មែរ', 'क्ष', 'क़्ष', 'कु्क', 'কা্ক', 'क्က', 'a\u094dक']
 
 // string-width gave these widths on Node 20.5.1, 22.14.0 and 20.20.2, and on Bun 1.5.0.
 test.each([
-  ['15.0', [6, 4, 1, 1, 2, 3, 2]],
-  ['16.0', [6, 4, 1, 1, 2, 3, 2]],
-  ['17.0', [5, 3, 1, 1, 1, 2, 1]],
-  ['18.0', [5, 3, 1, 1, 1, 2, 1]],
+  ['15.0', [6, 4, 1, 1, 2, 3, 2, 2]],
+  ['16.0', [6, 4, 1, 1, 2, 3, 2, 2]],
+  ['17.0', [5, 3, 1, 1, 1, 2, 1, 2]],
+  ['18.0', [5, 3, 1, 1, 1, 2, 1, 1]],
 ])('conjuncts are as wide as string-width says with Unicode %s', (unicode, widths) => {
   const estimate = loadFor(unicode)
   expect(texts.map((text) => estimate(text))).toEqual(
