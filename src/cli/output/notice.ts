@@ -70,7 +70,7 @@ export function wrapLine(line: string, width = Infinity, hangingIndent = indent)
 
 /**
  * Returns an upper bound of the text's width. No character below U+1100 takes two columns. An exact
- * width would need string-width, which is slow to load.
+ * width would need tables of characters, which every command would then load.
  */
 const maxTextWidth = (text: string): number =>
   text.length + (text.match(/[\u1100-\ud7ff\ue000-\uffff]/g)?.length ?? 0)

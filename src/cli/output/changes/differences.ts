@@ -114,7 +114,7 @@ function contextStart(value: Uint8Array, offset: number, maxWidth: number): numb
   for (let earlier = offset; earlier > 0; ) {
     earlier = characterStart(value, earlier - 1)
     const bytes = value.subarray(earlier, offset)
-    if (estimateWidth(displayUnquoted(bytes)) > maxWidth) break
+    if (roughWidth(displayUnquoted(bytes)) > maxWidth) break
     if (earlier === 0 || !continuesCharacter(bufferView(bytes).toString())) start = earlier
   }
   return start
@@ -125,5 +125,5 @@ const continuesCharacter = (text: string): boolean =>
   text > '\x7f' && /^(?:\p{M}|\u200c|\u200d)/u.test(text)
 
 /** Counts each character that may be wide as two columns, without loading a table of widths. */
-export const estimateWidth = (text: string): number =>
+export const roughWidth = (text: string): number =>
   text.length + (text.match(/[\u2e80-\ud7ff\uf900-\uffff]/g)?.length ?? 0)

@@ -11,7 +11,7 @@ import type { CellRenderer } from '../columns/column.js'
 import { hexText } from '../text/display-text.js'
 import { characterStart, displayValue, escapeLine } from '../text/value-text.js'
 import { type ChangedPart, findChangedLines } from './changed-parts.js'
-import { type DifferenceOptions, estimateWidth, showDifferences } from './differences.js'
+import { type DifferenceOptions, roughWidth, showDifferences } from './differences.js'
 import { looksEqual } from './lookalikes.js'
 import { mapPair, type Pair } from './pair.js'
 import { previewBytes } from './value-change.js'
@@ -77,7 +77,7 @@ export function formatSummary(versions: Pair<Version>, maxWidth: number): string
   const { unit, parts } = findChangedParts(versions)
   const [first] = parts
   const halfWidth = Math.max(partWidthMin, Math.floor(maxWidth / 2) - 4)
-  const fits = (line: string): boolean => estimateWidth(line) <= maxWidth
+  const fits = (line: string): boolean => roughWidth(line) <= maxWidth
   if (first === undefined) {
     const [{ json: before }, { json: after }] = versions
     if (before && before.toLine() === after?.toLine()) return 'no change in the fields shown'

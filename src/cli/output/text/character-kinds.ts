@@ -76,7 +76,11 @@ const joinsAcrossAnyMark = unicodeVersion >= 17
 const joinsBurmeseAndKhmer = unicodeVersion >= 17
 export const joinsAfterAnyLetter = unicodeVersion >= 18
 
-/** Whether a mark has the combining class 0, across which normalization reorders no other marks. */
+/**
+ * Returns whether a mark has the combining class 0, for which JavaScript has no property.
+ * Normalization sorts adjacent marks by their class, but never across that class. U+0345 has the
+ * highest class and U+0334 the lowest, so U+0345 stays first only if `mark` separates them.
+ */
 const isStarter = (mark: string): boolean =>
   `\u0345${mark}\u0334`.normalize('NFD').startsWith('\u0345')
 

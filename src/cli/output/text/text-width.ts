@@ -1,5 +1,4 @@
 // This module wraps and truncates text by the number of terminal columns that it occupies.
-
 import { segment, textWidth } from './text-measure.js'
 import { isAscii } from './width-estimate.js'
 
