@@ -31,7 +31,7 @@ import {
   parseDecodeOptions,
 } from '../framework/flags/decode-flags.js'
 import { reportOutages } from '../framework/hints/waiting-notice.js'
-import { canceledError, followWithHints } from './watch/hints.js'
+import { canceledError, explainSilentWatch, followWithHints } from './watch/hints.js'
 import type { InteractiveOptions } from './watch/interactive.js'
 import { ReaderCheck } from './watch/reader.js'
 import type { ResumableWatchOptions } from './watch/resumable.js'
@@ -131,6 +131,7 @@ async function watchPlain(ctx: CommandContext, options: FollowOptions): Promise<
     for await (const response of responses) {
       reader.suspend()
       reader.recordEvents(response)
+      explainSilentWatch(ctx, options.createRequest, response)
       await print(response, responses)
       reader.resume(response, startRevision)
     }

@@ -12,6 +12,7 @@ import { type LiveRun, liveRun } from '../../support/cli/live-run.js'
 import { lastLine, type RunOptions, run } from '../../support/cli/run.js'
 import { testDir } from '../../support/disks/test-dirs.js'
 import { eventually } from '../../support/servers/cluster.js'
+import { startEmbedded } from '../../support/servers/embedded.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
 
 /** Returns a fake connection whose watches yield these responses and then end. */
@@ -340,4 +341,56 @@ describeWithEtcd('watch on a real etcd', () => {
     expect(await session.code).toBe(1)
     expect(session.stderr()).toMatch(/command \["sh" "-c" "exit 4"\] error \(exit status 4\)\n$/)
   })
+})
+
+/** Returns the hints about a silent watch, which the server creates at revision 5 and then ends. */
+async function silenceHints(args: readonly string[], options: RunOptions = {}) {
+  const { connection } = fakeWatchConnection(created)
+  const terminal = { columns: 500 }
+  const { stderr } = await run(['watch', ...args], { connection, terminal, ...options })
+  return stderr.match(/^.*(the key is empty|the member is at).*$/gm) ?? []
+}
+
+/** Runs a watch on a terminal in the strictest mode, until its output matches `pattern`. */
+async function watchUntil(endpoint: string, line: string, pattern: RegExp) {
+  const [args, input] = line.startsWith('watch') ? [['-i'], `${line}\n`] : [splitArgs(line), '']
+  const watching = liveRun(
+    ['watch', ...args, '--endpoints', endpoint, '--strict=all'],
+    { NO_COLOR: '1' },
+    { isTerminal: true, hasScreen: true, columns: 500 },
+  )
+  watching.type(input)
+  await watching.waitForOutput(pattern)
+  return watching
+}
+
+const splitArgs = (line: string) => line.split(' ').map((arg) => (arg === '""' ? '' : arg))
+
+async function stopWatch(watching: LiveRun): Promise<string> {
+  watching.interrupt()
+  watching.endInput()
+  await watching.code
+  return watching.stderr()
+}
+
+test.each(['"" --rev 2', '"" --rev 2 --count 9 --progress-notify', 'watch "" --rev 2'])(
+  'an empty key gets one hint, and --prefix then prints the events: %s',
+  async (line) => {
+    await using server = await startEmbedded({ storage: 'memory' })
+    await run(['put', 'k', 'v', '--endpoints', server.endpoint], { connection: 'real' })
+    const hint = await stopWatch(await watchUntil(server.endpoint, line, /Hint/))
+    expect(hint).toBe(
+      'Hint: the key is empty; is a shell variable unset? To watch every key, add --prefix\n',
+    )
+    const pasted = `${line} ${hint.trim().split(' ').at(-1)}`
+    expect(await stopWatch(await watchUntil(server.endpoint, pasted, /PUT/))).toBe('')
+  },
+)
+
+test('an empty key gets no hint with a range end, in a pipe, or from etcdctl', async () => {
+  expect(await silenceHints([''])).toHaveLength(1)
+  expect(await silenceHints(['', 'z'])).toEqual([])
+  expect(await silenceHints([''], { program: 'etcdctl' })).toEqual([])
+  const { connection } = fakeWatchConnection(created)
+  expect((await run(['watch', ''], { connection })).stderr).not.toContain('empty')
 })

@@ -1,7 +1,9 @@
 // This module explains a watch that stays silent, or that the server has canceled.
 
+import type { WatchCreate } from '../../../connection/connect.js'
 import { withFailedCall } from '../../../connection/errors.js'
 import { WatchCreateRequest, type WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
+import { describeEmpty } from '../../framework/arguments/declaration.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { scheduleNoKeysHint } from '../../framework/hints/waiting-notice.js'
 import { type FollowOptions, followWatch, type RunWatch } from './single-watch.js'
@@ -24,6 +26,20 @@ export async function followWithHints(
   }
   const withPrevious = options.createRequest.prev_kv === true
   return await followWatch(ctx, runWatch, { ...options, withPrevious, onResponse })
+}
+
+/**
+ * Prints a hint if `response` reports the creation of a watch that will stay silent. A reconnect
+ * does not repeat that response. `request` is the user's, without the revision of --state.
+ */
+export function explainSilentWatch(
+  ctx: CommandContext,
+  request: WatchCreate,
+  response: WatchResponse,
+): void {
+  if (!response.created || response.canceled || !ctx.audience.gets('hint')) return
+  if (request.key.length === 0 && !request.range_end?.length)
+    ctx.hint(`${describeEmpty('the key')} To watch every key, add --prefix`)
 }
 
 /** The cause has the request, so that a hint can name the permission that the user lacks. */

@@ -17,6 +17,7 @@ import { collectFlags } from '../../framework/arguments/resolve-command.js'
 import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
 import { reportOutages } from '../../framework/hints/waiting-notice.js'
 import { checkRequest } from '../../framework/mistakes/request-checks.js'
+import { explainSilentWatch } from './hints.js'
 import type { EventFilter } from './rows.js'
 import {
   followWatch,
@@ -87,7 +88,10 @@ export async function runInteractiveWatch(
       const task = followWatch(ctx, runWatch, {
         ...options,
         matches,
-        onResponse: () => resolve(),
+        onResponse(response) {
+          explainSilentWatch(ctx, options.createRequest, response)
+          resolve()
+        },
       })
         .then(() => undefined, fail)
         .finally(() => {

@@ -24,6 +24,7 @@ import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { toRevisionNumber } from '../../../protocol/etcd/revision-number.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
+import { explainSilentWatch } from './hints.js'
 import { timeoutError, type WatchLimits, type WatchProgress } from './limits.js'
 import { decideAfterLoss } from './loss-decision.js'
 import { ReaderCheck } from './reader.js'
@@ -117,7 +118,7 @@ async function follow(watch: RunningWatch): Promise<void> {
 
 /** Prints and saves each update. Returns the loss or the newer listing that has ended them. */
 async function printUpdates(watch: RunningWatch): Promise<Loss | Checkpoint | undefined> {
-  const { connection, print, options, state, progress, reader } = watch
+  const { ctx, connection, print, options, state, progress, reader } = watch
   for await (const update of followRange(connection, await followParamsOf(watch))) {
     reader.suspend()
     const startRevision = watch.checkpoint
@@ -125,6 +126,7 @@ async function printUpdates(watch: RunningWatch): Promise<Loss | Checkpoint | un
       : BigInt(options.createRequest.start_revision ?? 0)
     progress.hasResponse = true
     if (update.kind === 'lost') return update
+    if (update.kind === 'response') explainSilentWatch(ctx, options.createRequest, update.response)
     const newer = update.kind === 'keys' ? await renewListing(watch, update.checkpoint) : undefined
     if (newer) return newer
     const { response, listingStart, checkpoint, mayEndListing } = selectEvents(update, watch)
