@@ -21,6 +21,7 @@ import { consistency } from '../framework/flags/etcdctl-choice.js'
 import { mayAsk } from '../framework/terminal/may-ask.js'
 import { isProxyList, proxyListMessage } from './member/grpc-proxy.js'
 import {
+  isBlank,
   type MemberRef,
   parseMemberRef,
   type ResolvedMember,
@@ -160,8 +161,7 @@ export const memberCommand = defineGroup({
         .option(...yesFlag),
     options(flags, args, line) {
       const options = parseRemovalOptions(flags, args, line)
-      // `parseMemberRef` takes white space for a name, which no member would have.
-      if (flags.ifPresent && /^[\s"']*$/.test(options.argument))
+      if (flags.ifPresent && isBlank(options.argument))
         throw new UsageError(describeEmpty('the member argument'))
       return { ...options, acceptsHost: true, ifPresent: flags.ifPresent }
     },
@@ -174,7 +174,8 @@ export const memberCommand = defineGroup({
         const removal = await removeIfPresent(ctx, options, confirm)
         return ctx.out.print({ kind: 'memberRemove', ...removal })
       }
-      const member = await resolveTargetMember(ctx, options)
+      const { adviseOnAbsence } = await import('./member/absence.js')
+      const member = await resolveTargetMember(ctx, { ...options, adviseOnAbsence })
       const { memberId } = member
       await confirm(memberId)
       const { removeMember } = await import('./member/removal.js')

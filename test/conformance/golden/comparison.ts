@@ -63,6 +63,8 @@ const ignoredLinePatterns = [
   /^txn, line \d+: /,
   /^nothing was sent: the input needs three sections/,
   /^the members are /,
+  /^to succeed if the member is already gone, add --if-present$/,
+  /; that address is from the member list, so member /,
   /^--(sort-by|order|consistency|load) is /,
   /^to print the number, add --columns count/,
   /; the hexadecimal form of this one is /,

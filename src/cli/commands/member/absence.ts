@@ -9,7 +9,13 @@ import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import { goQuote } from '../../framework/command.js'
 import { normalizedHostOf, normalizeHost, urlsOf } from './member-host.js'
-import { describeMember, isUrl } from './member-ref.js'
+import { describeMember, isBlank, isUrl } from './member-ref.js'
+
+/** Names --if-present, unless that flag would refuse the argument. */
+export function adviseOnAbsence(argument: string, members: readonly Member[]): string | undefined {
+  if (isBlank(argument) || describePossiblePresence(argument, members)) return undefined
+  return 'to succeed if the member is already gone, add --if-present'
+}
 
 /** Returns why the member that `argument` means may be among `members`, or else undefined. */
 export function describePossiblePresence(

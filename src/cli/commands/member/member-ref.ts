@@ -27,6 +27,8 @@ export interface MemberRef {
   readonly name?: string
   /** Whether `name` is also tried as a host. */
   readonly acceptsHost?: boolean
+  /** Returns the command's own advice for an argument that selects none of `members`. */
+  readonly adviseOnAbsence?: (argument: string, members: readonly Member[]) => string | undefined
 }
 
 /**
@@ -54,6 +56,8 @@ export interface ResolvedMember {
   readonly memberId: string
   /** The cluster whose member list had this ID, if the list was read. */
   readonly clusterId?: string | undefined
+  /** The result of `adviseOnAbsence`, in case the server does not know this ID either. */
+  readonly advice?: string | undefined
 }
 
 /** Returns the ID of the member, looking up its name in the member list if necessary. */
@@ -73,18 +77,21 @@ export async function resolveMember(
   const { members, header } = await refreshForHost(ctx, ref, list)
   const match = findMember(members, ref)
   if (match !== undefined) return { memberId: match.ID, clusterId: header?.cluster_id }
+  const advice = ref.adviseOnAbsence?.(name, members)
   if (memberId !== '') {
     // The list may be out of date, so the server decides. A name such as `e1` is a valid ID.
     if (!isProxyList(list)) ctx.hint(describeMembers(name, members))
-    return { memberId }
+    return { memberId, advice: isProxyList(list) ? undefined : advice }
   }
   refuseProxyList(list)
   if (isUrl(name)) {
     const known = members.flatMap(({ peerURLs }) => peerURLs).join(', ')
-    throw new UsageError(`no member has the peer URL ${name}; the peer URLs are ${known}`)
+    const message = `no member has the peer URL ${name}; the peer URLs are ${known}`
+    throw new UsageError(message, 'invalidArguments', advice)
   }
   const message = describeInvalidId(describeHexParseError(name, 'unsigned') ?? '')
-  throw new UsageError(message, 'invalidArguments', describeMembers(name, members))
+  const hint = [describeMembers(name, members), advice].filter(Boolean).join('; ')
+  throw new UsageError(message, 'invalidArguments', hint)
 }
 
 /** Unlike a name, a host can pass from one member to another, so it needs a current list. */
@@ -141,6 +148,9 @@ function describeMembers(argument: string, members: readonly Member[]): string {
 /** Returns whether an argument is the name or a peer URL of a member. */
 export const isNamedBy = ({ name, peerURLs }: Member, argument: string): boolean =>
   name === argument || peerURLs.some((url) => normalizeUrl(url) === normalizeUrl(argument))
+
+/** `parseMemberRef` takes white space for a name, which no member would have. */
+export const isBlank = (argument: string): boolean => /^[\s"']*$/.test(argument)
 
 export const isUrl = (argument: string): boolean => argument.includes('://')
 

@@ -206,3 +206,27 @@ describe('--if-present', () => {
     expect([code, `${stdout}`]).toEqual([0, expect.stringMatching(expected)])
   })
 })
+
+describe('without --if-present', () => {
+  test.each(['m9', 'e1', '10.0.0.9', 'http://10.0.0.9:2380', 'a8266ecf031671f3'])(
+    'the error for the absent %s names the flag, with which the command succeeds',
+    async (argument) => {
+      const result = await remove([argument])
+      const [, flag = ''] = /already gone, add (\S+)\nError: .*\n$/.exec(result.stderr) ?? []
+      expect([result.code === 0, flag]).toEqual([false, '--if-present'])
+      expect(await remove([argument, flag])).toMatchObject({ code: 0, removed: [] })
+    },
+  )
+
+  test.each([
+    ['M1', [m1]],
+    ['node2', [m2]],
+    ['8e9e05c5', [m1]],
+    [' ', [m1]],
+    ['m4', [m1, unstarted]],
+  ])('the error for %j does not name the flag, which refuses it', async (argument, members) => {
+    const { code, stderr } = await remove([argument], { members })
+    expect([code === 0, stderr.includes('--if-present')]).toEqual([false, false])
+    expect((await remove([argument, '--if-present'], { members })).code).not.toBe(0)
+  })
+})
