@@ -208,9 +208,9 @@ const missing = {
 
 const files = {
   missingDatabase: 'The database file is missing.',
-  damagedDatabase: 'The database has malformed pages or records.',
+  damagedDatabase: 'The database has malformed pages or records, or a failed join left it empty.',
   outdatedDatabase: 'The database is too old for the WAL or for the newest `.snap` file.',
-  damagedLog: 'The WAL is damaged.',
+  damagedLog: 'The WAL is damaged or missing.',
   shortLog: 'The end of the WAL is missing.',
   emptyLog: 'The WAL has no entries. This is normal only for a member that was just added.',
   damagedSnapFile: 'A `.snap` file is missing or damaged, and no older file can replace it.',

@@ -65,7 +65,7 @@ async function checkDataDir(ctx: CommandContext, paths: CheckedPaths): Promise<F
       formatReplaceOnMachine(id, member.database?.members ?? [], ctx),
     ),
   ]
-  if (member.database === undefined) return findings
+  if (member.database === undefined || member.hasNeverJoined) return findings
   if (walDir !== undefined && !hasFailure(integrity))
     ctx.warning('Kubernetes objects that are only in the WAL were not examined')
   const objectsPath = walDir === undefined ? path : member.file

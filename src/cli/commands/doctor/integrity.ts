@@ -18,10 +18,24 @@ export async function checkIntegrity(
   paths: CheckedPaths,
   inspection: Inspection,
 ): Promise<FileFinding[]> {
+  if (inspection.hasNeverJoined && !asksForRecovery(paths)) return describeFailedJoin(ctx)
   const findings = checkForDamage(inspection)
   if (findings.every(({ result }) => result === 'ok')) return findings
   const remedy = await describeRemedy(ctx, paths, inspection)
   return findings.map((finding) => (finding.result === 'ok' ? finding : { ...finding, remedy }))
+}
+
+/** Scripts test the values of `problem`, so they are those of the checks that have failed. */
+function describeFailedJoin(ctx: CommandContext): FileFinding[] {
+  const list = formatSuggestedCommand(['member', 'list'], hasNamedCluster(ctx) ? ctx : undefined)
+  const remedy =
+    'if this member has run before, check --data-dir and --wal-dir, or use `member replace`\n' +
+    `otherwise, compare its --initial-cluster with this list, and start it again:\n  ${list}`
+  const seen = 'the database is empty: the member has never joined a cluster with this directory'
+  return [
+    { step: 'database', result: 'failure', problem: 'damagedDatabase', seen, remedy },
+    { step: 'log', result: 'failure', problem: 'damagedLog', seen: 'there is no WAL yet', remedy },
+  ]
 }
 
 async function describeRemedy(ctx: CommandContext, paths: CheckedPaths, inspection: Inspection) {

@@ -2,6 +2,7 @@
 // are intact, which etcd version they are from, and who the members are. It changes nothing, not
 // even damage that a member would repair at startup.
 
+import { dirname } from 'node:path'
 import type { Files } from '../../../platform/files/files.js'
 import { silentLog } from '../../../platform/log.js'
 import { type Entry, EntryType } from '../../../protocol/etcd/gen/raft.js'
@@ -36,6 +37,8 @@ export interface SnapshotInspection {
    * has no WAL.
    */
   readonly wal: WalInfo | { readonly problem: string } | undefined
+  /** Set if the directory has only what etcd creates before it joins a cluster. */
+  readonly hasNeverJoined?: boolean
 }
 
 export interface DatabaseInfo {
@@ -99,7 +102,10 @@ export async function inspectSnapshot(
   if (!isDirectory) return { ...inspection, wal: undefined }
   if ((await segmentPaths(walDir, files)).length === 0) {
     const problem = `there is no WAL in ${walDir}; if it is in another directory, add --wal-dir`
-    return { ...inspection, wal: { problem } }
+    const isUnused = report?.isUninitialized === true && database?.consistentIndex === 0
+    // A .snap file shows that the member has run, and that etcd has recreated a lost database.
+    const hasNeverJoined = isUnused && (await files.list(dirname(file))).length === 1
+    return { ...inspection, wal: { problem }, hasNeverJoined }
   }
   try {
     const dirs = { snapDir: `${path}/member/snap`, walDir }

@@ -39,6 +39,8 @@ export interface SnapshotReport {
   findings: readonly SnapshotFinding[]
   /** The total number of findings. */
   findingCount: number
+  /** Set if the file has no bucket but `meta`, and the missing buckets are its only findings. */
+  isUninitialized?: true
 }
 
 const findingsMax = 100
@@ -53,18 +55,19 @@ export async function verifySnapshot(
   for (const error of await checkMetaPages(file, handle)) report.addCorruption(error)
   const digestIndex = report.findings.length
   const content = verifyContent(file, options, report)
-  const [digestResult] = await awaitBoth(readDigest(handle), content)
+  const [digestResult, checker] = await awaitBoth(readDigest(handle), content)
   const digest = digestState(digestResult)
   const problem = digestFinding(digestResult)
   if (problem !== undefined) report.insert(digestIndex, problem)
-  return { digest, findings: report.findings, findingCount: report.count }
+  const result = { digest, findings: report.findings, findingCount: report.count }
+  return checker.isUninitialized ? { ...result, isUninitialized: true } : result
 }
 
 async function verifyContent(
   file: string,
   options: { files: Pick<Files, 'open' | 'stat'>; progress?: Progress },
   report: FindingCollector,
-): Promise<void> {
+): Promise<ContentChecker> {
   const content = new ContentChecker(report)
   const countLeaf = await createLeafCounter(file, options)
   try {
@@ -86,6 +89,7 @@ async function verifyContent(
     // than the file has.
     if (!report.has(error)) report.addCorruption(error)
   }
+  return content
 }
 
 function digestState({ stored, computed }: DigestResult): SnapshotReport['digest'] {
@@ -156,6 +160,11 @@ class ContentChecker {
 
   constructor(report: FindingCollector) {
     this.#report = report
+  }
+
+  get isUninitialized(): boolean {
+    const hasOnlyMeta = bucketNames.every((it) => it === 'meta' || this.#missingBuckets.has(it))
+    return hasOnlyMeta && this.#report.count === this.#missingBuckets.size
   }
 
   startBucket(name: string): void {

@@ -1,13 +1,16 @@
 // Tests `doctor --from` on data directories that are healthy, damaged, or taken from real members
 // whose upgrade would fail. The command must not change a single byte.
+import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { copyFile, cp, readdir, readFile, truncate, writeFile } from 'node:fs/promises'
+import { copyFile, cp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { run } from '../../../support/cli/run.js'
 import { connected } from '../../../support/clients/connecting.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
+import { freePorts, needsEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
+import { paste } from '../../framework/hints/remedies/pasting.js'
 
 interface Row {
   step: string
@@ -127,6 +130,18 @@ describe('damage', () => {
     expect(problems((await runDoctor(dir)).rows)).toContain('damagedDatabase')
   })
 
+  test('that is a lost WAL is not taken for a failed join', async () => {
+    const dir = await copyFixture('lost-wal')
+    await rm(path.join(dir, 'member/wal'), { recursive: true })
+    await rm(path.join(dir, 'member/snap/0000000000000001-0000000000000001.snap'))
+    for (const sizeBytes of [undefined, 8192, 0]) {
+      if (sizeBytes !== undefined) await truncate(path.join(dir, 'member/snap/db'), sizeBytes)
+      const report = JSON.stringify((await runDoctor(dir)).rows)
+      expect(report).toContain('confirm that the WAL is lost')
+      expect(report).not.toContain('never joined')
+    }
+  })
+
   test('in a .snap file does not cause the file to be renamed', async () => {
     const dir = await copyFixture('snap')
     const file = path.join(dir, 'member/snap/0000000000000001-0000000000000001.snap')
@@ -141,4 +156,33 @@ test.each([
 ])('doctor --from rejects %s', async (location, message) => {
   const { code, stderr } = await run(['doctor', '--from', location])
   expect([code, stderr]).toEqual([1, expect.stringContaining(message)])
+})
+
+test('the directory of a failed join is not called damaged', needsEtcd, async () => {
+  await using etcd = await startRealEtcd()
+  await using client = await connected(etcd.endpoint)
+  const [url, peerUrl] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`)
+  const { members } = await client.cluster.memberAdd({ peerURLs: [`${peerUrl}`], isLearner: true })
+  const first = members.find(({ name }) => name !== '')?.peerURLs[0]
+  const dir = path.join(parent, 'failed join')
+  const flags = [
+    ...['--name=two', `--data-dir=${dir}`, '--initial-cluster-state=existing'],
+    ...[`--listen-client-urls=${url}`, `--advertise-client-urls=${url}`],
+    ...[`--listen-peer-urls=${peerUrl}`, `--initial-advertise-peer-urls=${peerUrl}`],
+    `--initial-cluster=default=${first},two=${peerUrl},three=${url}`,
+  ]
+  expect(spawnSync('etcd', flags, { env: { PATH: process.env.PATH } }).status).toBe(1)
+
+  let connectionCount = 0
+  const connection = () => ({ id: connectionCount++ })
+  const args = ['doctor', '--from', dir, `--endpoints=${etcd.endpoint}`]
+  const { code, stdout, stderr } = await run(args, { connection })
+  expect([code, stderr, connectionCount]).toEqual([1, 'Error: 2 failures\n', 0])
+  expect(`${stdout}`).toMatch(/never joined.*compare its --initial-cluster/s)
+  expect(`${stdout}`).not.toMatch(/damaged|WAL is lost/)
+  expect(await paste(`${stdout}`.replace(/^ +tsctl/m, '  tsctl'))).toContain(peerUrl)
+
+  // etcd also creates an empty database for a member that has lost its own.
+  await writeFile(path.join(dir, 'member/snap/0000000000000001-0000000000000001.snap'), '')
+  expect((await runDoctor(dir)).rows[0]?.seen).toContain('is damaged')
 })
