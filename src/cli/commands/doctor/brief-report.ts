@@ -14,8 +14,9 @@ const kinds: Readonly<Record<string, readonly DiagnosisStep[]>> = {
 const kindOf = (step: DiagnosisStep): string =>
   Object.keys(kinds).find((kind) => kinds[kind]?.includes(step)) ?? step
 
-const hasPassed = ({ result, isIncomplete }: FindingRow): boolean =>
-  result === 'ok' && !isIncomplete
+/** A check that has passed keeps its own line if it has advice. */
+const hasPassed = ({ result, isIncomplete, remedy }: FindingRow): boolean =>
+  result === 'ok' && !isIncomplete && remedy === undefined
 
 export function condenseFindings(findings: readonly FindingRow[]): FindingRow[] {
   const textsByKind = new Map<string, string[]>()

@@ -173,7 +173,7 @@ async function checkWithRequests(
   // These precede the first sample of the metrics, in which a login would count as load.
   const untimedFindings = await Promise.all([
     runCheck('login', facts, () => checkLogin(deps, loginMs)),
-    runRepeatable('history', () => checkHistory(connection, status)),
+    runRepeatable('history', () => checkHistory(deps, status)),
   ])
   const [loginFindings] = untimedFindings
   // A denied request is timed like a successful one, which must not suggest that this user works.

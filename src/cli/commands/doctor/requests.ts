@@ -22,6 +22,8 @@ import { readCertificateUser } from '../../framework/cluster/caller.js'
 import type { CommandContext } from '../../framework/command.js'
 import { hasCode, timeoutCodes } from '../../framework/hints/explain-error.js'
 import { grantThroughOwnRole } from '../../framework/hints/grant-commands.js'
+import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
+import { humanSize } from '../../output/text/numbers.js'
 import { type Finding, okFinding, problemFinding, runCheck, unmeasuredFinding } from './finding.js'
 
 export interface ClusterCheckDeps {
@@ -249,8 +251,11 @@ const historyDepths = [10_000, 100_000, 1_000_000, 10_000_000]
  */
 const longHistoryRevisions = 1_000_000
 
+/** Above this size, even a few revisions may matter, because their values can be large. */
+const largeDatabaseBytes = 100_000_000
+
 export async function checkHistory(
-  { kv }: Connection,
+  { ctx, connection: { kv } }: ClusterCheckDeps,
   status: StatusResponse | undefined,
 ): Promise<Finding[]> {
   const currentRevision = Number(status?.header?.revision ?? 0)
@@ -288,5 +293,11 @@ export async function checkHistory(
     ]
   }
   const upperBound = historyDepths.find((count) => count > deepestRetained) ?? deepestRetained
-  return [okFinding('history', `fewer than ${formatNumber(upperBound)} old revisions`)]
+  const count = `fewer than ${formatNumber(upperBound)} old revisions`
+  const sizeBytes = Number(status?.dbSizeInUse ?? 0)
+  if (sizeBytes <= largeDatabaseBytes) return [okFinding('history', count)]
+  const seen = `${count}; \`du --from SNAPSHOT\` shows their part of ${humanSize(sizeBytes)} in use`
+  const save = formatSuggestedCommand(['snapshot', 'save', 'SNAPSHOT'], ctx)
+  const remedy = `to measure it, choose a new file name:\n  ${save}\n  tsctl du --from SNAPSHOT`
+  return [{ ...okFinding('history', seen), remedy }]
 }

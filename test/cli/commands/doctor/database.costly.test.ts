@@ -1,4 +1,5 @@
 // Tests that `doctor` examines the database of every member, and that its remedies fit the user.
+import path from 'node:path'
 import { expect, test } from 'vitest'
 import { startCluster } from '../../../../src/sdk/test-server/cluster.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
@@ -6,7 +7,9 @@ import { run } from '../../../support/cli/run.js'
 import { withContexts } from '../../../support/cli/with-contexts.js'
 import { connected } from '../../../support/clients/connecting.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
+import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { tlsFixture } from '../../../support/network/tls-fixture.js'
+import { splitWithShell } from '../../../support/programs/split-with-shell.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
 
 ignoreStalls()
@@ -19,6 +22,7 @@ interface Row {
   remedy?: string
 }
 
+const dir = suiteDir()
 const doctor = ['doctor', '-w', 'json', '--timeout=30s']
 const real = { connection: 'real' } as const
 const parseRows = ({ stdout }: { stdout: Buffer }): Row[] => JSON.parse(`${stdout}`)
@@ -70,6 +74,35 @@ test('a full database has one remedy, which says what the context and the user l
       /^the context ro is read-only.*the etcd user root.* --user root defrag .*--disarm \S+ 10m$/s,
     ),
   ])
+})
+
+test('above 100 MB in use, the history check names the commands that measure it', async () => {
+  await using server = await startServer()
+  await using client = await connected(server.endpoint)
+  const flag = `--endpoints=${server.endpoint}`
+  const overwrite = async (count: number) => {
+    for (let index = 0; index < count; index++)
+      await client.kv.put({ key: Buffer.from('blob'), value: Buffer.alloc(1_000_000) })
+    await client.maintenance.defragment()
+    const result = await run([...doctor, flag], real)
+    expect(result.code).toBe(0)
+    return parseRows(result).find(({ step }) => step === 'history')
+  }
+  const small = await overwrite(80)
+  expect([small?.seen, small?.remedy]).toEqual(['fewer than 10,000 old revisions', undefined])
+  const large = await overwrite(25)
+  expect(large).toMatchObject({ result: 'ok', seen: expect.stringContaining('du --from SNAPSHOT') })
+  const brief = await run(['doctor', flag], { ...real, terminal: { columns: 200 } })
+  expect(`${brief.stdout}`).toContain('du --from SNAPSHOT')
+
+  let output = ''
+  for (const line of large?.remedy?.split('\n').slice(1) ?? []) {
+    const args = splitWithShell(line).map((it) => it.replace('SNAPSHOT', path.join(dir, 'now.db')))
+    const { code, stdout, stderr } = await run([...args], real)
+    expect(code, stderr).toBe(0)
+    output = `${stdout}`
+  }
+  expect(output).toMatch(/\b10\d(\.?\d* MB|\d{6})/)
 })
 
 describeWithEtcd('etcd', () => {
