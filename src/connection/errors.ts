@@ -4,7 +4,7 @@
 // ContextError with Go's wording, which scripts match on. Anything else stays an RpcError.
 
 import { ContextError } from '../platform/abort/context-error.js'
-import { OperatingError } from '../platform/operating-error.js'
+import { causeChain, OperatingError } from '../platform/operating-error.js'
 import { ExitCode } from '../platform/process/exit-codes.js'
 import type { WatchResponse } from '../protocol/etcd/gen/rpc.js'
 import { EtcdError, etcdErrorCode } from '../protocol/etcd/rpc-errors.js'
@@ -111,6 +111,16 @@ export function withFailedCall(call: FailedCall, error: unknown): unknown {
 }
 
 export const failedCallOf = (error: Error): FailedCall | undefined => failedCalls.get(error)
+
+const listedMembers = new WeakMap<Error, string>()
+
+/** Throws `error`, and records that the member list gave its address for member `id`. */
+export function throwAtListedMember(id: string, error: unknown): never {
+  for (const cause of causeChain(error)) listedMembers.set(cause, id)
+  throw error
+}
+
+export const listedMemberOf = (error: Error): string | undefined => listedMembers.get(error)
 
 /** Sets `isOutcomeUnknown` on the error of a write that may have been applied, and returns it. */
 export function withUnknownOutcome<T>(error: T): T {

@@ -37,6 +37,7 @@ import {
   FileError,
   failedCallOf,
   isTokenInvalid,
+  listedMemberOf,
   NoAddressError,
 } from '../errors.js'
 import { ProxyError } from '../proxy/proxy-error.js'
@@ -289,7 +290,8 @@ export function diagnoseError(error: unknown, facts: Observation['facts']): read
   for (let next = error; next instanceof Error; next = next.cause) {
     if (addsNamelessUser(next)) break
     const observations = diagnoseSingleError(next, facts)
-    if (observations.length > 0) return observations
+    const member = listedMemberOf(next)
+    if (observations.length > 0) return observations.map((it) => atListedMember(it, member))
   }
   return []
 }
@@ -300,6 +302,12 @@ function addsNamelessUser(error: Error): boolean {
   if (!isEtcdError(error, 'userEmpty') || !call?.path.endsWith('/UserAdd')) return false
   return AuthUserAddRequest.decode(call.request).name === ''
 }
+
+/** The usual remedy for these symptoms is to correct the endpoint, which the user did not give. */
+const atListedMember = (observation: Observation, listedMember: string | undefined): Observation =>
+  listedMember && ['refused', 'noSuchHost', 'noSocket'].includes(observation.symptom)
+    ? { ...observation, facts: { ...observation.facts, listedMember } }
+    : observation
 
 function diagnoseSingleError(error: Error, facts: Observation['facts']): readonly Observation[] {
   if (error instanceof EndpointError) return [error.observation]

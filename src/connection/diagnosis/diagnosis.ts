@@ -100,7 +100,7 @@ export function diagnose(
   const hasSeveralSubjects = entry.cause.startsWith('{where} ') && facts.where?.includes(', ')
   const quantifier = hasSeveralSubjects ? 'at least one of ' : ''
   const cause = quantifier + entry.cause.replace(placeholderPattern, fact)
-  const template = entry.remedy + kubeadmAdvice(entry, facts)
+  const template = facts.listedMember ? listedRemedy : entry.remedy + kubeadmAdvice(entry, facts)
   const remedy = template.replace(placeholderPattern, (placeholder, name: string) =>
     argumentFacts.has(name) && facts[name] !== undefined
       ? quote(facts[name])
@@ -119,6 +119,11 @@ export function diagnose(
       .join(separatorFor(remedy)),
   }
 }
+
+/** The remedy for an address that came from the member list, and not from the user. */
+const listedRemedy =
+  'that address is from the member list, so member {listedMember} is down or cannot be reached ' +
+  'from here; start it, or if it runs, reach it through {proxyFlag}URL'
 
 /** kubeadm's certificate directory, and the names that its client certificates keep in a copy. */
 const kubeadmFilePattern = /kubernetes[\\/]pki|healthcheck-client\.crt|apiserver-etcd-client\.crt/

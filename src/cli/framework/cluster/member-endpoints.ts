@@ -1,6 +1,6 @@
 // This module lists the members for --cluster, and connects a command to one of them.
 
-import { ConnectionError } from '../../../connection/errors.js'
+import { ConnectionError, throwAtListedMember } from '../../../connection/errors.js'
 import {
   isSameAddress,
   type MemberTarget,
@@ -10,6 +10,7 @@ import {
 } from '../../../connection/reach-member.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import type { MemberListResponse } from '../../../protocol/etcd/gen/rpc.js'
+import { hexId } from '../../../protocol/etcd/ids.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { type CommandContext, CommandError } from '../command.js'
 import { ownExitCodeOf } from '../errors.js'
@@ -69,6 +70,7 @@ export async function connectToMember(
   const timeout = { timeoutMs: nearMs, ignoresCommandTimeout: true }
   const timeoutMs = Math.min(commandTimeoutMs, memberTimeoutMs(ctx, timeout))
   const deps = { open: ctx.connect, clock: ctx.clock, timeoutMs }
+  const fail = (error: unknown) => throwAtListedMember(hexId(target.member.ID), error)
   try {
     return await reachMember(target, deps)
   } catch (error) {
@@ -76,11 +78,11 @@ export async function connectToMember(
     const { findRouteProblem } = await import('./member-survey.js')
     const problem = await findRouteProblem(ctx, target.member.ID, timeout)
     if (problem !== undefined) throw new NoRouteError(problem)
-    if (ownExitCodeOf(error) !== undefined || error instanceof EtcdError) throw error
+    if (ownExitCodeOf(error) !== undefined || error instanceof EtcdError) return fail(error)
     const timeLeftMs = Math.max(budget().deadlineMs, lastAttemptMsMin)
     return reachMember(
       { ...target, endpoints: [] },
       { ...deps, timeoutMs: timeLeftMs, waitsForPort: true },
-    )
+    ).catch(fail)
   }
 }

@@ -141,13 +141,14 @@ async function diagnoseToken(ctx: CommandContext, facts: Observation['facts']) {
 
 /**
  * Returns the line that explains the failure of one of several endpoints, if the error's own text
- * would mislead: the user lacks the role root, a proxy has failed, or a setting was not used.
+ * would mislead: root is needed, a proxy or a listed member is down, or a setting was not used.
  */
 export async function explainEndpointError(error: unknown, ctx: CommandContext): Promise<string> {
   const symptoms = diagnoseError(error, { user: await findDiagnosedUser(ctx) })
     .map((symptom) => withRouteNotes(symptom, ctx))
     .filter(
-      ({ symptom, facts }) => symptom === 'rootNeeded' || (facts.note ?? facts.proxy) !== undefined,
+      ({ symptom, facts }) =>
+        symptom === 'rootNeeded' || (facts.note ?? facts.proxy ?? facts.listedMember) !== undefined,
     )
   return formatLines(symptoms, ctx)
 }

@@ -1,6 +1,7 @@
 // Tests the commands that query each endpoint separately. They log in once for each given endpoint,
 // and diagnose connection failures as every other command does.
 import { expect, test } from 'vitest'
+import { startCluster } from '../../../../src/sdk/test-server/cluster.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
 import { run } from '../../../support/cli/run.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
@@ -67,4 +68,28 @@ test('the members share a login, but the given endpoints do not', async () => {
     'role add r': 1,
     'import - --to-prefix a': 1,
   })
+})
+
+test('--cluster says that a member is down, and does not blame --endpoints', async () => {
+  await using cluster = await startCluster()
+  const leader = await cluster.leader()
+  const stopped = cluster.members.find(({ name }) => name !== leader.name)
+  await stopped?.stop()
+  const runAt = (endpoint: string | undefined, line: string) =>
+    run([...line.split(' '), `--endpoints=${endpoint}`, '--command-timeout=1s'], {
+      connection: 'real',
+    })
+  const lines = ['endpoint status', 'endpoint health', 'endpoint hashkv', 'defrag']
+  const results = await Promise.all(lines.map((it) => runAt(leader.endpoint, `${it} --cluster`)))
+  for (const { code, stderr } of results) {
+    expect(stderr).toMatch(/member list, so member \w+ is down or cannot be reached from here/)
+    expect([code, stderr.includes('--endpoints')]).toEqual([1, false])
+  }
+  const given = await runAt(stopped?.endpoint, 'endpoint status')
+  expect(given.stderr).toContain('correct the address: --endpoints=')
+  expect(given.stderr).not.toContain('member list')
+
+  await stopped?.start()
+  const again = ['endpoint', 'status', '--cluster', `--endpoints=${leader.endpoint}`]
+  expect(await run(again, { connection: 'real' })).toMatchObject({ code: 0, stderr: '' })
 })
