@@ -46,6 +46,7 @@ jobs:
       matrix:
         include:
           - { subject: package, runner: ubuntu-24.04 }
+          - { subject: executable-package, runner: ubuntu-24.04 }
           - { subject: linux-x64, runner: ubuntu-24.04 }
           - { subject: linux-x64-bytecode, runner: ubuntu-24.04 }
           - { subject: linux-arm64, runner: ubuntu-24.04-arm }
@@ -156,3 +157,7 @@ jobs:
       - run: node scripts/release/main.mjs publish github
         env:
           GH_TOKEN: ${{ github.token }}
+      # This package comes last, so that its failure blocks nothing else.
+      - run: node scripts/release/main.mjs publish executable-package
+        env:
+          NPM_CONFIG_PROVENANCE: "true"

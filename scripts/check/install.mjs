@@ -11,6 +11,7 @@ import { parseArgs } from 'node:util'
 import { checkBinary, checkJobContainer } from './binary.mjs'
 import { checkContainerFiles } from './install/container-files.mjs'
 import * as declarations from './install/declarations.mjs'
+import * as executablePackage from './install/executable-package.mjs'
 import { checkJest } from './install/jest.mjs'
 import * as managers from './install/package-managers.mjs'
 import { checkRuntime } from './install/runtimes.mjs'
@@ -45,6 +46,14 @@ const runtimeChecks = {
   'npm 10': () => managers.checkNpm('npm 10', 'Node 22'),
   'npm 11': () => managers.checkNpm('npm 11', 'Node 24'),
   'npm 12': () => managers.checkNpm('npm 12', 'Node 24'),
+  'Yarn 1, executable': () => executablePackage.checkYarn('Yarn 1'),
+  'Yarn 4, executable': () => executablePackage.checkYarn('Yarn 4'),
+  'bun, executable': executablePackage.checkBun,
+  'pnpm 10, executable': () => executablePackage.checkPnpm('pnpm 10'),
+  'pnpm 12, executable': () => executablePackage.checkPnpm('pnpm 12'),
+  'npm 10, executable': () => executablePackage.checkNpm('npm 10', 'Node 22'),
+  'npm 11, executable': () => executablePackage.checkNpm('npm 11', 'Node 24'),
+  'npm 12, executable': () => executablePackage.checkNpm('npm 12', 'Node 24'),
 }
 
 const checks = { ...defaultChecks, ...runtimeChecks }

@@ -25,9 +25,13 @@ export function describeArchive({ assets, version }, target) {
   return { file, folder, executable: path.join(folder, `tsctl${executableExtension(target)}`) }
 }
 
+/** @param {string[]} targets */
+export function buildExecutables(targets) {
+  run(process.execPath, [path.join(root, 'packaging/binary.mjs'), `--target=${targets.join(',')}`])
+}
+
 /** @type {(release: Release, targets: string[]) => void} */
 export function buildArchives(release, targets) {
-  run(process.execPath, [path.join(root, 'packaging/binary.mjs'), `--target=${targets.join(',')}`])
   for (const target of targets) {
     const { file, folder, executable } = describeArchive(release, target)
     inTemporaryFolder((cwd) => {

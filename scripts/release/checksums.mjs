@@ -6,13 +6,13 @@ import path from 'node:path'
 
 const listName = 'SHA256SUMS'
 
+/** @type {(file: string) => string} */
+export const checksumOf = (file) => createHash('sha256').update(fs.readFileSync(file)).digest('hex')
+
 /** @type {(folder: string) => string[]} */
 function checksumLines(folder) {
   const names = fs.readdirSync(folder).filter((name) => name !== listName)
-  return names.sort().map((name) => {
-    const hash = createHash('sha256').update(fs.readFileSync(path.join(folder, name)))
-    return `${hash.digest('hex')}  ${name}`
-  })
+  return names.sort().map((name) => `${checksumOf(path.join(folder, name))}  ${name}`)
 }
 
 /** @param {string} folder */

@@ -9,13 +9,15 @@ import { steps } from './steps.mjs'
 
 const usage = `usage: npm run release -- STEP [--folder FOLDER]
 
-  dry-run [TARGETS]              builds the files, and tests those that run on this machine
-  build [TARGETS]                builds the tarball, the archives, the checksums and the notes
-  test package|TARGET            installs one of these files, and runs the smoke test with it
-  image                          builds, tests and saves the image for this architecture
-  suite archive|image            runs all tests of the program on its executable for linux-x64
-  publish package|image|github   publishes one part, only in the workflow for a tag
+  dry-run [TARGETS]     builds the files, and tests those that run on this machine
+  build [TARGETS]       builds the tarballs, the archives, the checksums and the notes
+  test PACKAGE|TARGET   installs one of these files, and runs commands with it
+  image                 builds, tests and saves the image for this architecture
+  suite archive|image   runs all tests of the program on its executable for linux-x64
+  publish PART          publishes a PACKAGE, image or github, only in the workflow for a tag
+  pack                  builds only the tarball of executable-package, into the checkout
 
+PACKAGE is package, which runs on Node, or executable-package, which needs the target linux-x64.
 TARGETS is a comma-separated list, and all by default. FOLDER is release/ by default.`
 
 try {

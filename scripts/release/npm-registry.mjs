@@ -1,9 +1,9 @@
-// This module publishes the package on npm, and looks up what is already there.
+// This module publishes the packages on npm, and looks up what is already there.
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import fs from 'node:fs'
 import path from 'node:path'
-/** @import { Release } from './release.mjs' */
+/** @import { NpmPackage, Release } from './release.mjs' */
 
 /**
  * Returns whether the release becomes the default on npm, for the image and on GitHub. A prerelease
@@ -11,26 +11,34 @@ import path from 'node:path'
  * @type {(release: Release) => boolean}
  */
 export function isLatest({ name, version, isPrerelease }) {
-  const { latest } = lookUp(name, 'dist-tags')
-  if (latest === undefined) {
-    throw new Error(`${name} is not on npm; publish the placeholder of docs/internals/releasing.md`)
-  }
+  const latest = lookUpLatest(name)
   return !isPrerelease && version.localeCompare(latest, 'en', { numeric: true }) >= 0
+}
+
+/** @type {(name: string) => string} */
+function lookUpLatest(name) {
+  const { latest } = lookUp(name, 'dist-tags')
+  if (latest !== undefined) return latest
+  throw new Error(`${name} is not on npm; publish the placeholder of docs/internals/releasing.md`)
 }
 
 /**
  * Publishes the tarball, unless an earlier attempt has done so. npm never accepts a version twice.
  * It logs in as the workflow (trusted publishing), which works only for a package that exists.
- * @param {Release} release
+ * Every package gets the tag of the one that runs on Node.
+ * @type {(release: Release, npmPackage: NpmPackage) => void}
  */
-export function publishPackage(release) {
-  const { name, version, tarball, isPrerelease } = release
+export function publishPackage(release, npmPackage) {
+  const { version, isPrerelease } = release
+  const { name, tarball } = npmPackage
   const id = `${name}@${version}`
   const published = lookUp(id, 'dist').integrity
   if (published === undefined) {
+    // This fails with a remedy if the package does not exist, which npm reports as a refused login.
+    if (name !== release.name) lookUpLatest(name)
     const otherTag = isPrerelease ? 'next' : 'backport'
     const flags = ['--access=public', `--tag=${isLatest(release) ? 'latest' : otherTag}`]
-    return upload(release, flags)
+    return upload(release, npmPackage, flags)
   }
   const digest = createHash('sha512').update(fs.readFileSync(tarball)).digest('base64')
   if (published !== `sha512-${digest}`) {
@@ -42,11 +50,11 @@ export function publishPackage(release) {
 /**
  * npm hides a new version while it scans it, and meanwhile rejects a second upload with 409. The
  * contents of the first upload cannot be compared until then, so the release must not continue.
- * @type {(release: Release, flags: string[]) => void}
+ * @type {(release: Release, npmPackage: NpmPackage, flags: string[]) => void}
  */
-function upload(release, flags) {
-  const id = `${release.name}@${release.version}`
-  const { status, stdout } = spawnSync('npm', ['publish', release.tarball, ...flags, '--json'], {
+function upload(release, npmPackage, flags) {
+  const id = `${npmPackage.name}@${release.version}`
+  const { status, stdout } = spawnSync('npm', ['publish', npmPackage.tarball, ...flags, '--json'], {
     encoding: 'utf8',
     stdio: ['ignore', 'pipe', 'inherit'],
     // The result lists every file of the package.
@@ -55,7 +63,7 @@ function upload(release, flags) {
   if (status === 0) return console.log(`${id} is uploaded; npm shows it after scanning it`)
   const { error } = stdout ? parseViewOutput(stdout) : {}
   // The job has no token of its own, so npm reports every failed login as ENEEDAUTH.
-  if (error?.code === 'ENEEDAUTH') throw new Error(describeRefusedLogin(release, flags))
+  if (error?.code === 'ENEEDAUTH') throw new Error(describeRefusedLogin(release, npmPackage, flags))
   if (error?.code !== 'E409') throw new Error(`cannot publish ${id}: ${error?.summary ?? status}`)
   throw new Error(
     `npm is still scanning an earlier upload of ${id}, which can take 15 minutes or more; ` +
@@ -67,13 +75,14 @@ function upload(release, flags) {
  * Returns the error for a refused login, with the commands that publish the tarball by hand. npm
  * can refuse even a correct trusted publisher (https://github.com/npm/cli/issues/9969). The
  * commands download this run's artifact, because `publishPackage` then accepts no other build.
- * @type {(release: Release, flags: string[]) => string}
+ * @type {(release: Release, npmPackage: NpmPackage, flags: string[]) => string}
  */
-function describeRefusedLogin({ name, version, repository, runId, folder, tarball }, flags) {
+function describeRefusedLogin({ version, repository, runId, folder }, { name, tarball }, flags) {
   const id = `${name}@${version}`
   return `cannot publish ${id}: npm did not accept this workflow as a trusted publisher.
-If the trusted publisher is missing or has expired, create it as docs/internals/releasing.md
-describes, and use "Re-run failed jobs". If npm still refuses, publish this run's tarball by hand:
+If the trusted publisher of ${name} is missing or has expired, create it as
+docs/internals/releasing.md describes, and use "Re-run failed jobs". If npm still refuses, publish
+this run's tarball by hand:
 
   cd "$(mktemp -d)" &&
     gh run download ${runId} --repo ${repository?.name} --name files &&
@@ -81,7 +90,7 @@ describes, and use "Re-run failed jobs". If npm still refuses, publish this run'
     npm publish ./${path.relative(folder, tarball)} ${flags.join(' ')}
 
 That version then has no provenance on npm. Wait until \`npm view ${id}\` shows it, and then use
-"Re-run failed jobs" to publish the rest of the release.`
+"Re-run failed jobs" to complete the release.`
 }
 
 /**

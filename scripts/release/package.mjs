@@ -1,4 +1,4 @@
-// This module builds and tests the npm package of a release.
+// This module builds and tests the npm package of a release that runs on Node.
 import fs from 'node:fs'
 import path from 'node:path'
 import { manifest, root } from '../../packaging/options.mjs'
@@ -13,24 +13,42 @@ import { inTemporaryFolder, outputOf, run } from './programs.mjs'
  */
 export function buildPackage(release) {
   inTemporaryFolder((cwd) => {
-    // The name of the tarball follows the output of the package's scripts.
-    const pack = (source) =>
-      outputOf('npm', ['pack', '--loglevel=error', source], { cwd }).trim().split('\n').at(-1)
-    run('tar', ['-xzf', pack(root)], { cwd })
-    const text = JSON.stringify(publishedManifest(release), null, 2)
-    fs.writeFileSync(path.join(cwd, 'package/package.json'), `${text}\n`)
-    fs.copyFileSync(path.join(cwd, pack('./package')), release.tarball)
+    run('tar', ['-xzf', pack(root, { cwd })], { cwd })
+    const { tarball } = release
+    packFolder(path.join(cwd, 'package'), { manifest: publishedManifest(release), tarball })
   })
 }
+
+/**
+ * Writes `manifest` as the package.json of `folder`, and packs the folder as `tarball`.
+ * @type {(folder: string, options: { manifest: object, tarball: string }) => void}
+ */
+export function packFolder(folder, { manifest, tarball }) {
+  fs.writeFileSync(path.join(folder, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`)
+  inTemporaryFolder((cwd) => fs.copyFileSync(path.join(cwd, pack(folder, { cwd })), tarball))
+}
+
+/**
+ * Returns the name of the tarball in `cwd`, which npm prints after the output of any scripts.
+ * @type {(source: string, options: { cwd: string }) => string}
+ */
+const pack = (source, { cwd }) =>
+  outputOf('npm', ['pack', '--loglevel=error', source], { cwd }).trim().split('\n').at(-1)
+
+/**
+ * Returns the field of package.json that npm compares with a package's provenance.
+ * @type {(release: Release) => object}
+ */
+export const repositoryField = ({ repository }) =>
+  repository === undefined ? {} : { repository: { type: 'git', url: `git+${repository.url}.git` } }
 
 /**
  * Returns package.json with the repository, and without the fields that work only in a checkout.
  * @type {(release: Release) => object}
  */
-export function publishedManifest({ repository }) {
+export function publishedManifest(release) {
   const { scripts: _scripts, devDependencies: _devDependencies, ...published } = manifest
-  if (repository === undefined) return published
-  return { ...published, repository: { type: 'git', url: `git+${repository.url}.git` } }
+  return { ...published, ...repositoryField(release) }
 }
 
 /** @param {Release} release */

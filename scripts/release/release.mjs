@@ -1,10 +1,13 @@
 // This module describes a release. The version comes from package.json, and every address from the
 // variables of the GitHub workflow, so that a fork publishes under its own name.
 import path from 'node:path'
+import { aotTarget } from '../../packaging/targets.mjs'
+
+/** @typedef {{ name: string, tarball: string }} NpmPackage */
 
 /**
  * @typedef {object} Release
- * @property {string} name the name of the npm package
+ * @property {string} name the name of the npm package that runs on Node
  * @property {string} version
  * @property {string} tag
  * @property {boolean} isPrerelease
@@ -14,7 +17,8 @@ import path from 'node:path'
  * @property {string | undefined} runId the ID of the workflow's run
  * @property {string} folder the folder for everything that the steps produce
  * @property {string} assets the folder of the files that users download
- * @property {string} tarball
+ * @property {string} tarball the file of that package
+ * @property {NpmPackage} executablePackage the npm package whose command is the executable
  * @property {string} notes
  */
 
@@ -43,6 +47,10 @@ export function describeRelease({ name, version }, { env, folder }) {
     folder,
     assets,
     tarball: path.join(assets, `tsctl-${version}.tgz`),
+    executablePackage: {
+      name: `${name}-${aotTarget}`,
+      tarball: path.join(assets, `tsctl-${aotTarget}-${version}.tgz`),
+    },
     notes: path.join(folder, 'notes.md'),
   }
 }

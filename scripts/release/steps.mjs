@@ -2,10 +2,18 @@
 import fs from 'node:fs'
 import path from 'node:path'
 import { root } from '../../packaging/options.mjs'
+import { ensureBuilt, ensureInstalled } from '../../packaging/prepare.mjs'
 import { canSign, needsSignature } from '../../packaging/signing.mjs'
-import { allTargets, hostTarget, parseTargets, platformOf } from '../../packaging/targets.mjs'
-import { buildArchives, describeArchive, testArchive } from './archives.mjs'
+import {
+  allTargets,
+  aotTarget,
+  hostTarget,
+  parseTargets,
+  platformOf,
+} from '../../packaging/targets.mjs'
+import { buildArchives, buildExecutables, describeArchive, testArchive } from './archives.mjs'
 import { verifyChecksums, writeChecksums } from './checksums.mjs'
+import { buildExecutablePackage, testExecutablePackage } from './executable-package.mjs'
 import { publishOnGitHub } from './github.mjs'
 import { buildImage, imageArchitectures, imageFile, publishImage } from './image.mjs'
 import { releaseNotes } from './notes.mjs'
@@ -15,7 +23,15 @@ import { runSuite } from './suite.mjs'
 /** @import { Release } from './release.mjs' */
 
 /** @type {Record<string, (release: Release, argument?: string) => void>} */
-export const steps = { build, test, image: buildImage, suite: runSuite, publish, 'dry-run': dryRun }
+export const steps = {
+  build,
+  test,
+  image: buildImage,
+  suite: runSuite,
+  publish,
+  'dry-run': dryRun,
+  pack,
+}
 
 /** @type {(release: Release, targetList?: string) => void} */
 function build(release, targetList = 'all') {
@@ -31,7 +47,10 @@ function build(release, targetList = 'all') {
   fs.mkdirSync(release.assets, { recursive: true })
   fs.writeFileSync(release.notes, notes)
   buildPackage(release)
+  buildExecutables(targets)
   buildArchives(release, targets)
+  if (targets.includes(aotTarget))
+    buildExecutablePackage(release, release.executablePackage.tarball)
   writeChecksums(release.assets)
 }
 
@@ -39,10 +58,16 @@ function build(release, targetList = 'all') {
 function test(release, subject = hostTarget()) {
   verifyChecksums(release.assets)
   if (subject === 'package') testPackage(release)
+  else if (subject === 'executable-package') testExecutablePackage(release)
   else testArchive(release, subject)
 }
 
-const publishers = { package: publishPackage, image: publishImage, github: publishOnGitHub }
+const publishers = {
+  package: (release) => publishPackage(release, release),
+  image: publishImage,
+  github: publishOnGitHub,
+  'executable-package': (release) => publishPackage(release, release.executablePackage),
+}
 
 /** @type {(release: Release, part?: string) => void} */
 function publish(release, part = '') {
@@ -54,6 +79,7 @@ function publish(release, part = '') {
   }
   const missing = [
     release.tarball,
+    release.executablePackage.tarball,
     release.notes,
     ...allTargets.map((target) => describeArchive(release, target).file),
     ...imageArchitectures.map((architecture) => imageFile(release, architecture)),
@@ -68,7 +94,21 @@ function dryRun(release, targetList = 'all') {
   build(release, targetList)
   const testable = parseTargets(targetList).filter((target) => platformOf(target) === hostTarget())
   const subjects = ['package', ...testable]
+  if (testable.includes(aotTarget)) subjects.push('executable-package')
   for (const subject of subjects) test(release, subject)
   console.log(`The files are in ${release.folder}. Tested: ${subjects.join(', ')}.`)
   console.log('The image was not built, and nothing was published.')
+}
+
+/**
+ * Builds only the package with the executable, into the checkout as `npm pack` does.
+ * @param {Release} release
+ */
+function pack(release) {
+  ensureInstalled()
+  ensureBuilt()
+  buildExecutables([aotTarget])
+  const name = path.basename(release.executablePackage.tarball)
+  buildExecutablePackage(release, path.join(root, name))
+  console.log(name)
 }

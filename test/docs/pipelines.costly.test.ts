@@ -51,9 +51,17 @@ beforeAll(async () => {
 
 type Variables = Record<string, string>
 
-/** Runs a script as both CI systems do, and returns its exit code and output. */
-function runScript(script: string, variables: Variables): Promise<string> {
-  const env = { PATH: process.env.PATH, HOME: project, ...longTimeoutEnv, ...variables }
+const globalPrefix = path.join(project, 'global')
+const runnerPath = `${globalPrefix}/bin:${process.env.PATH}`
+
+/**
+ * Runs a script as both CI systems do, and returns its exit code and output. The local package also
+ * replaces the published one, to which docs/internals/releasing.md switches the pipelines.
+ */
+function runScript(documented: string, variables: Variables): Promise<string> {
+  const script = documented.replace(/tsctl-linux-x64@\S+/, './tool')
+  const runnerEnv = { PATH: runnerPath, HOME: project, npm_config_prefix: globalPrefix }
+  const env = { ...runnerEnv, ...longTimeoutEnv, ...variables }
   return new Promise((resolve) => {
     const options = { cwd: project, env, maxBuffer: Number.POSITIVE_INFINITY }
     execFile('bash', ['-eo', 'pipefail', '-c', script], options, (error, ...output) =>
@@ -82,8 +90,9 @@ async function prepareGitHub(endpoint: string): Promise<RunStage> {
     const output = await runScript(step.run, { ...Object.fromEntries(env), ...files, ...variables })
     return output + (await readFile(summaryFile, 'utf8'))
   }
+  await writeFile(pathFile, '')
   expect(await runStep('Install tsctl', {})).toMatch(/^0/)
-  const PATH = `${(await readFile(pathFile, 'utf8')).trim()}:${process.env.PATH}`
+  const PATH = (await readFile(pathFile, 'utf8')).replaceAll('\n', ':') + runnerPath
   const names = { plan: 'Plan', apply: 'Apply', drift: 'Check for drift' }
   return (stage, variables) => runStep(names[stage], { PATH, ...variables })
 }

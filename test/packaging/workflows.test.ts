@@ -48,9 +48,9 @@ test('a release needs no stored secret', () => {
   expect(JSON.stringify(release)).not.toContain('secrets.')
 })
 
-test('a release tests the package and every executable', () => {
+test('a release tests both packages and every executable', () => {
   const subjects = release.jobs.test.strategy.matrix.include.map(({ subject }) => subject)
-  expect(subjects).toEqual(['package', ...allTargets])
+  expect(subjects).toEqual(['package', 'executable-package', ...allTargets])
   expect(release.jobs.suite.strategy.matrix.subject).toEqual(Object.keys(suiteSubjects))
 })
 
@@ -63,6 +63,13 @@ test('a release waits for CI and for every step of the scheduled run on its own 
     expect(JSON.stringify(workflow)).not.toContain('continue-on-error')
   }
   expect(release.jobs.publish.if).toBe("github.event_name == 'push'")
+})
+
+test('the package with the executable is published last, with provenance, and can fail the job', () => {
+  const { steps } = release.jobs.publish
+  const first = steps.find(({ run }) => run?.endsWith(' publish package'))
+  expect(first.env).toEqual({ NPM_CONFIG_PROVENANCE: 'true' })
+  expect(steps.at(-1)).toEqual({ ...first, run: first.run.replace(/package$/, 'executable-$&') })
 })
 
 test('only the last job may write, and it needs all others', () => {

@@ -28,7 +28,7 @@ function checkGlobalCommand(project, linkLine) {
 
 function installTarball(project, manager, command = localCommand) {
   fs.copyFileSync(tarball(), project.path('tsctl-VERSION.tgz'))
-  project.run(guideLine(new RegExp(`^${manager} \\w+ \\./tsctl-`)))
+  project.run(guideLine(new RegExp(`^${manager} \\w+ \\./tsctl-VERSION`)))
   project.checkCommand(command)
 }
 

@@ -27,5 +27,7 @@ test('nothing is published without the tag, with a changed file or with a missin
   expect(await step('publish github')).toMatchObject(failure('.tgz was changed'))
   fs.rmSync(imageFile(release, 'arm64'))
   expect(await step('publish github')).toMatchObject(failure('image-arm64.tar is missing'))
+  fs.rmSync(release.executablePackage.tarball)
+  expect(await step('publish github')).toMatchObject(failure(`linux-x64-${version}.tgz is missing`))
   expect(read('calls')).toBe('')
 })

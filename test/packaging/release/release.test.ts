@@ -1,5 +1,6 @@
 // Tests the names, the manifest and the notes of a release. `npm run check:install` builds one.
 import { describe, expect, test } from 'vitest'
+import { executableManifest } from '../../../scripts/release/executable-package.mjs'
 import { releaseNotes } from '../../../scripts/release/notes.mjs'
 import { publishedManifest } from '../../../scripts/release/package.mjs'
 import { describeRelease } from '../../../scripts/release/release.mjs'
@@ -21,6 +22,23 @@ test('the manifest names a repository only in a workflow, and has no scripts', (
   const { repository, scripts } = publishedManifest(releaseOf('1.2.0', workflow))
   expect([repository.url, scripts]).toEqual(['git+https://git.test/Owner/Name.git', undefined])
   expect(publishedManifest(releaseOf('1.2.0'))).not.toHaveProperty('repository')
+})
+
+test('the package with the executable names its platform, and has no script or dependency', () => {
+  const release = releaseOf('1.2.0', workflow)
+  const { description: _description, keywords: _keywords, ...fields } = executableManifest(release)
+  expect(fields).toEqual({
+    name: 'tsctl-linux-x64',
+    version: '1.2.0',
+    license: 'Apache-2.0',
+    repository: publishedManifest(release).repository,
+    bin: { tsctl: 'bin/tsctl' },
+    os: ['linux'],
+    cpu: ['x64'],
+    libc: ['glibc'],
+    preferUnplugged: true,
+  })
+  expect(JSON.stringify(publishedManifest(release))).not.toContain(fields.name)
 })
 
 describe('the notes', () => {

@@ -21,3 +21,7 @@ export const needsGnuDate = needsImplementation('date', 'GNU coreutils')
 export const needsGnuTimeout = needsImplementation('timeout', 'GNU coreutils')
 
 export const needsPs = process.platform === 'darwin' ? {} : needsImplementation('ps', 'procps')
+
+export const needsGnuInstall = needsImplementation('install', 'GNU coreutils')
+
+export const needsCurl = needsInstalled(findProgram('curl') !== undefined, 'curl')
