@@ -27,15 +27,19 @@ export async function checkIntegrity(
 
 /** Scripts test the values of `problem`, so they are those of the checks that have failed. */
 function describeFailedJoin(ctx: CommandContext): FileFinding[] {
-  const list = formatSuggestedCommand(['member', 'list'], hasNamedCluster(ctx) ? ctx : undefined)
   const remedy =
     'if this member has run before, check --data-dir and --wal-dir, or use `member replace`\n' +
-    `otherwise, compare its --initial-cluster with this list, and start it again:\n  ${list}`
+    `otherwise, ${adviseOnJoin(ctx)}`
   const seen = 'the database is empty: the member has never joined a cluster with this directory'
   return [
     { step: 'database', result: 'failure', problem: 'damagedDatabase', seen, remedy },
     { step: 'log', result: 'failure', problem: 'damagedLog', seen: 'there is no WAL yet', remedy },
   ]
+}
+
+function adviseOnJoin(ctx: CommandContext): string {
+  const list = formatSuggestedCommand(['member', 'list'], hasNamedCluster(ctx) ? ctx : undefined)
+  return `compare its --initial-cluster with this list, and start it again:\n  ${list}`
 }
 
 async function describeRemedy(ctx: CommandContext, paths: CheckedPaths, inspection: Inspection) {
@@ -47,13 +51,18 @@ async function describeRemedy(ctx: CommandContext, paths: CheckedPaths, inspecti
     return `use another snapshot; if there is none, save what is readable: ${salvage}`
   }
   const defaultWalDir = path.join(paths.path, 'member', 'wal')
+  const snapDir = path.join(paths.path, 'member', 'snap')
   const mayHaveWalDir = paths.walDir === undefined && !(await ctx.files.exists(defaultWalDir))
   const withWalDir = 'if etcd runs with --wal-dir, run this command again with it\notherwise, '
   // The commands of a plan need the same confirmation, and must not fail halfway through it.
-  if (mayHaveWalDir && (await ctx.files.exists(path.join(paths.path, 'member', 'snap')))) {
+  if (mayHaveWalDir && (await ctx.files.exists(snapDir))) {
     const args = doctorArgs({ ...paths, walDir: defaultWalDir })
     const confirm = formatSuggestedCommand(args, hasNamedCluster(ctx) ? ctx : undefined)
-    return `${withWalDir}confirm that the WAL is lost, which prints the recovery:\n  ${confirm}`
+    const advice = `confirm that the WAL is lost, which prints the recovery:\n  ${confirm}`
+    const remedy = withWalDir + advice
+    // A failed join of the bundled server leaves no data, and so does the loss of every file.
+    if ((await ctx.files.list(snapDir)).length > 0) return remedy
+    return `if the member has never joined, ${adviseOnJoin(ctx)}\n${remedy}`
   }
   const recovery = await describeRecovery(ctx, paths)
   if (paths.walDir !== undefined && replaysOntoOlderDatabase(inspection)) {

@@ -2,7 +2,7 @@
 // whose upgrade would fail. The command must not change a single byte.
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { copyFile, cp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
+import { copyFile, cp, mkdir, readdir, readFile, rm, truncate, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { run } from '../../../support/cli/run.js'
@@ -140,6 +140,15 @@ describe('damage', () => {
       expect(report).toContain('confirm that the WAL is lost')
       expect(report).not.toContain('never joined')
     }
+  })
+
+  test('that leaves no data may also be a failed join of the bundled server', async () => {
+    const dir = path.join(parent, 'no files')
+    await mkdir(path.join(dir, 'member/snap'), { recursive: true })
+    await writeFile(path.join(dir, 'member/tsctl.spare'), '')
+    const { rows } = await runDoctor(dir)
+    expect(problems(rows)).toEqual(['missingDatabase', 'damagedLog'])
+    expect(JSON.stringify(rows)).toMatch(/never joined, compare its --initial-cl.*WAL is lost/)
   })
 
   test('in a .snap file does not cause the file to be renamed', async () => {
