@@ -11,6 +11,7 @@ import { type DeepPartial, WatchResponse } from '../../../src/protocol/etcd/gen/
 import { type LiveRun, liveRun } from '../../support/cli/live-run.js'
 import { lastLine, type RunOptions, run } from '../../support/cli/run.js'
 import { testDir } from '../../support/disks/test-dirs.js'
+import { splitWithShell } from '../../support/programs/split-with-shell.js'
 import { eventually } from '../../support/servers/cluster.js'
 import { startEmbedded } from '../../support/servers/embedded.js'
 import { describeWithEtcd, type RealEtcd, startRealEtcd } from '../../support/servers/real-etcd.js'
@@ -351,39 +352,37 @@ async function silenceHints(args: readonly string[], options: RunOptions = {}) {
   return stderr.match(/^.*(the key is empty|the member is at).*$/gm) ?? []
 }
 
-/** Runs a watch on a terminal in the strictest mode, until its output matches `pattern`. */
-async function watchUntil(endpoint: string, line: string, pattern: RegExp) {
-  const [args, input] = line.startsWith('watch') ? [['-i'], `${line}\n`] : [splitArgs(line), '']
+/**
+ * Runs a watch on a terminal in the strictest mode until it is created, or until it has printed an
+ * event, and returns its notices. A line that begins with `watch` is the input of `watch -i`.
+ */
+async function noticesUntil(endpoint: string, line: string, until: 'created' | 'event') {
+  const isInput = line.startsWith('watch')
+  const count = until === 'event' ? 1 : 0
+  const args = splitWithShell(isInput ? 'tsctl -i' : `tsctl ${line} --count ${count}`)
   const watching = liveRun(
     ['watch', ...args, '--endpoints', endpoint, '--strict=all'],
     { NO_COLOR: '1' },
     { isTerminal: true, hasScreen: true, columns: 500 },
   )
-  watching.type(input)
-  await watching.waitForOutput(pattern)
-  return watching
-}
-
-const splitArgs = (line: string) => line.split(' ').map((arg) => (arg === '""' ? '' : arg))
-
-async function stopWatch(watching: LiveRun): Promise<string> {
-  watching.interrupt()
+  watching.type(`${line}\n`)
+  if (until === 'event') await watching.waitForOutput(/PUT/)
   watching.endInput()
-  await watching.code
-  return watching.stderr()
+  expect(await watching.code).toBe(isInput ? 3 : 0)
+  return watching.stderr().replace(/Error: .* EOF\n$/, '')
 }
 
-test.each(['"" --rev 2', '"" --rev 2 --count 9 --progress-notify', 'watch "" --rev 2'])(
+test.each(['"" --rev 2', '"" --rev 2 --progress-notify', 'watch "" --rev 2'])(
   'an empty key gets one hint, and --prefix then prints the events: %s',
   async (line) => {
     await using server = await startEmbedded({ storage: 'memory' })
     await run(['put', 'k', 'v', '--endpoints', server.endpoint], { connection: 'real' })
-    const hint = await stopWatch(await watchUntil(server.endpoint, line, /Hint/))
+    const hint = await noticesUntil(server.endpoint, line, 'created')
     expect(hint).toBe(
       'Hint: the key is empty; is a shell variable unset? To watch every key, add --prefix\n',
     )
     const pasted = `${line} ${hint.trim().split(' ').at(-1)}`
-    expect(await stopWatch(await watchUntil(server.endpoint, pasted, /PUT/))).toBe('')
+    expect(await noticesUntil(server.endpoint, pasted, 'event')).toBe('')
   },
 )
 
@@ -393,4 +392,31 @@ test('an empty key gets no hint with a range end, in a pipe, or from etcdctl', a
   expect(await silenceHints([''], { program: 'etcdctl' })).toEqual([])
   const { connection } = fakeWatchConnection(created)
   expect((await run(['watch', ''], { connection })).stderr).not.toContain('empty')
+})
+
+test.each(['k --rev 100', 'k --rev 100 --progress-notify', 'watch k --rev 100'])(
+  'a future revision gets one hint, whose --rev prints the next change: %s',
+  async (line) => {
+    await using server = await startEmbedded({ storage: 'memory' })
+    const hint = await noticesUntil(server.endpoint, line, 'created')
+    expect(hint).toBe(
+      'Hint: the member is at revision 1, and changes before 100 are skipped; ' +
+        'unless the member is lagging, use --rev 2 to see them\n',
+    )
+    await run(['put', 'k', 'v', '--endpoints', server.endpoint], { connection: 'real' })
+    const pasted = line.replace('--rev 100', /--rev \d+/.exec(hint)?.[0] ?? '')
+    expect(await noticesUntil(server.endpoint, pasted, 'event')).toBe('')
+  },
+)
+
+test('only a revision beyond the next one gets a hint, from tsctl on a terminal', async () => {
+  expect(await silenceHints(['k', '--rev=7'])).toHaveLength(1)
+  expect(await silenceHints(['k', '--rev=6'])).toEqual([])
+  expect(await silenceHints(['k', '--rev=7'], { program: 'etcdctl' })).toEqual([])
+  for (const response of [{ created: true }, { ...created, canceled: true }]) {
+    const { connection } = fakeWatchConnection(response)
+    expect(await silenceHints(['k', '--rev=7'], { connection })).toEqual([])
+  }
+  const { connection } = fakeWatchConnection(created)
+  expect((await run(['watch', 'k', '--rev=7'], { connection })).stderr).not.toContain('revision')
 })

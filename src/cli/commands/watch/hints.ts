@@ -40,6 +40,12 @@ export function explainSilentWatch(
   if (!response.created || response.canceled || !ctx.audience.gets('hint')) return
   if (request.key.length === 0 && !request.range_end?.length)
     ctx.hint(`${describeEmpty('the key')} To watch every key, add --prefix`)
+  const start = BigInt(request.start_revision ?? 0)
+  const current = BigInt(response.header?.revision ?? 0)
+  if (current === 0n || start <= current + 1n) return
+  // Only another request could show whether the member lags, so the hint claims nothing more.
+  const finding = `the member is at revision ${current}, and changes before ${start} are skipped`
+  ctx.hint(`${finding}; unless the member is lagging, use --rev ${current + 1n} to see them`)
 }
 
 /** The cause has the request, so that a hint can name the permission that the user lacks. */
