@@ -66,7 +66,8 @@ describe('the comparison parser', () => {
     ],
     ['lease("k") = "xyz"', 'invalid txn compare request: lease("k") = "xyz"'],
   ])('rejects %s', (line, message) => {
-    expect(() => parseCompare(line)).toThrow(new CommandError(message, { code: 'invalidInput' }))
+    const error = expect.objectContaining({ message, code: 'invalidInput' })
+    expect(() => parseCompare(line)).toThrow(error)
   })
 
   test('returns the original bytes of any quoted key and value', () => {
@@ -323,4 +324,42 @@ test('txn says that the default format does not print a count', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
   const args = ['txn', '--then', 'get a --count-only', '--endpoints', server.endpoint]
   expect((await run(args, { connection: 'real' })).stderr).toContain('only with -w fields')
+})
+
+describe('the remedy for a malformed comparison', () => {
+  const example = 'as in version("/key") > "0"'
+  const operators = `use one of the operators = > < != between spaces, ${example}`
+
+  test.each([
+    ['create("k")="0"', `use double quotes and spaces ${example}`],
+    ['create(k) = "0"', `use double quotes and spaces ${example}`],
+    ['create("k") = 0', 'quote the value: create("k") = "0"'],
+    ['create("k") "0"', operators],
+    ['version("k") >= "1"', operators],
+    ['version("k") == 1', operators],
+  ])('%s gets an example that runs, on standard input and with --if', async (line, remedy) => {
+    await using server = await startEmbedded({ storage: 'memory' })
+    const txn = (stdin: string, ...args: string[]) =>
+      run(['txn', '--endpoints', server.endpoint, ...args], { connection: 'real', stdin })
+    const { code, stdout, stderr } = await txn(`${line}\n\nput k 1\n\n\n`)
+    const [hint = '', ...rest] = stderr.trimEnd().split('\n')
+    expect([code, `${stdout}`, hint]).toEqual([3, '', remedy])
+    expect(rest).toEqual([expect.stringContaining(`Error: malformed comparison: ${line}`)])
+    expect((await txn('', '--if', line, '--then', 'put k 1')).stderr).toContain(remedy)
+    const pasted = /\w+\(".*$/.exec(hint)?.[0]
+    expect(await txn(`${pasted}\n\nput k 1\n\n\n`)).toMatchObject({ code: 0, stderr: '' })
+  })
+
+  test.each(['put j 1', 'put j f(x)', 'get j', 'del j'])(
+    'the request %s runs after the empty line that is advised',
+    async (line) => {
+      await using server = await startEmbedded({ storage: 'memory' })
+      const txn = (stdin: string) =>
+        run(['txn', '--endpoints', server.endpoint], { connection: 'real', stdin })
+      const failed = await txn(`${line}\n\n\n`)
+      expect(failed.stderr).toMatch(/^the comparisons come first and end with an empty line/)
+      expect(lastLine(failed)).toContain(`Error: malformed comparison: ${line}`)
+      expect(await txn(`\n${line}\n\n\n`)).toMatchObject({ code: 0, stderr: '' })
+    },
+  )
 })

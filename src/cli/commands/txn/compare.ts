@@ -28,35 +28,51 @@ import { describeIdForm } from '../../framework/hints/id-form.js'
  */
 export function parseCompare(line: string): DeepPartial<Compare> {
   const parenIndex = line.indexOf('(')
-  if (parenIndex < 0) throw malformedError(line)
+  if (parenIndex < 0) throw malformedError(line, adviseOnInputLine(line))
   const target = line.slice(0, parenIndex)
   const { key, operator, value } = scanComparison(line.slice(parenIndex + 1))
   if (key === undefined || operator === undefined || value === undefined) {
     const parsedForm = `${target}(${goQuote(key ?? '')}) ${operator ?? ''} "${value ?? ''}"`
-    throw malformedError(`${line}; got ${parsedForm}`)
+    throw malformedError(`${line}; got ${parsedForm}`, adviseOnInputLine(line))
   }
   const parseValue = parsersByTarget.get(target)
   if (parseValue === undefined) throw malformedError(`${line} (unknown target ${target})`)
   const targetFields = parseTargetValue(line, value, parseValue)
   const result = resultsByOperator.get(operator)
-  if (result === undefined) throw malformedError(`${line} (unknown operator ${operator})`)
+  if (result === undefined)
+    throw malformedError(`${line} (unknown operator ${operator})`, adviseOnForm(line))
   return { key: argToBytes(key), result, ...targetFields }
 }
 
 /** Like `parseCompare`, for --if. etcdctl lacks that flag, so the error can show the right form. */
 export function parseCompareFlag(line: string): DeepPartial<Compare> {
-  const { key, operator, value } = scanComparison(line.slice(line.indexOf('(') + 1))
+  const { value } = scanComparison(line.slice(line.indexOf('(') + 1))
   if (line.includes('(') && value !== undefined) return parseCompare(line)
-  const [, start, bareValue] = /^(.*["`]\)\s+\S+\s+)([^"`]+)$/s.exec(line.trim()) ?? []
-  const advice =
-    key !== undefined && operator !== undefined && bareValue !== undefined
-      ? `quote the value: ${start}${goQuote(bareValue.replace(/^'(.*)'$/s, '$1'))}`
-      : 'use double quotes and spaces as in version("/key") > "0"'
-  throw malformedError(`${line}; ${advice}`)
+  throw malformedError(`${line}; ${adviseOnForm(line)}`)
 }
 
-const malformedError = (detail: string): CommandError =>
-  new CommandError(`malformed comparison: ${detail}`, { code: 'invalidInput' })
+/** Returns the remedy for a comparison whose key, operator or value cannot be read. */
+function adviseOnForm(line: string): string {
+  const example = 'as in version("/key") > "0"'
+  const { operator } = scanComparison(line.slice(line.indexOf('(') + 1))
+  if (operator !== undefined && !resultsByOperator.has(operator)) {
+    const operators = [...resultsByOperator.keys()].join(' ')
+    return `use one of the operators ${operators} between spaces, ${example}`
+  }
+  const [, start, bareValue] = /^(.*["`]\)\s+\S+\s+)([^"`]+)$/s.exec(line.trim()) ?? []
+  return operator !== undefined && bareValue !== undefined
+    ? `quote the value: ${start}${goQuote(bareValue.replace(/^'(.*)'$/s, '$1'))}`
+    : `use double quotes and spaces ${example}`
+}
+
+/** Like `adviseOnForm`, for standard input, where the line may belong to the next section. */
+const adviseOnInputLine = (line: string): string =>
+  /^(put|get|del)\s/.test(line)
+    ? 'the comparisons come first and end with an empty line; if there are none, begin with it'
+    : adviseOnForm(line)
+
+const malformedError = (detail: string, hint?: string): CommandError =>
+  new CommandError(`malformed comparison: ${detail}`, { code: 'invalidInput', hint })
 
 const resultsByOperator: ReadonlyMap<string, Compare['result']> = new Map([
   ['=', Result.EQUAL],
