@@ -28,7 +28,7 @@ import type { CommandContext, Environment } from '../command.js'
 
 type SupervisorContext = Pick<
   CommandContext,
-  'clock' | 'onInterrupt' | 'random' | 'stderr' | 'warning'
+  'clock' | 'files' | 'hint' | 'onInterrupt' | 'random' | 'stderr' | 'warning'
 >
 
 export interface SuperviseOptions extends Pick<ChildOptions, 'stdin'> {
@@ -102,13 +102,28 @@ export class Supervisor implements Disposable {
       const TSCTL_JOB = env.TSCTL_JOB ? `${env.TSCTL_JOB},${marker}` : marker
       const child = startChild(command, { ...env, TSCTL_JOB }, childOptions)
       const { pid, isRunning } = child
-      if (pid === undefined) return await child.exited
+      if (pid === undefined) {
+        const exit = await child.exited
+        await this.#suggestShell(exit)
+        return exit
+      }
       const tree = new ProcessTree({ root: { pid, isRunning }, marker, clock: ctx.clock })
       job = new Job(ctx, child, tree, this.#detector)
       return await job.waitForEnd(termination)
     } finally {
       stopCatching()
     }
+  }
+
+  /** The hint does not repeat the command line, which may contain a password. */
+  async #suggestShell(exit: ChildExit): Promise<void> {
+    if (exit.kind !== 'unstarted' || exit.error.code !== 'ENOENT' || !exit.file.includes(' '))
+      return
+    // A script whose interpreter is missing fails with ENOENT too.
+    if (await this.#ctx.files.exists(exit.file).catch(() => false)) return
+    const shell = this.#isWindows ? 'cmd /c "COMMAND"' : "sh -c 'COMMAND'"
+    const problem = 'the whole argument, with its spaces, was taken as the name of a program'
+    this.#ctx.hint(`${problem}; to run a command line, use \`-- ${shell}\``)
   }
 
   [Symbol.dispose](): void {

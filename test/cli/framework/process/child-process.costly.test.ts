@@ -2,10 +2,15 @@
 // as a real process, with and without a terminal.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { writeFile } from 'node:fs/promises'
+import path from 'node:path'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { shellQuote } from '../../../../src/cli/framework/hints/shell-quote.js'
 import { liveTsctl } from '../../../support/cli/live-tsctl.js'
+import { lastLine, run } from '../../../support/cli/run.js'
+import { testDir } from '../../../support/disks/test-dirs.js'
 import { binary, programArgv } from '../../../support/programs/program.js'
+import { splitWithShell } from '../../../support/programs/split-with-shell.js'
 import { needsScript } from '../../../support/programs/system-programs.js'
 import { repetitions } from '../../../support/runner/repetitions.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
@@ -109,3 +114,33 @@ test(
     expect([await terminal.code, terminal.received()]).toEqual([9, ['INT', 'TERM']])
   },
 )
+
+const runInProcess = (line: string) =>
+  run(splitWithShell(`tsctl ${line}`), {
+    connection: 'real',
+    env: { ETCDCTL_ENDPOINTS: server.endpoint, PATH: process.env.PATH ?? '' },
+  })
+
+test.each([
+  ['lock spaces', '', 1],
+  ['watch app/a --rev 1 --count 1 --timeout 60s', '--', 1],
+  ['env app', '--', 127],
+  ['put spaces v --while', '--', 127],
+  ['run', '--', 127],
+])('%s names `sh -c` for a command line in one argument', async (start, separator, code) => {
+  const failed = await runInProcess(`${start} ${separator} 'true | true'`)
+  expect(failed.code).toBe(code)
+  expect(lastLine(failed)).toContain('exec: "true | true": executable file not found in $PATH')
+  const remedy = /use `(-- sh -c 'COMMAND')`\n/.exec(failed.stderr)?.[1]
+  const pasted = await runInProcess(`${start} ${remedy?.replace('COMMAND', 'true | true')}`)
+  expect(pasted).toMatchObject({ code: 0, stderr: '' })
+})
+
+test('`sh -c` is not named for a name without a space, or for a program that exists', async () => {
+  const script = path.join(testDir(), 'my script')
+  await writeFile(script, '#!/no/such/interpreter\n', { mode: 0o755 })
+  for (const command of ["no-such-program 'a b'", shellQuote(script)]) {
+    const { code, stderr } = await runInProcess(`lock spaces -- ${command}`)
+    expect([code, stderr]).toEqual([1, expect.stringMatching(/^Error: .*\n$/)])
+  }
+})

@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { afterAll, beforeAll, describe, expect, type TestContext, test } from 'vitest'
 import { shellQuote } from '../../../../src/cli/framework/hints/shell-quote.js'
 import { Supervisor } from '../../../../src/cli/framework/process/supervisor.js'
+import { systemFiles } from '../../../../src/platform/files/files.js'
 import { listProcesses } from '../../../../src/platform/process/process-list.js'
 import { processExists } from '../../../../src/platform/process/process-state.js'
 import { systemRandom } from '../../../../src/platform/random.js'
@@ -68,6 +69,8 @@ test(
     const warnings: string[] = []
     const ctx = {
       clock: systemClock,
+      files: systemFiles,
+      hint() {},
       random: systemRandom,
       stderr: { isTTY: true, write: () => true },
       onInterrupt(callback: typeof deliver) {
