@@ -1,5 +1,6 @@
 // Tests the arguments of `put`, with etcdctl's messages and exit codes, and its request.
 
+import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
 import { parsePutOptions } from '../../../src/cli/commands/put.js'
 import { bytesToArg } from '../../../src/cli/framework/command.js'
@@ -102,4 +103,35 @@ test.each([
 ])('%o selects the mode %s', (flags, mode) => {
   const line = { positionalsBeforeSeparator: 2 }
   expect(parsePutOptions({ ...noFlags, ...flags }, ['k', 'v', 'job'], line).mode).toBe(mode)
+})
+
+test.each([
+  'k -f a.json',
+  '-f a.json k',
+  'k -f=a.json',
+  'k --file a.json',
+  'k -file a.json',
+  'k --from-file=a.json',
+])('put %s first advises a redirection, which stores the file', async (line) => {
+  const { code, stderr } = await run(['put', ...line.split(' ')])
+  const [advice = '', error] = stderr.split('\n')
+  expect([code, error]).toEqual([1, expect.stringMatching(/^Error: unknown (shorthand )?flag/)])
+  expect(stderr).not.toMatch(/Did you mean|-- KEY VALUE/)
+  // The shell function prints the key and the input that the pasted command would receive.
+  const command = /use `(put KEY < FILE)`$/.exec(advice)?.[1]?.replace('FILE', '"$0"')
+  const script = `put() { echo "$@"; cat; }; ${command}`
+  const received = execFileSync('sh', ['-c', script, import.meta.filename])
+  const value = received.subarray('KEY\n'.length)
+  expect(`${received}`).toMatch(/^KEY\n\/\/ Tests the arguments of `put`/)
+  expect(await sentRequest(['KEY'], value)).toMatchObject({ value })
+})
+
+test.each([
+  'put k -f',
+  'put k -foo',
+  'put k v --key-file a',
+  'put k v --while rm -f a',
+  'get -f a',
+])('%s gets no advice about a file', async (line) => {
+  expect((await run(line.split(' '))).stderr).not.toContain('< FILE')
 })

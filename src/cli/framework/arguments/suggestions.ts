@@ -289,12 +289,23 @@ function explainFlag(
     const advice = `put \`--\` before that command, and all flags of ${command} before the \`--\``
     return `the flags of the command to run are read as flags of ${command}; ${advice}\n`
   }
+  if (resolved.path[0] === 'put' && namesValueFile(flag, resolved))
+    return `${command} reads a file from standard input; use \`put KEY < FILE\`\n`
   if (formattingFlags.includes(flag.name))
     return `there is no --${flag.name}; \`tsctl help formatting\` shows how to print fields\n`
   if (flag.name !== 'prefix') return undefined
   const meaning = ownValue(prefixArguments, resolved.declaredArgs[0]?.name() ?? '')
   return meaning && `${command} needs no --prefix: ${meaning}\n`
 }
+
+/** The flags with which other tools read a value from a file. */
+const fileFlags = ['file', 'filename', 'from-file', 'value-file', 'data-file', 'input-file']
+
+/** `-foo`, and `-f` without an argument, are more likely a value that begins with a dash. */
+const namesValueFile = ({ name, value }: UnknownFlag, { remainingArgs }: ResolvedCommand) =>
+  name === 'f'
+    ? value !== undefined && remainingArgs.some((arg) => /^-(f|file|from-file)(=|$)/.test(arg))
+    : fileFlags.includes(name)
 
 /** The flags with which gh and kubectl format their output. */
 const formattingFlags = ['jq', 'template', 'no-headers']
