@@ -243,8 +243,8 @@ export const clusterDiagnoses = {
         'member {member} has never joined this cluster, which works without it',
         'if the cluster was restored, stop this member, restore it with the same snapshot, ' +
           '--initial-cluster and token, and start it\nif the member was added, start it with ' +
-          '--initial-cluster-state=existing, or remove it if that was a mistake: ' +
-          '{tsctl} member remove {id}',
+          '--initial-cluster-state=existing and an empty data directory, or remove it if that ' +
+          'was a mistake: {tsctl} member remove {id}',
       ),
     ),
     memberCutOff: transient(

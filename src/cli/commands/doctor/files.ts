@@ -15,7 +15,7 @@ import { withSpinner } from '../../framework/terminal/progress-line.js'
 import { openBackupStore } from '../backup/folder.js'
 import { asksForRecovery, type CheckedPaths } from './checked-paths.js'
 import { type FileFinding, okFileFinding, runFileCheck, unmeasuredFileFinding } from './finding.js'
-import { checkIntegrity } from './integrity.js'
+import { checkIntegrity, isFailedJoin } from './integrity.js'
 import { formatReplaceOnMachine } from './other-members.js'
 import type { FileProblem } from './problems.js'
 import { planMemberRecovery } from './recovery.js'
@@ -65,7 +65,7 @@ async function checkDataDir(ctx: CommandContext, paths: CheckedPaths): Promise<F
       formatReplaceOnMachine(id, member.database?.members ?? [], ctx),
     ),
   ]
-  if (member.database === undefined || member.hasNeverJoined) return findings
+  if (member.database === undefined || isFailedJoin(paths, member)) return findings
   if (walDir !== undefined && !hasFailure(integrity))
     ctx.warning('Kubernetes objects that are only in the WAL were not examined')
   const objectsPath = walDir === undefined ? path : member.file

@@ -18,29 +18,43 @@ export async function checkIntegrity(
   paths: CheckedPaths,
   inspection: Inspection,
 ): Promise<FileFinding[]> {
-  if (inspection.hasNeverJoined && !asksForRecovery(paths)) return describeFailedJoin(ctx)
+  if (isFailedJoin(paths, inspection)) return describeFailedJoin(ctx, paths)
   const findings = checkForDamage(inspection)
   if (findings.every(({ result }) => result === 'ok')) return findings
-  const remedy = await describeRemedy(ctx, paths, inspection)
+  const join = inspection.isUnused && !asksForRecovery(paths) ? adviseOnJoin(ctx) : ''
+  const remedy = join + (await describeRemedy(ctx, paths, inspection))
   return findings.map((finding) => (finding.result === 'ok' ? finding : { ...finding, remedy }))
 }
 
+/**
+ * etcd leaves the same empty database if it is started after the loss of all its files. --wal-dir
+ * confirms that loss, so it always leads to the recovery.
+ */
+export const isFailedJoin = (paths: CheckedPaths, { isUnused, database }: Inspection): boolean =>
+  !!isUnused && database !== undefined && paths.walDir === undefined && !asksForRecovery(paths)
+
 /** Scripts test the values of `problem`, so they are those of the checks that have failed. */
-function describeFailedJoin(ctx: CommandContext): FileFinding[] {
-  const remedy =
-    'if this member has run before, check --data-dir and --wal-dir, or use `member replace`\n' +
-    `otherwise, ${adviseOnJoin(ctx)}`
-  const seen = 'the database is empty: the member has never joined a cluster with this directory'
+function describeFailedJoin(ctx: CommandContext, paths: CheckedPaths): FileFinding[] {
+  const loss = 'if it has run before, check --data-dir and --wal-dir, or print the recovery'
+  const remedy = `${adviseOnJoin(ctx)}${loss}:\n  ${formatLossConfirmation(ctx, paths)}`
+  const seen = 'the database is empty: the member has never joined, or has lost all its files'
   return [
     { step: 'database', result: 'failure', problem: 'damagedDatabase', seen, remedy },
-    { step: 'log', result: 'failure', problem: 'damagedLog', seen: 'there is no WAL yet', remedy },
+    { step: 'log', result: 'failure', problem: 'damagedLog', seen: 'there is no WAL', remedy },
   ]
 }
 
-function adviseOnJoin(ctx: CommandContext): string {
-  const list = formatSuggestedCommand(['member', 'list'], hasNamedCluster(ctx) ? ctx : undefined)
-  return `compare its --initial-cluster with this list, and start it again:\n  ${list}`
-}
+const formatAtNamedCluster = (ctx: CommandContext, args: readonly string[]): string =>
+  formatSuggestedCommand(args, hasNamedCluster(ctx) ? ctx : undefined)
+
+const adviseOnJoin = (ctx: CommandContext): string =>
+  'if the member has never joined, compare its --initial-cluster with this list, and start it ' +
+  `again:\n  ${formatAtNamedCluster(ctx, ['member', 'list'])}\n`
+
+const formatLossConfirmation = (ctx: CommandContext, paths: CheckedPaths): string =>
+  formatAtNamedCluster(ctx, doctorArgs({ ...paths, walDir: defaultWalDirOf(paths) }))
+
+const defaultWalDirOf = (paths: CheckedPaths): string => path.join(paths.path, 'member', 'wal')
 
 async function describeRemedy(ctx: CommandContext, paths: CheckedPaths, inspection: Inspection) {
   const { wal, database, comparison } = inspection
@@ -50,19 +64,13 @@ async function describeRemedy(ctx: CommandContext, paths: CheckedPaths, inspecti
     const salvage = formatSuggestedCommand(args)
     return `use another snapshot; if there is none, save what is readable: ${salvage}`
   }
-  const defaultWalDir = path.join(paths.path, 'member', 'wal')
-  const snapDir = path.join(paths.path, 'member', 'snap')
-  const mayHaveWalDir = paths.walDir === undefined && !(await ctx.files.exists(defaultWalDir))
+  const mayHaveWalDir =
+    paths.walDir === undefined && !(await ctx.files.exists(defaultWalDirOf(paths)))
   const withWalDir = 'if etcd runs with --wal-dir, run this command again with it\notherwise, '
   // The commands of a plan need the same confirmation, and must not fail halfway through it.
-  if (mayHaveWalDir && (await ctx.files.exists(snapDir))) {
-    const args = doctorArgs({ ...paths, walDir: defaultWalDir })
-    const confirm = formatSuggestedCommand(args, hasNamedCluster(ctx) ? ctx : undefined)
-    const advice = `confirm that the WAL is lost, which prints the recovery:\n  ${confirm}`
-    const remedy = withWalDir + advice
-    // A failed join of the bundled server leaves no data, and so does the loss of every file.
-    if ((await ctx.files.list(snapDir)).length > 0) return remedy
-    return `if the member has never joined, ${adviseOnJoin(ctx)}\n${remedy}`
+  if (mayHaveWalDir && (await ctx.files.exists(path.join(paths.path, 'member', 'snap')))) {
+    const confirm = formatLossConfirmation(ctx, paths)
+    return `${withWalDir}confirm that the WAL is lost, which prints the recovery:\n  ${confirm}`
   }
   const recovery = await describeRecovery(ctx, paths)
   if (paths.walDir !== undefined && replaysOntoOlderDatabase(inspection)) {

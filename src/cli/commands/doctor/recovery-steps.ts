@@ -120,6 +120,16 @@ function formatDoubt(doubt: Doubt | undefined, facts: PlanFacts): string[] {
   ]
 }
 
+const hasNeverHadKey = ({ source }: RankedSource): boolean =>
+  source.kind !== 'backup' && source.revision <= 1 && source.losses.revisions.length === 0
+
+/** A restore from this member would only discard the keys of the running cluster. */
+const formatUnusedMember = (facts: PlanFacts): string[] => [
+  `the cluster runs on ${listMembers(runningOf(facts))}, and this member's files have no key`,
+  'it may have been started without --initial-cluster-state=existing; replace it:',
+  `  ${formatAtRunning(replaceArgs(facts.situation.local, facts.paths), facts)}`,
+]
+
 function formatCollection(plan: PlanOf<'collectMembers'>, facts: PlanFacts): string[] {
   const { others, missing, toStart, doubt } = plan
   const { paths, situation, ctx } = facts
@@ -175,6 +185,8 @@ function formatRestore(plan: PlanOf<'restoreCluster'>, facts: PlanFacts): string
   const { sources, cluster, doubt } = plan
   const { ctx, paths, situation, outputDir, problems, withoutWal } = facts
   const [best] = sources
+  if (doubt && best && problems.length === 0 && sources.every(hasNeverHadKey))
+    return formatUnusedMember(facts)
   const target = path.join(outputDir, `recovery-${formatTimestamp(situation.nowMs)}.db`)
   const file = best ? target : { variable: 'SNAPSHOT' }
   const local = { id: situation.local?.id, path: paths.path, walDir: paths.walDir }

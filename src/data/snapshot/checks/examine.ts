@@ -37,8 +37,8 @@ export interface SnapshotInspection {
    * has no WAL.
    */
   readonly wal: WalInfo | { readonly problem: string } | undefined
-  /** Set if the directory has only what etcd creates before it joins a cluster. */
-  readonly hasNeverJoined?: boolean
+  /** Set if the directory has only what a server creates before it joins a cluster. */
+  readonly isUnused?: boolean
 }
 
 export interface DatabaseInfo {
@@ -102,10 +102,13 @@ export async function inspectSnapshot(
   if (!isDirectory) return { ...inspection, wal: undefined }
   if ((await segmentPaths(walDir, files)).length === 0) {
     const problem = `there is no WAL in ${walDir}; if it is in another directory, add --wal-dir`
-    const isUnused = report?.isUninitialized === true && database?.consistentIndex === 0
+    // etcd creates an empty database before it joins, and the bundled server creates none.
+    const isEmpty = isMissing || (!!report?.isUninitialized && database?.consistentIndex === 0)
     // A .snap file shows that the member has run, and that etcd has recreated a lost database.
-    const hasNeverJoined = isUnused && (await files.list(dirname(file))).length === 1
-    return { ...inspection, wal: { problem }, hasNeverJoined }
+    const hasNoOtherFile = async (dir: string) =>
+      (await files.exists(dir)) && (await files.list(dir)).every((name) => name === 'db')
+    const isUnused = isEmpty && (await hasNoOtherFile(dirname(file)))
+    return { ...inspection, wal: { problem }, isUnused }
   }
   try {
     const dirs = { snapDir: `${path}/member/snap`, walDir }

@@ -8,6 +8,7 @@ import { describe, expect, test } from 'vitest'
 import { run } from '../../../support/cli/run.js'
 import { connected } from '../../../support/clients/connecting.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
+import { splitWithShell } from '../../../support/programs/split-with-shell.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { freePorts, needsEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
 import { paste } from '../../framework/hints/remedies/pasting.js'
@@ -189,9 +190,36 @@ test('the directory of a failed join is not called damaged', needsEtcd, async ()
   expect([code, stderr, connectionCount]).toEqual([1, 'Error: 2 failures\n', 0])
   expect(`${stdout}`).toMatch(/never joined.*compare its --initial-cluster/s)
   expect(`${stdout}`).not.toMatch(/damaged|WAL is lost/)
-  expect(await paste(`${stdout}`.replace(/^ +tsctl/m, '  tsctl'))).toContain(peerUrl)
+  const [list, confirmation] = `${stdout}`.match(/(?<=^ +)tsctl .*/gm) ?? []
+  expect(await paste(`  ${list}`)).toContain(peerUrl)
+  // A member that was started after the loss of its files leaves the same directory.
+  const confirmed = await run(splitWithShell(confirmation), { connection: 'real' })
+  expect(`${confirmed.stdout}`).toMatch(/is damaged.*never joined.* member replace /s)
 
   // etcd also creates an empty database for a member that has lost its own.
   await writeFile(path.join(dir, 'member/snap/0000000000000001-0000000000000001.snap'), '')
   expect((await runDoctor(dir)).rows[0]?.seen).toContain('is damaged')
+})
+
+test.each([
+  { keys: [], advice: 'started without --initial-cluster-state=existing', offersRestore: false },
+  { keys: ['only here'], advice: 'may lack writes that this member has', offersRestore: true },
+])('an added member has begun its own cluster, with the keys $keys', async (expected) => {
+  const [firstUrl, addedUrl] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`)
+  const start = (name: string, url: string) =>
+    startEmbedded({ config: { name, listenPeerUrls: [url], initialAdvertisePeerUrls: [url] } })
+  await using first = await start('first', firstUrl)
+  await using client = await connected(first.endpoint)
+  await client.cluster.memberAdd({ peerURLs: [addedUrl], isLearner: true })
+  await using added = await start('added', addedUrl)
+  {
+    await using own = await connected(added.endpoint)
+    for (const key of expected.keys) await own.kv.put({ key: Buffer.from(key) })
+  }
+  await added.stop()
+  const args = ['doctor', '--from', added.dataDir, `--endpoints=${first.endpoint}`]
+  const { code, stdout } = await run(args, { connection: 'real' })
+  expect([code, `${stdout}`]).toEqual([1, expect.stringContaining(expected.advice)])
+  expect(`${stdout}`).toContain(' member replace ')
+  expect(`${stdout}`.includes('snapshot restore')).toBe(expected.offersRestore)
 })
