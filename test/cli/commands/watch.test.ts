@@ -400,8 +400,8 @@ test.each(['k --rev 100', 'k --rev 100 --progress-notify', 'watch k --rev 100'])
     await using server = await startEmbedded({ storage: 'memory' })
     const hint = await noticesUntil(server.endpoint, line, 'created')
     expect(hint).toBe(
-      'Hint: the member is at revision 1, and changes before 100 are skipped; ' +
-        'unless the member is lagging, use --rev 2 to see them\n',
+      'Hint: the member is at revision 1, so changes before 100 will be skipped; ' +
+        'unless it is lagging, use --rev 2 to see every new change\n',
     )
     await run(['put', 'k', 'v', '--endpoints', server.endpoint], { connection: 'real' })
     const pasted = line.replace('--rev 100', /--rev \d+/.exec(hint)?.[0] ?? '')

@@ -21,7 +21,7 @@ export async function removeMember(
   try {
     return await cluster.memberRemove({ ID: member.memberId }, budget())
   } catch (error) {
-    if (member.advice && isEtcdError(error, 'memberNotFound')) ctx.warning(member.advice)
+    if (member.advice && isEtcdError(error, 'memberNotFound')) ctx.hint(member.advice)
     // A repeated request cannot tell a removed member from a mistyped ID.
     const wasListed = member.clusterId !== undefined
     if (!isEtcdError(error, 'stopped') && !(wasListed && isOutcomeUnknown(error))) throw error

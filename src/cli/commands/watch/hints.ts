@@ -44,8 +44,8 @@ export function explainSilentWatch(
   const current = BigInt(response.header?.revision ?? 0)
   if (current === 0n || start <= current + 1n) return
   // Only another request could show whether the member lags, so the hint claims nothing more.
-  const finding = `the member is at revision ${current}, and changes before ${start} are skipped`
-  ctx.hint(`${finding}; unless the member is lagging, use --rev ${current + 1n} to see them`)
+  const finding = `the member is at revision ${current}, so changes before ${start} will be skipped`
+  ctx.hint(`${finding}; unless it is lagging, use --rev ${current + 1n} to see every new change`)
 }
 
 /** The cause has the request, so that a hint can name the permission that the user lacks. */
