@@ -30,14 +30,16 @@ link() {
   expect '^OK$' ./etcdctl put linked yes
 }
 
-# The lease outlasts this check, so only tsctl can release the lock.
+# The lease outlasts this check, so only tsctl can release the lock. It also does so if the signal
+# is lost and the command ends, which the file `finished` reveals.
 signal() {
   mkfifo started
-  "$tsctl" lock job --ttl 600 -- sh -c 'echo; exec sleep 60' >started &
+  "$tsctl" lock job --ttl 600 -- sh -c 'echo; sleep 60 && touch finished' >started &
   read -r _ <started
   expect '^1$' "$tsctl" get job/ --prefix --count-only --write-out=simple
   kill -TERM $!
   wait $! || true
+  if [ -e finished ]; then echo 'SIGTERM did not reach tsctl' >&2 && exit 1; fi
   expect '^0$' "$tsctl" get job/ --prefix --count-only --write-out=simple
 }
 
