@@ -47,7 +47,7 @@ tsctl --help
 \`\`\`
 
 For other platforms, for the client library, and as a dependency in \`package.json\`, use the
-package \`${name}\`. Only one of the two can be installed globally.
+package \`${name}\`. Both provide the same command, so install only one globally.
 ${manual} compares them.
 
 tsctl is licensed under ${manifest.license}. \`LICENSES.txt\` has the licenses of the runtime

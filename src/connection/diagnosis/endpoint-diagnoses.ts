@@ -126,7 +126,7 @@ export const endpointDiagnoses = {
       permanent(
         'the certificate of {where} lacks the key usage digitalSignature, which the single ' +
           'executable requires',
-        'add digitalSignature to its keyUsage extension, or use the npm package of tsctl',
+        'add digitalSignature to its keyUsage extension, or use the npm package `tsctl`',
       ),
     ),
     certificateMissing: permanent(

@@ -29,7 +29,7 @@ const programDescription = (program: ProgramName): string =>
   program === 'etcdutl'
     ? 'etcdutl operates on etcd data files, without a server.'
     : `${program} is a command-line client for etcd with a built-in server.\n` +
-      'The manual is in the folder docs/ of its npm package or release archive.'
+      'The manual is in the folder docs/ of the npm package tsctl or a release archive.'
 
 /** Returns the full help of a command. Its flags are wrapped at `terminalWidth`, if given. */
 export async function formatHelp(
