@@ -420,3 +420,11 @@ test('only a revision beyond the next one gets a hint, from tsctl on a terminal'
   const { connection } = fakeWatchConnection(created)
   expect((await run(['watch', 'k', '--rev=7'], { connection })).stderr).not.toContain('revision')
 })
+
+test('a watch that resumes from --state gets no hint about its revision', async () => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  const line = `k --state '${testDir()}/state'`
+  await run(['put', 'k', 'v', '--endpoints', server.endpoint], { connection: 'real' })
+  expect(await noticesUntil(server.endpoint, `${line} --initial`, 'event')).toBe('')
+  expect(await noticesUntil(server.endpoint, line, 'created')).toBe('')
+})

@@ -197,8 +197,14 @@ test('the directory of a failed join is not called damaged', needsEtcd, async ()
   expect(`${confirmed.stdout}`).toMatch(/is damaged.*never joined.* member replace /s)
 
   // etcd also creates an empty database for a member that has lost its own.
-  await writeFile(path.join(dir, 'member/snap/0000000000000001-0000000000000001.snap'), '')
+  const snapFile = path.join(dir, 'member/snap/0000000000000001-0000000000000001.snap')
+  await writeFile(snapFile, '')
   expect((await runDoctor(dir)).rows[0]?.seen).toContain('is damaged')
+  await rm(snapFile)
+
+  const corrected = flags.map((flag) => flag.replace(`,three=${url}`, ''))
+  await using _joined = await startRealEtcd({ flags: corrected })
+  expect(await paste(`  ${list}`)).toContain('started, two')
 })
 
 test.each([

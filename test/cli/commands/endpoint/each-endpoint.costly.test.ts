@@ -4,8 +4,12 @@ import { expect, test } from 'vitest'
 import { startCluster } from '../../../../src/sdk/test-server/cluster.js'
 import { startServer } from '../../../../src/sdk/test-server/library.js'
 import { run } from '../../../support/cli/run.js'
+import { connected } from '../../../support/clients/connecting.js'
 import { ignoreStalls } from '../../../support/clocks/stalls.js'
+import { startSocksProxy } from '../../../support/network/forward-proxies.js'
 import { freePorts } from '../../../support/network/free-ports.js'
+import { eventually } from '../../../support/servers/cluster.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
 
 ignoreStalls()
 
@@ -92,4 +96,30 @@ test('--cluster says that a member is down, and does not blame --endpoints', asy
   await stopped?.start()
   const again = ['endpoint', 'status', '--cluster', `--endpoints=${leader.endpoint}`]
   expect(await run(again, { connection: 'real' })).toMatchObject({ code: 0, stderr: '' })
+})
+
+test('--cluster names the flag that reaches a running member at its listed address', async () => {
+  const [firstUrl, secondUrl, listedUrl] = (await freePorts(3)).map(
+    (it) => `http://127.0.0.1:${it}`,
+  )
+  const peerConfig = (url: string) => ({ listenPeerUrls: [url], initialAdvertisePeerUrls: [url] })
+  await using first = await startEmbedded({ config: { name: 'a', ...peerConfig(firstUrl) } })
+  await using client = await connected(first.endpoint)
+  await client.cluster.memberAdd({ peerURLs: [secondUrl], isLearner: true })
+  const join = { initialCluster: `a=${firstUrl},b=${secondUrl}`, initialClusterState: 'existing' }
+  await using second = await startEmbedded({
+    config: { name: 'b', ...peerConfig(secondUrl), ...join, advertiseClientUrls: [listedUrl] },
+  })
+  await eventually('the listed address', async () =>
+    (await client.cluster.memberList({})).members.find((it) => it.clientURLs.includes(listedUrl)),
+  )
+  await using proxy = await startSocksProxy({
+    hosts: { [new URL(listedUrl).host]: second.endpoint },
+  })
+
+  const args = ['endpoint', 'status', '--cluster', `--endpoints=${first.endpoint}`]
+  const { stderr } = await run([...args, '--command-timeout=1s'], { connection: 'real' })
+  const [, flag] = /reach it through (\S+)URL/.exec(stderr) ?? []
+  const proxied = await run([...args, `${flag}${proxy.url}`], { connection: 'real' })
+  expect([proxied.code, `${proxied.stdout}`]).toEqual([0, expect.stringContaining(listedUrl)])
 })
