@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import path from 'node:path'
 import { argvOfBuild, type Program } from './processes.js'
 
-const lastRelease = '540122f7'
+const lastRelease = '0554e5ac'
 const root = path.join(import.meta.dirname, '../..')
 
 export interface OtherBuild {
