@@ -50,7 +50,6 @@ function write(file, text) {
 function emitAllDeclarations(root, outDir) {
   const tsc = path.join(root, 'node_modules', 'typescript', 'bin', 'tsc')
   const project = path.join(path.dirname(outDir), 'types.tsconfig.json')
-  // `stripInternal` must stay off: members that are marked `@internal` have been released.
   const options = { noCheck: true, declaration: true, emitDeclarationOnly: true, outDir }
   const rootDir = path.join(root, 'src')
   const compilerOptions = { ...options, rootDir, noEmit: false }

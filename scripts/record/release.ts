@@ -1,7 +1,7 @@
-// This script records the file formats, outputs and public API of a release as fixtures, with which
-// every later version must stay compatible. Run it on the release commit, after a build:
+// This script records the files that a release stores, and what it prints about them. Every later
+// version must open those files. Run it on the release commit, after a build:
 //
-//     npm run record-release b6f996c
+//     npm run record-release v0.2.0
 //
 // It writes fixtures/released/NAME/ by running the CLI as a user would. The fixtures include the
 // data of a stopped and of a killed server, a snapshot, exports, contexts, watch state files, a
@@ -12,8 +12,6 @@ import { copyFile, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { promisify } from 'node:util'
-import { currentTypeGraph } from '../../test/released/public-types.js'
-import { currentSurface } from '../../test/released/surface.js'
 import { runTsctl, startServerProcess } from '../../test/support/servers/server-process.js'
 import { recordAccess } from './access.js'
 import { recordBackup } from './backup.js'
@@ -143,10 +141,6 @@ async function record(): Promise<void> {
     ...(await collectOutputs(['ls conf --from DIR/conf.jsonl', 'find conf --from DIR/conf.yaml'])),
     ...(await collectOutputs(['context list', 'context show prod', 'context show dev'], contexts)),
   }
-  const surface = await currentSurface()
-  await writeFile(path.join(target, 'surface.json'), `${JSON.stringify(surface, null, 2)}\n`)
-  const nodes = currentTypeGraph().map((node) => JSON.stringify(node))
-  await writeFile(path.join(target, 'types.json'), `[\n${nodes.join(',\n')}\n]\n`)
   const outputs = { killed, snapshot, files, watches }
   await writeFile(path.join(target, 'answers.json'), `${JSON.stringify(outputs, null, 2)}\n`)
 }

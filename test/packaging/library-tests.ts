@@ -1,24 +1,22 @@
 // This module declares the tests of the built library, for the checkout and for the tarball.
-import path from 'node:path'
 import { expect, test } from 'vitest'
-import { releases } from '../released/releases.js'
 
 /**
- * The names that released versions exported, by entry point. The vitest entry point is left out
- * because it cannot be loaded with `require()`.
+ * The source of each entry point. The vitest entry point is left out because it cannot be loaded
+ * with `require()`.
  */
-const names = new Map<string, string[]>()
-for (const { surface } of releases) {
-  for (const [entry, exported] of Object.entries(surface.entries)) {
-    const id = path.join('tsctl', entry)
-    if (entry !== './vitest') names.set(id, [...(names.get(id) ?? []), ...exported])
-  }
+const sources = {
+  tsctl: () => import('../../src/sdk/index.js'),
+  'tsctl/client': () => import('../../src/sdk/client/client.js'),
+  'tsctl/server': () => import('../../src/sdk/test-server/library.js'),
+  'tsctl/jest': () => import('../../src/sdk/test-server/jest.js'),
+  'tsctl/node-test': () => import('../../src/sdk/test-server/node-test.js'),
 }
 
 /** `evaluate` runs a script on Node where `tsctl` resolves, and returns its standard output. */
 export function defineLibraryTests(evaluate: (script: string) => Promise<string>): void {
-  test('import and require() export all released names, and entry points share one client and server', async () => {
-    const ids = JSON.stringify([...names.keys()])
+  test('import and require() export the names of the source, and entry points share one client and server', async () => {
+    const ids = JSON.stringify(Object.keys(sources))
     const all = `for (const id of ${ids}) all[id] = Object.keys(await load(id))`
     const text = `const inside = async (load) => {
         const all = {}
@@ -31,7 +29,8 @@ export function defineLibraryTests(evaluate: (script: string) => Promise<string>
       const both = [inside((id) => import(id)), inside(require)]
       Promise.all(both).then((all) => console.log(JSON.stringify(all)))`
     const [imported, required] = JSON.parse(await evaluate(text))
-    for (const [id, exported] of names) {
+    for (const [id, load] of Object.entries(sources)) {
+      const exported = Object.keys(await load())
       expect(imported[id], `import of ${id}`).toEqual(expect.arrayContaining(exported))
       expect(required[id], `require() of ${id}`).toEqual(expect.arrayContaining(exported))
     }

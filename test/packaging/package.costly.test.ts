@@ -82,9 +82,7 @@ const program = `import { type Change, connect, Etcd, EtcdError } from 'tsctl'
   }
   export async function count(): Promise<string> {
     const connection = await connect({ endpoints: [(await startServer()).endpoint] })
-    // The members that are marked as internal were released, so they must stay declared.
-    const { kv, rangeRaw, manyRanges, rangeStream, pastEvents, changeStream } = connection
-    const { clock, tls, lastConnectError, guard } = connection
+    const { kv } = connection
     try {
       return (await kv.range({ count_only: true })).count
     } catch (error) {

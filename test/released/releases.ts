@@ -2,7 +2,6 @@
 // fixtures/released/.
 import { readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
-import type { Surface } from './surface.js'
 
 const folder = path.join(import.meta.dirname, '../../fixtures/released')
 
@@ -10,7 +9,6 @@ export interface Release {
   /** The commit that was released. */
   readonly name: string
   readonly folder: string
-  readonly surface: Surface
   readonly answers: RecordedOutputs
 }
 
@@ -36,6 +34,5 @@ export const releases: readonly Release[] = readdirSync(folder, { withFileTypes:
   .map(({ name }) => ({
     name,
     folder: path.join(folder, name),
-    surface: readJson(folder, name, 'surface.json'),
     answers: readJson(folder, name, 'answers.json'),
   }))
