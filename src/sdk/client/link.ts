@@ -33,8 +33,6 @@ export interface CallSettings {
   signal?: AbortSignal | undefined
   /** Called with the metadata of the response, such as its revision. */
   onResponse?: ((metadata: ResponseMetadata) => void) | undefined
-  /** @deprecated Use `onResponse`. */
-  onAnswer?: ((metadata: ResponseMetadata) => void) | undefined
 }
 
 /** The metadata of a response, as passed to `onResponse`. */
@@ -44,9 +42,6 @@ export interface ResponseMetadata {
   /** The entries that a write replaced or deleted, if its `previous` option was set. */
   readonly previous: readonly Entry[]
 }
-
-/** @deprecated Use `ResponseMetadata`. */
-export type Answer = ResponseMetadata
 
 /** Releases a resource, such as a lock, that other clients may be waiting for. */
 export type Release = (connection: Connection, options: CallOptions) => Promise<unknown>
@@ -117,7 +112,7 @@ export class ClientLink {
   /** Records the revision of a response and calls the caller's `onResponse`, if there is one. */
   recordHeader(
     header: Pick<ResponseHeader, 'revision'> | undefined,
-    { onResponse, onAnswer }: CallSettings,
+    { onResponse }: CallSettings,
     {
       stored,
       prefixLength,
@@ -125,13 +120,10 @@ export class ClientLink {
   ): void {
     // Only a cache depends on the exact value, and it refuses revisions that are too large.
     this.seenRevision.record(Number(header?.revision ?? 0))
-    if (onResponse === undefined && onAnswer === undefined) return
-    const metadata = {
+    onResponse?.({
       revision: toRevisionNumber(header?.revision),
       previous: stored.map((kv) => new Entry(toStoredKey(kv), prefixLength)),
-    }
-    onResponse?.(metadata)
-    if (onAnswer !== onResponse) onAnswer?.(metadata)
+    })
   }
 
   /** Throws a ConnectionError with the code `closed` if the client has been closed. */

@@ -261,15 +261,11 @@ test('revisions that a number cannot hold are refused', async () => {
   expect(await failure(write.commit())).toMatchObject({ ...refused, isOutcomeUnknown: true })
 })
 
-test('onResponse and its deprecated alias get the same metadata', async () => {
+test('onResponse gets the metadata of a write', async () => {
   await using server = await startServer()
   const received: ResponseMetadata[] = []
-  const settings = {
-    onResponse: (metadata: ResponseMetadata) => received.push(metadata),
-    onAnswer: (metadata: ResponseMetadata) => received.push(metadata),
-  }
-  await (await server.etcd(patient)).put('a', '1', settings)
-  expect(received).toEqual(Array(2).fill({ revision: 2, previous: [] }))
+  await (await server.etcd(patient)).put('a', '1', { onResponse: (it) => received.push(it) })
+  expect(received).toEqual([{ revision: 2, previous: [] }])
 })
 
 test('a release after close() succeeds only if close() has revoked the lease', async () => {
