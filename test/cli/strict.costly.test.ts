@@ -144,7 +144,7 @@ test.each([
   'del /app/ --strict=false',
   'del /x /y --range',
   'env /app NODE DIR/empty.js one two',
-  'completion offers -- get --pre',
+  'completion offers bash -- --pre',
   'copy /leased /accepted --leases skip',
   'import DIR/twice.properties --to-prefix /accepted --force',
   'diff /site --from DIR/site --files --force',

@@ -15,13 +15,10 @@ export const createCompletionCommand = (registry: readonly CommandEntry[]) =>
   defineCommand({
     hasHiddenArgs: true,
     declareArgs: (command) => command.argument('<bash|zsh|fish|powershell>', shellNames),
-    options(_flags: unknown, args, { program, positionalsBeforeSeparator }) {
-      const [firstArg = '', ...typedArgs] = args
-      if (firstArg === 'offers' && typedArgs.length > 0) {
-        const [name, replacedText = ''] = typedArgs
-        const shell = positionalsBeforeSeparator === 1 ? undefined : findShell(name)
-        return { request: shell === undefined ? { typedArgs } : { shell, replacedText } }
-      }
+    options(_flags: unknown, args, { program }) {
+      const [firstArg = '', callerName, replacedText = ''] = args
+      const caller = firstArg === 'offers' ? findShell(callerName) : undefined
+      if (caller !== undefined) return { request: { shell: caller, replacedText } }
       if (args.length !== 1) throw new ParseError(`accepts 1 arg(s), received ${args.length}`)
       const shell = findShell(firstArg)
       if (shell !== undefined) return { shell }

@@ -23,9 +23,10 @@ import {
   type CommandContext,
   type Environment,
 } from '../../framework/command.js'
-import type {
-  Candidate,
-  CandidateLookup,
+import {
+  type Candidate,
+  type CandidateLookup,
+  canOffer,
 } from '../../framework/completion/completion-candidates.js'
 import { loadCurrentContext } from '../../framework/contexts/current.js'
 import { readContexts } from '../../framework/contexts/file.js'
@@ -52,8 +53,6 @@ interface LookupRequest {
   /** The text that has been typed of the value. */
   readonly partial: string
   readonly resolved: ResolvedCommand
-  /** Returns whether the script of the shell can receive a candidate. */
-  canOffer(value: string): boolean
 }
 
 export async function lookUpCandidates(
@@ -104,8 +103,9 @@ async function lookUpKeys({ kv }: Connection, request: LookupRequest, call: Call
     const { responses } = await kv.txn({ success }, call)
     return responses.map(({ response_range: range }) => toFirstKeys(range))
   }
-  const canOffer = (name: Buffer): boolean => request.canOffer(bytesToArg(name))
-  const names = await completeKey(argToBytes(request.partial), fetchFirstKeys, canOffer)
+  const names = await completeKey(argToBytes(request.partial), fetchFirstKeys, (name) =>
+    canOffer(bytesToArg(name)),
+  )
   return names.map((name) => ({ value: bytesToArg(name) }))
 }
 
@@ -167,7 +167,7 @@ const separator = '/'.charCodeAt(0)
 export async function completeKey(
   partial: Buffer,
   fetchFirstKeys: FetchFirstKeys,
-  canOffer: (name: Buffer) => boolean = () => true,
+  canOfferName: (name: Buffer) => boolean = () => true,
 ): Promise<Buffer[]> {
   const names: Buffer[] = []
   const findSubdirectory: FindSubdirectory = (key) => {
@@ -191,18 +191,18 @@ export async function completeKey(
       if (names.at(-1)?.equals(name) !== true) names.push(name)
     }
   }
-  if (names.length < candidatesMax) return names.filter(canOffer)
+  if (names.length < candidatesMax) return names.filter(canOfferName)
   const listed = names.slice(0, candidatesMax)
   const key = await findDivergingKey(
     { partial, listedPrefix: commonPrefix(listed) },
     fetchFirstKeys,
   )
   const all = key === undefined ? listed : [...listed, nameOf(key)]
-  const offered = all.filter(canOffer)
+  const offered = all.filter(canOfferName)
   // If only a name that cannot be offered ends the common prefix, that prefix takes its place.
   let shared = commonPrefix(all)
   if (offered.length === 0 || commonPrefix(offered).equals(shared)) return offered
-  while (shared.length > partial.length && !canOffer(shared)) shared = shared.subarray(0, -1)
+  while (shared.length > partial.length && !canOfferName(shared)) shared = shared.subarray(0, -1)
   return [...offered, shared]
 }
 

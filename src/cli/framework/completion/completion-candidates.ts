@@ -21,6 +21,9 @@ export interface Candidate {
   readonly description?: string
 }
 
+/** A command line cannot hold a control character or invalid UTF-8. */
+export const canOffer = (value: string): boolean => !/[\p{Cc}\p{Cs}]/u.test(value)
+
 /** A kind of candidate that must be looked up at run time. */
 export type CandidateLookup = 'contexts' | 'keys' | 'leases' | 'members'
 

@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { completeKey, completeLeaseId } from '../../../../src/cli/commands/completion/lookup.js'
 import { type Clock, systemClock } from '../../../../src/platform/time/clock.js'
 import { isOpenEnd } from '../../../../src/protocol/etcd/key-order.js'
-import { run } from '../../../support/cli/run.js'
+import { type RunOptions, run } from '../../../support/cli/run.js'
 import { withContexts } from '../../../support/cli/with-contexts.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 
@@ -19,9 +19,15 @@ afterAll(() => server[Symbol.asyncDispose]())
 
 const env = () => ({ ETCDCTL_ENDPOINTS: server.endpoint, TSCTL_COMPLETION: '60s' })
 
+/** Completes the line as the zsh script does. `offered` omits the first line, which has options. */
+async function complete(line: string, options: RunOptions = {}) {
+  const env = { TSCTL_COMPLETION: '60s', ...options.env, COMP_LINE: `tsctl ${line}` }
+  const result = await run(['completion', 'offers', 'zsh'], { ...options, env })
+  return { ...result, offered: `${result.stdout}`.split('\n').slice(1, -1) }
+}
+
 test('completes keys from the cluster that the command line names', async () => {
-  const args = ['completion', 'offers', '--', 'get', '--endpoints', server.endpoint, '/ap']
-  expect(`${(await run(args, { env: { TSCTL_COMPLETION: '60s' } })).stdout}`).toBe('/app/\n')
+  expect((await complete(`get --endpoints ${server.endpoint} /ap`)).offered).toEqual(['/app/'])
 })
 
 test.each([
@@ -36,19 +42,17 @@ test.each([
   ['wait k --where le', 'lease'],
   ['defrag --columns ', ''],
 ])('completes the columns of `%s`', async (line, expected) => {
-  const { stdout, dialled } = await run(['completion', 'offers', '--', ...line.split(' ')])
-  expect([`${stdout}`.trim().replaceAll('\n', ' '), dialled]).toEqual([expected, []])
+  const { offered, dialled } = await complete(line)
+  expect([offered.join(' '), dialled]).toEqual([expected, []])
 })
 
 test('completes lease IDs in arguments and flags', async () => {
   const options = { env: env(), connection: 'real' } as const
-  const { stdout: id } = await run(['lease', 'grant', '600', '--columns', 'id'], options)
-  const complete = async (line: string) =>
-    `${(await run(['completion', 'offers', '--', ...line.split(' ')], options)).stdout}`
+  const id = `${(await run(['lease', 'grant', '600', '--columns', 'id'], options)).stdout}`.trim()
   const commands = ['lease revoke', 'lease timetolive --keys', 'lease keep-alive --once']
   for (const line of [...commands, 'put k v --lease', 'find --lease'])
-    expect(await complete(`${line} `), line).toBe(`${id}`)
-  expect(await complete('put k v --lease=')).toBe(`--lease=${id}`)
+    expect((await complete(`${line} `, options)).offered, line).toEqual([id])
+  expect((await complete('put k v --lease=', options)).offered).toEqual([`--lease=${id}`])
 })
 
 test('completes a lease ID with or without its leading zeros', () => {
@@ -62,22 +66,17 @@ test('a truncated list of lease IDs ends with the last match', () => {
 })
 
 test('offers nothing if disabled, for an invalid line, or without a cluster', async () => {
-  const complete = async (args: string[], more = {}) => {
-    const result = await run(['completion', 'offers', '--', ...args], {
-      env: { ...env(), ...more },
-    })
-    return [result.code, `${result.stdout}`, result.stderr]
-  }
-  expect(await complete(['get', ''], { TSCTL_COMPLETION: 'off' })).toEqual([0, '', ''])
-  expect(await complete(['get', '--nonsense', ''])).toEqual([0, '', ''])
+  const nothing = { code: 0, offered: [], stderr: '' }
+  const disabled = { ...env(), TSCTL_COMPLETION: 'off' }
+  expect(await complete('get ', { env: disabled })).toMatchObject(nothing)
+  expect(await complete('get --nonsense ', { env: env() })).toMatchObject(nothing)
   const unreachable = { ETCDCTL_ENDPOINTS: '127.0.0.1:1', TSCTL_COMPLETION: '1h' }
-  expect(await complete(['get', ''], unreachable)).toEqual([0, '', ''])
+  expect(await complete('get ', { env: unreachable })).toMatchObject(nothing)
 })
 
 test('tries the other endpoints if one refuses the connection', async () => {
   const endpoints = `127.0.0.1:1,${server.endpoint.replace(/^http:../, '')}`
-  const args = ['completion', 'offers', '--', 'get', '--endpoints', endpoints, '/ap']
-  expect(`${(await run(args, { env: { TSCTL_COMPLETION: '60s' } })).stdout}`).toBe('/app/\n')
+  expect((await complete(`get --endpoints ${endpoints} /ap`)).offered).toEqual(['/app/'])
 })
 
 test('waits one second for a cluster that does not respond', async () => {
@@ -105,9 +104,9 @@ test('never prompts for a password or runs a password command', async () => {
   using contexts = await withContexts(
     `contexts: { a: { endpoints: ['${server.endpoint}'], user: ann, passwordCommand: exit 3 } }\n`,
   )
-  const args = ['completion', 'offers', '--', 'get', '--context', 'a', '/ap']
-  const result = await contexts.run(args, { env: { TSCTL_COMPLETION: '60s' } })
-  expect([`${result.stdout}`, result.stderr]).toEqual(['/app/\n', ''])
+  const env = { TSCTL_COMPLETION: '60s', COMP_LINE: 'tsctl get --context a /ap' }
+  const result = await contexts.run(['completion', 'offers', 'zsh'], { env })
+  expect([`${result.stdout}`, result.stderr]).toEqual(['\n/app/\n', ''])
 })
 
 test('skips over a directory, however many keys it contains', async () => {

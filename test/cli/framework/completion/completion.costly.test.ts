@@ -20,6 +20,7 @@ import { type EmbeddedServer, startEmbedded } from '../../../support/servers/emb
 test.each([
   [[], 'accepts 1 arg(s), received 0'],
   [['bash', 'x'], 'accepts 1 arg(s), received 2'],
+  [['offers', 'tcsh'], 'accepts 1 arg(s), received 2'],
   [['tcsh'], 'invalid argument "tcsh" for "tsctl completion"'],
 ])('rejects %j and prints the usage', async (words, message) => {
   const got = await run(['completion', ...words])
@@ -124,14 +125,14 @@ const completionCases: readonly (readonly [line: string, offered: readonly strin
   ['tsctl run -- --wri', []],
 ]
 
-async function offers(args: readonly string[], line = ''): Promise<string[]> {
+async function offers(line: string): Promise<string[]> {
   const env = { HOME: dir, ETCDCTL_ENDPOINTS: server.endpoint, TSCTL_COMPLETION: '60s' }
-  const got = await run(['completion', 'offers', ...args], { env: { ...env, COMP_LINE: line } })
+  const got = await run(['completion', 'offers', 'zsh'], { env: { ...env, COMP_LINE: line } })
   return `${got.stdout}`.replace(/\t.*/g, '').split('\n').slice(0, -1)
 }
 
 test.each(completionCases)('completes `%s`', async (line, candidates) => {
-  expect((await offers(['zsh'], line)).slice(1).sort()).toEqual([...candidates].sort())
+  expect((await offers(line)).slice(1).sort()).toEqual([...candidates].sort())
 })
 
 test.each([
@@ -140,29 +141,15 @@ test.each([
   ...['--cacert ', 'get --key=', 'ls --from ', 'watch k --state ', 'server --peer-cert-file '],
   ...['snapshot restore a.db --data-dir ', 'put k < ', 'get k >o', 'lock job ', 'watch k -- '],
 ])('offers files after `%s`', async (line) => {
-  expect((await offers(['zsh'], `tsctl ${line}`))[0]).toBe('files')
+  expect((await offers(`tsctl ${line}`))[0]).toBe('files')
 })
 
 test.each([
   ...['get /none', 'put k ', 'user add ', 'lease revoke ', 'lock ', 'import a.json '],
   ...['--user ', 'copy --to ', 'mirror status --position-key ', 'get >out ', 'get -- '],
 ])('offers no files after `%s`', async (line) => {
-  expect((await offers(['zsh'], `tsctl ${line}`))[0]).toBe('')
+  expect((await offers(`tsctl ${line}`))[0]).toBe('')
 })
-
-test.each([
-  ['get /app/*', ['/app/mode', '/app/more/']],
-  ['get /svc/*', ['/svc/größe', '/svc/h:80', '/svc/h:81', '/svc/名前']],
-  ['get /svc/h : 8*', ['80', '81']],
-  ['get --write-out = jsonl*', ['--write-out=jsonl']],
-  ['ls --from st*', ['staging', '*']],
-  ['import *', []],
-])(
-  'gives an installed script of an earlier version only what it can insert: %s',
-  async (line, all) => {
-    expect(await offers(['--', ...line.split(' ')])).toEqual(all)
-  },
-)
 
 const allShellCases: typeof completionCases = [
   ['tsctl mem', ['member']],

@@ -49,8 +49,9 @@ describe.each(choiceFlags)('%s', (line, flag) => {
   const choices = flag.parse.kind
 
   test('is completed', async () => {
-    const { stdout } = await run(['completion', 'offers', '--', ...args, '*'])
-    expect(`${stdout}`.trimEnd().split('\n').sort()).toEqual(choices.toSorted())
+    const env = { COMP_LINE: `tsctl ${line} ` }
+    const { stdout } = await run(['completion', 'offers', 'zsh'], { env })
+    expect(`${stdout}`.trim().split('\n').sort()).toEqual(choices.toSorted())
   })
 
   test('has its choices in the help', async () => {
