@@ -52,13 +52,9 @@ export const exportCommand = defineCommand({
         false,
       )
       .option(
-        '--namespace <name>',
-        'with --manifest: export this namespace and its objects (or -n)',
+        '-n, --namespace <name>',
+        'with --manifest: export this namespace and its objects',
         textOf('name'),
-      )
-      // The short form is declared apart, because the declaration of a released flag is frozen.
-      .addOption<{ n?: string }>(
-        command.createOption('-n <name>', '').argParser(textOf('name')).hideHelp(),
       )
       .option(
         '--crd <name>',
@@ -101,7 +97,7 @@ export const exportCommand = defineCommand({
     }
     const [prefix = '', ...rest] = args
     if (rest.length > 0) throw new UsageError('export takes one key or prefix')
-    const { from, format, toDir: folder, separator, n, namespace = n } = flags
+    const { from, format, toDir: folder, separator, namespace } = flags
     const directory = { prefix: argToBytes(prefix), separator: parseSeparator(separator) }
     const { manifest: isManifest, encryptionProviderConfig: encryptionConfig } = flags
     checkDeletedFlags(flags)
@@ -112,7 +108,7 @@ export const exportCommand = defineCommand({
     if (isManifest) {
       if (format !== undefined) throw new UsageError('--manifest always writes YAML')
       const manifest = {
-        ...parseManifestFlags({ ...flags, namespace }, prefix),
+        ...parseManifestFlags(flags, prefix),
         encryptionConfig,
         folder,
       }
