@@ -2,8 +2,8 @@
 // holds a lock on DATA/member, which counts in every container and ends with its process. DATA
 // itself is not locked, because users wrap their own jobs in `flock DATA`.
 //
-// The lock file of dir-lock.ts is always taken too. Earlier releases know only that file, and it is
-// the fallback where the kernel's lock is not available.
+// The lock file of dir-lock.ts is always taken too. It is the fallback where the kernel's lock is
+// not available.
 
 import type { KernelLock } from '../platform/files/file-locks.js'
 import type { Files } from '../platform/files/files.js'

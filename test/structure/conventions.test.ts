@@ -127,12 +127,12 @@ const bans: readonly Ban[] = [
 /** A bare Error is a bug, or imitates a system error by its `code`. */
 const bareErrorPattern = /(?<!Object\.assign\()\bnew (Range)?Error\((?!\s*['`]internal error: |\))/g
 
-/** These errors of the libraries are released, and programs may compare their classes. */
-const hasReleasedErrors = (name: string): boolean =>
+/** These errors reach the users of the libraries, whose programs may compare their classes. */
+const hasLibraryErrors = (name: string): boolean =>
   name === 'src/platform/files/url-scheme.ts' || name.startsWith('src/sdk/test-server/')
 
 function bareErrors({ name, text }: SourceFile): string[] {
-  if (hasReleasedErrors(name)) return []
+  if (hasLibraryErrors(name)) return []
   return [...text.matchAll(bareErrorPattern)].map(
     ({ index }) => `${name}:${text.slice(0, index).split('\n').length}: use an OperatingError`,
   )

@@ -130,6 +130,6 @@ export const authCommand = defineGroup({
     formats: ['simple'],
     run: async (ctx) => (await import('./auth/token.js')).printToken(ctx),
   }),
-  // This and `can-i` lack `isTsctlOnly`, because released versions accept their abbreviations.
+  // This and `can-i` lack `isTsctlOnly`, so they can be abbreviated.
   'who-can': subcommand('Prints which users and roles may read or write a key', whoCanCommand),
 })

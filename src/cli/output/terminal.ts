@@ -7,7 +7,7 @@ export type Terminal = typeof layout & {
   readonly width: number
   /**
    * Whether a person sees both the table and its hint. Otherwise a script may read either, as with
-   * --width in a pipe, and relies on the released layout and wording.
+   * --width in a pipe, and relies on a fixed layout and wording.
    */
   readonly isOnScreen: boolean
 }

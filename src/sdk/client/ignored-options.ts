@@ -1,6 +1,6 @@
 // This module warns about options that `Etcd` ignores although the caller relies on them, which are
 // mostly those of the package etcd3. TypeScript does not report them if the options are in a
-// variable. They do not throw, because released programs may pass them.
+// variable.
 
 interface IgnoredOption {
   /** The path of the option, such as `tls.privateKey`. */

@@ -3,7 +3,6 @@
 // that it skips as unprotected are listed in docs/internals/storage-formats.md.
 import { readdir, rename, rm, stat } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
-import { findRelease } from '../../../bench/harness/last-release.js'
 import { systemFiles } from '../../../src/platform/files/files.js'
 import { openDatabase } from '../../../src/storage/bbolt/reader.js'
 import { findProgram } from '../../support/programs/find-program.js'
@@ -21,15 +20,6 @@ const etcd: Program = {
   name: `etcd ${installedVersion}`,
   file: findProgram('etcd') ?? '',
   needs: needsEtcd,
-}
-
-/** The last release that had only the lock file. */
-const releaseName = '0b9eb9bf'
-const releaseBuild = isScheduledTier ? findRelease(releaseName) : undefined
-const release: Program = {
-  name: releaseName,
-  file: `${releaseBuild?.folder}/bin/tsctl.js`,
-  needs: skipWhen(releaseBuild === undefined, `this clone lacks the commit ${releaseName}`),
 }
 
 const current = binary === undefined ? onNode : executable
@@ -84,7 +74,7 @@ const holders = repetitions({
     { holder: current, hasWalDir: false },
     { holder: etcd, hasWalDir: true },
   ],
-  all: [onNode, executable, release, etcd].flatMap((holder) =>
+  all: [onNode, executable, etcd].flatMap((holder) =>
     [false, true].map((hasWalDir) => ({ holder, hasWalDir })),
   ),
 })
@@ -93,11 +83,7 @@ for (const setting of settings)
   for (const runtime of runtimes)
     describe(`${runtime.name}, ${setting.name}`, { ...setting.needs, ...runtime.needs }, () => {
       for (const { holder, hasWalDir } of holders) {
-        const isUnprotected = holder === release && setting.isContained
-        const needs = {
-          ...holder.needs,
-          ...skipWhen(isUnprotected, `${releaseName} cannot be seen from another container`),
-        }
+        const { needs } = holder
         const holderName = `${holder.name}${hasWalDir ? ' with --wal-dir' : ''}`
 
         test(`neither serves nor changes the directory of ${holderName}`, needs, async () => {
@@ -169,20 +155,6 @@ for (const setting of settings)
             for (const each of [setting, withoutFlock, withoutFlock])
               await (await scene.serve(runtime, each)).stop('SIGKILL')
             await scene.expectIntact(runtime, setting)
-          })
-
-          const isInvisible = runtime === onNode && setting.isContained
-          const needsVisible = skipWhen(
-            isInvisible,
-            `${releaseName} cannot see Node in a container`,
-          )
-          test(`keeps ${releaseName} out`, { ...release.needs, ...needsVisible }, async () => {
-            const scene = new Scene()
-            const server = await scene.serve(runtime, setting)
-            expect(await (await scene.launchServer(release, setting)).stop()).toEqual(refusal)
-            await scene.write(server)
-            await server.stop()
-            await scene.expectIntact(release)
           })
         },
       )

@@ -61,8 +61,8 @@ export const resultColumns = (kind: RowResultKind): readonly Column<never>[] =>
   definitionOf(kind).columns({}, {})
 
 /**
- * Returns whether only the simple format applies --columns to a result. Released scripts depend on
- * the other formats printing all columns of a write.
+ * Returns whether only the simple format applies --columns to a result. The other formats print
+ * all columns of a write.
  */
 export const printsAllColumns = (result: { kind: ResultKind; isDisarmed?: boolean }): boolean =>
   isSingleRowKind(result.kind) ||

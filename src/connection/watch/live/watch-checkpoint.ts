@@ -81,7 +81,7 @@ export function parseCheckpoint(text: string): Checkpoint | undefined {
 
 /** Persisted format: the contents of a `--state` file, and the `position` of a change. */
 export function formatCheckpoint({ revision, extraEvents, list }: Checkpoint): string {
-  // Released versions require a character for the key, and decode a single one as the empty key.
+  // The format requires a character for the key, and a single one decodes as the empty key.
   if (list?.after !== undefined)
     return `${revision}/${list.since}/${list.after.toString('base64') || 'A'}`
   return extraEvents > 0 ? `${revision}+${extraEvents}` : String(revision)

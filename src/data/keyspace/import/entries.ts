@@ -103,8 +103,7 @@ async function parseAsJson(text: string, options: ParseOptions): Promise<ParsedE
 
 /**
  * Detects the format of a text that has `problem` in its expected format. For example, broken JSON
- * is often valid YAML with other values. Released versions read such a file, so `problem` is a
- * likely mistake and not an error.
+ * is often valid YAML with other values. If the text can be read, `problem` is a likely mistake.
  */
 async function parseOtherFormat(
   text: string,

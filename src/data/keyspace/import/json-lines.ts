@@ -33,7 +33,7 @@ type JsonLinesInput = TextInput & {
   readonly dump: DumpRows | undefined
 }
 
-/** Joins the prefix and the keys, whatever --separator says, as in released versions. */
+/** Joins the prefix and the keys, whatever --separator says. */
 export const jsonLinesSeparator = Buffer.from('/')
 
 interface JsonLinesOptions {

@@ -69,7 +69,7 @@ test.each([
   )
 })
 
-test('the released words and limits work in json', async () => {
+test('the words of --sort-by and --limit work in json', async () => {
   expect(await tsctl('find /s --sort-by size --limit 1 -w json')).toMatch(/^0 .*"\/s\/d"[^/]*$/)
   expect(await tsctl('du /s --sort-by keys -w json')).toMatch(/^0 \| \[\s*{"name":"b\/"/)
 })

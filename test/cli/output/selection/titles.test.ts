@@ -122,7 +122,7 @@ describe('commands read the field of a titled column', () => {
   })
 
   test.each(['Seconds:ttl', 'A:id,A:ttl', ':ttl,A:'])(
-    'a write with --columns %s prints all columns under their names, as it was released',
+    'a write with --columns %s prints all columns under their names',
     async (columns) => {
       expect(await tsctl('lease grant 1000 -w csv --columns', columns)).toMatch('0 | id,ttl\n')
     },

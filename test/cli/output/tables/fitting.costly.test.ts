@@ -85,7 +85,7 @@ test('history uses the available width', async () => {
   expect(textWidth(await lineOf(60))).toBeGreaterThan(56)
   expect(textWidth(await lineOf(60))).toBeLessThanOrEqual(60)
   expect(textWidth(await lineOf(200))).toBeGreaterThan(196)
-  // In a pipe, the released behavior remains: 60 bytes of the value are printed.
+  // In a pipe, 60 bytes of the value are printed.
   expect(await lineOf()).toMatch(/ {2}a long value with 漢字 in it .*…$/)
   expect((await lineOf()).length).toBeLessThan(90)
 })
