@@ -1,5 +1,6 @@
 // This script runs the examples in the last release's manual and help with that release and with
-// this build, with and without TSCTL_STRICT=1. It exits with 1 if a line succeeds only there.
+// this build, with and without TSCTL_STRICT=1. It exits with 1 if a line succeeds only there,
+// unless `brokenExamples` lists the line.
 import '../../test/support/s3/aws-isolation.mjs'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -12,6 +13,28 @@ import type { ManualPage } from '../../src/cli/framework/manual/page.js'
 import { findExamples, grantExampleLease, joinCommandLines } from '../../test/docs/examples.js'
 import { isolatedEnvironment } from '../../test/support/runner/isolated-environment.mjs'
 import { startEmbedded } from '../../test/support/servers/embedded.js'
+
+interface BrokenExample {
+  /** The command as the last release's manual has it. */
+  readonly command: string
+  /** The first cell of the row under "Upgrade steps" in CHANGELOG.md that announces the break. */
+  readonly row: string
+  /** What that row says to type. It runs after `command` has failed, and must succeed. */
+  readonly replacement: string
+}
+
+/** The examples that this build breaks on purpose. An entry whose command does not break fails. */
+const brokenExamples: readonly BrokenExample[] = []
+
+const root = path.join(import.meta.dirname, '../..')
+
+/** Returns the first cell of each row of the newest upgrade steps. */
+async function readUpgradeRows(): Promise<string[]> {
+  const changelog = await readFile(path.join(root, 'CHANGELOG.md'), 'utf8')
+  const [, section = ''] = changelog.split(/^### Upgrade steps$/m)
+  const [steps = ''] = section.split(/^#/m)
+  return [...steps.matchAll(/^\| (.+?) \| /gm)].map(([, cell = '']) => cell)
+}
 
 /** Returns the commands of each page. */
 async function readExamples(checkout: string): Promise<string[][]> {
@@ -40,11 +63,21 @@ const toLoopback = (command: string): string =>
 /** A command that hangs gets the exit code 124. */
 const launcherScript = '#!/bin/sh\nexec timeout --kill-after=5 300 "$EXAMPLE_PROGRAM" "$@"\n'
 
-/** Returns the exit code of each command. The context `prod` names a second server. */
+/** Returns the shell code that runs a command, and appends its outcome to ~/.codes. */
+function toScript(command: string, broken: readonly BrokenExample[]): string {
+  const replacement = broken.find((it) => it.command === command)?.replacement
+  if (replacement === undefined) return `${command}\necho $? >> ~/.codes`
+  // The replacement also leaves the data that the next examples of the page need.
+  const otherwise = `${replacement}\necho "$? of the replacement" >> ~/.codes`
+  return `if ${command}\nthen echo 0 >> ~/.codes\nelse ${otherwise}\nfi`
+}
+
+/** Returns the outcome of each command. The context `prod` names a second server. */
 async function runExamples(
   commands: readonly string[],
   { checkout, strict }: { checkout: string; strict: string },
 ) {
+  const broken = checkout === root ? brokenExamples : []
   const config = { listenPeerUrls: ['http://127.0.0.1:0'], unsafeNoFsync: true }
   await using server = await startEmbedded({ config })
   await using prod = await startEmbedded({ config: { ...config, initialClusterToken: 'prod' } })
@@ -63,7 +96,7 @@ async function runExamples(
       'tsctl context set staging',
       'ETCDCTL_ENDPOINTS= tsctl context use staging',
       `tsctl context set prod --endpoints ${prod.endpoint}`,
-      ...commands.map((command) => `${toLoopback(command)}\necho $? >> ~/.codes`),
+      ...commands.map((command) => toLoopback(toScript(command, broken))),
     ].join('\n')
     await once(spawn('bash', ['-c', script], { env, cwd: home, stdio: 'ignore' }), 'exit')
     return (await readFile(path.join(home, '.codes'), 'utf8')).trim().split('\n')
@@ -74,25 +107,31 @@ async function runExamples(
 
 const release = findLastRelease()
 if (release === undefined) throw new Error('this clone lacks the last release')
+const upgradeRows = await readUpgradeRows()
+for (const { row } of brokenExamples) {
+  if (!upgradeRows.includes(row)) throw new Error(`the upgrade steps have no row for ${row}`)
+}
+const staleCommands = new Set(brokenExamples.map(({ command }) => command))
 let successCount = 0
 let regressionCount = 0
 for (const commands of await readExamples(release.folder)) {
   for (const strict of ['', '1']) {
     const [before = [], after = []] = await Promise.all(
-      [release.folder, path.join(import.meta.dirname, '../..')].map((checkout) =>
-        runExamples(commands, { checkout, strict }),
-      ),
+      [release.folder, root].map((checkout) => runExamples(commands, { checkout, strict })),
     )
     for (const [index, command] of commands.entries()) {
       if (before[index] !== '0') continue
       successCount++
       if (after[index] === '0') continue
+      staleCommands.delete(command)
+      if (after[index] === '0 of the replacement') continue
       regressionCount++
       console.log(`exit code ${after[index]}: TSCTL_STRICT=${strict} ${command}`)
     }
   }
 }
+for (const command of staleCommands) console.log(`listed, but not a broken example: ${command}`)
 console.log(
   `${successCount} lines succeed in ${release.name}; ${regressionCount} of them fail here`,
 )
-process.exitCode = regressionCount > 0 || successCount === 0 ? 1 : 0
+process.exitCode = regressionCount > 0 || staleCommands.size > 0 || successCount === 0 ? 1 : 0
