@@ -2,7 +2,6 @@
 // It is also where an error becomes an exit code.
 
 import { errorMessage } from '../platform/error-message.js'
-import { isRegularFile } from '../platform/files/small-file.js'
 import { causeChain, hasErrorCode } from '../platform/operating-error.js'
 import { ExitCode } from '../platform/process/exit-codes.js'
 import { originalError } from '../platform/system-error.js'
@@ -34,8 +33,11 @@ import type { OutputState } from './framework/command-run/io.js'
 import { createCommandRun } from './framework/command-run.js'
 import { loadCurrentContext } from './framework/contexts/current.js'
 import { exitCodeOf } from './framework/errors.js'
-import { findLineMistakes } from './framework/mistakes/line-checks.js'
-import { findStrictMode } from './framework/mistakes/strict-mode.js'
+import type { DeclaredLine } from './framework/mistakes/declared-line.js'
+import { isEtcdctlLine } from './framework/mistakes/etcdctl-lines.js'
+import { findExtraArgs } from './framework/mistakes/extra-arguments.js'
+import { checkLine, findFlagAfterChild } from './framework/mistakes/line-checks.js'
+import { findStrictOrigin } from './framework/mistakes/strict-mode.js'
 import type { ProgramName } from './framework/process/program.js'
 import {
   createOutputWriter,
@@ -130,10 +132,16 @@ async function runCommandLine(
 
 type Action = { kind: 'version' } | { kind: 'help' } | { kind: 'run'; command: DefinedCommand }
 
-function chooseAction(resolved: ResolvedCommand, { values, positionals }: ParsedArgs): Action {
+function chooseAction(resolved: ResolvedCommand, parsed: ParsedArgs): Action {
+  const { values, positionals } = parsed
   const { node, program } = resolved
   if (node === undefined) return values.version === true ? { kind: 'version' } : { kind: 'help' }
-  if (values.help === true) return { kind: 'help' }
+  if (values.help === true) {
+    // In `lock job df -h`, the help would be printed in place of running the command.
+    const problem = program === 'tsctl' ? findFlagAfterChild({ ...resolved, ...parsed }) : undefined
+    if (problem !== undefined) throw new UsageError(problem)
+    return { kind: 'help' }
+  }
   if (node.kind === 'command') return { kind: 'run', command: node }
   // etcdctl prints the help of a group for a subcommand that it does not know.
   const [subcommand] = positionals
@@ -150,6 +158,13 @@ interface Invocation {
   readonly io: ProcessIo
   readonly output: OutputState
 }
+
+const declaredLine = ({ argv, resolved, command, parsed }: Invocation): DeclaredLine => ({
+  ...resolved,
+  ...command,
+  ...parsed,
+  argv,
+})
 
 type PreparedCommand = ReturnType<DefinedCommand['prepare']>
 
@@ -173,9 +188,9 @@ async function prepareCommand(invocation: Invocation): Promise<PreparedCommand> 
   try {
     return command.prepare(localFlags(resolved, values), positionals, line)
   } catch (error) {
-    const { hintAtExtraArgs } = await import('./framework/hints/extra-arguments.js')
-    if (planAudience(io).gets('remedy'))
-      hintAtExtraArgs(error, { ...resolved, ...command, ...parsed, argv }, output)
+    // etcdctl has one message for every wrong number, which often says that an argument is missing.
+    const text = error instanceof UsageError ? findExtraArgs(declaredLine(invocation)) : undefined
+    if (text !== undefined && planAudience(io).gets('remedy')) output.notify({ kind: 'hint', text })
     throw error
   }
 }
@@ -195,21 +210,26 @@ async function prepareStreams(
 }
 
 async function openCommandRun(
-  { resolved, parsed, command, io, output }: Invocation,
+  invocation: Invocation,
   { printsData, startsChildren }: PreparedCommand,
 ) {
+  const { resolved, parsed, command, io, output } = invocation
   const { env, program = 'tsctl' } = io
   const { isServer, countFlags, filtersRows, sorting } = command
   const getCurrentContext = isServer
     ? () => undefined
     : await loadCurrentContext({ parsed, env, program })
+  const strictOrigin = isServer ? undefined : findStrictOrigin(resolved, parsed, env)
+  const isOriginalLine =
+    program === 'etcdutl' || (program === 'etcdctl' && isEtcdctlLine(declaredLine(invocation)))
   return createCommandRun(parsed, io, {
     output,
     getCurrentContext,
     isTsctlOnly: resolved.isTsctlOnly,
     // What a child prints is unknown.
     printsData: printsData || startsChildren || endsWithChildCommand(resolved, parsed),
-    strictMode: isServer ? undefined : findStrictMode(resolved, parsed, env),
+    strictOrigin,
+    isDropIn: isOriginalLine && strictOrigin === undefined,
     flags: { ...parsed, countFlags, filtersRows, sorting },
     loadRows: () => command.loadRows(localFlags(resolved, parsed.values)),
   })
@@ -223,7 +243,7 @@ async function runCommand(invocation: Invocation, prepared: PreparedCommand): Pr
   let hasFailed = false
   try {
     await printer.checkRowFlags(argv)
-    if (!command.isServer) reportLineMistakes(ctx, invocation)
+    if (!command.isServer) checkLine(ctx, declaredLine(invocation))
     await (isGate(parsed) ? runAsGate(ctx, run) : run(ctx))
     await printer.finish()
   } catch (thrown) {
@@ -234,15 +254,6 @@ async function runCommand(invocation: Invocation, prepared: PreparedCommand): Pr
   } finally {
     await close({ hasFailed }).finally(stopKeepingAlive)
   }
-}
-
-function reportLineMistakes(
-  ctx: CommandContext,
-  { argv, resolved, command, parsed, io }: Invocation,
-): void {
-  const environment = { argv, env: io.env, settings: () => ctx.settings, isFile: isRegularFile }
-  for (const mistake of findLineMistakes({ ...resolved, ...command, ...parsed, ...environment }))
-    ctx.mistake(mistake.text, mistake)
 }
 
 /** Looks for the cause of an error, or else for a remedy, while the connections are still open. */

@@ -1,7 +1,6 @@
 // `copy <prefix> <new-prefix>` copies keys within a cluster or to another cluster. With --move,
 // it renames them within a cluster.
 
-import { createMistakeReporter } from '../../data/documents/likely-mistakes.js'
 import {
   childPrefix,
   coveredDirectory,
@@ -12,7 +11,6 @@ import {
 import { planSync, withReplacedPrefix } from '../../data/keyspace/plans/plan.js'
 import { pinRevision, requireNonEmptySource } from '../../data/keyspace/plans/plan-checks.js'
 import { isOverlapping, planMove } from '../../data/keyspace/plans/plan-move.js'
-import { checkPrunedPrefix } from '../../data/keyspace/plans/pruned-prefix.js'
 import { reachSameCluster } from '../../data/keyspace/sources/cluster-identity.js'
 import type { Source } from '../../data/keyspace/sources/source.js'
 import { formatMoment, type SourceSpec } from '../../data/keyspace/sources/source-spec.js'
@@ -26,6 +24,7 @@ import {
   UsageError,
 } from '../framework/command.js'
 import { parseClusterFlag, separatorFlag } from '../framework/flags/source-flag.js'
+import { checkPrunedDestination } from '../framework/mistakes/pruned-destination.js'
 import {
   declarePlanFlags,
   executePlan,
@@ -34,7 +33,6 @@ import {
   planFormats,
   planRows,
 } from '../framework/plans/execute-plan.js'
-import { pruneDoubts } from '../framework/plans/plan-notices.js'
 import { type Destination, openDestination } from '../framework/sources/destination.js'
 import { type Location, resolveLocation } from '../framework/sources/location.js'
 import { fromFlag, parseSeparator, withSource } from '../framework/sources/sources.js'
@@ -60,10 +58,6 @@ export interface CopyOptions extends PlanFlags {
   move: boolean
   /** Whether only the new prefix was written with a trailing separator, as in `mv file dir/`. */
   namesDirectory: boolean
-  /** The new prefix as it was typed. */
-  typedPrefix: Buffer
-  /** Whether to prune even if the new prefix is probably a mistake (--force). */
-  force: boolean
 }
 
 export const copyCommand = defineCommand({
@@ -77,7 +71,11 @@ export const copyCommand = defineCommand({
         .option('--move', 'rename the keys: delete each one as its copy is written', false)
         .option('--if-absent', 'skip keys that already exist', false)
         .option('--prune', 'delete keys under the new prefix that are not in the source', false)
-        .option('--force', 'prune even if the new prefix is probably a mistake', false)
+        .option(
+          '--force',
+          'prune even if the new prefix is empty or ends with the separator',
+          false,
+        )
         .option(...separatorFlag),
     ),
   options(flags, args): CopyOptions {
@@ -96,17 +94,18 @@ export const copyCommand = defineCommand({
       separator,
     }
     const namesDirectory = destination.prefix.length < typedPrefix.length
-    const prefixes = { source, destination, typedPrefix, namesDirectory }
+    const prefixes = { source, destination, namesDirectory }
     const options = { ...plan, ...prefixes, from, to, onlyNew, prune, move }
     if (move) checkMoveOptions(options)
+    const typed = { prefix: typedPrefix, separator }
+    if (prune && !flags.force) checkPrunedDestination({ typed, name: 'the new prefix', source })
     return options
   },
   formats: planFormats,
   outcome: planRows,
-  effect: 'prune',
   async run(ctx, options) {
     if (options.move) return moveKeys(ctx, options)
-    const { onlyNew, prune, leases, force } = options
+    const { onlyNew, prune, leases = 'skip' } = options
     const from = await resolveLocation(ctx, options.from)
     const to = await openDestination(ctx, options.to)
     await rejectOverlap({ from, to }, options)
@@ -122,21 +121,6 @@ export const copyCommand = defineCommand({
         const rules = { prune, onlyNew, leases }
         const changes = () =>
           planSync({ current: target, desired }, directoryRanges(destination), rules)
-        if (prune) {
-          const argument = { name: 'the new prefix', prefix: options.typedPrefix }
-          await checkPrunedPrefix(
-            {
-              current: target,
-              desired,
-              changes,
-              directory: destination,
-              origin: source,
-              argument,
-              ...pruneDoubts(ctx),
-            },
-            createMistakeReporter({ isWholeState: true, force }, (text) => ctx.warning(text)),
-          )
-        }
         const ttlOf = (lease: bigint) => origin.ttlOf(lease)
         const plan = { destination: to, changes, fetchLeaseTtl: ttlOf, source: origin }
         await executePlan(
@@ -185,7 +169,7 @@ function checkMoveOptions({ source, destination, from, to, prune }: CopyOptions)
 }
 
 async function moveKeys(ctx: CommandContext, options: CopyOptions): Promise<void> {
-  const { source, destination, onlyNew, leases } = options
+  const { source, destination, onlyNew, leases = 'skip' } = options
   const to = await openDestination(ctx)
   await withSource(ctx, to, async (cluster) => {
     // This first read also pins the revision for every pass over the plan.

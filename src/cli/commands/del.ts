@@ -1,10 +1,14 @@
-// `del <key> [range_end]` deletes a key or a range of keys. Two arguments are easily mistaken for
-// two keys, so a range without --range is deleted only after a warning and a two-second delay.
+// `del <key> [range_end]` deletes a key or a range of keys. A line that may delete far more than
+// its author has meant needs a flag or a confirmation: see `findDoubt()`.
 //
 // A plain `del KEY` does not run this code: see `fast-path/commands.ts`.
 
 import type { KeyRange } from '../../protocol/etcd/key-range.js'
-import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
+import {
+  type ArgsDeclaration,
+  describeEmpty,
+  type FlagsOf,
+} from '../framework/arguments/declaration.js'
 import { ValueError, withKind } from '../framework/arguments/flag-values.js'
 import {
   type CommandContext,
@@ -34,22 +38,23 @@ export interface DelOptions {
   isDryRun: boolean
   /** Whether --yes was given, which skips the confirmation prompt. */
   isConfirmed: boolean
-  /** The two keys of a range that is deleted only after a warning and a delay. */
-  implicitRange: string | undefined
+  /** Why the line needs a confirmation, and which flag gives it. */
+  doubt: Doubt | undefined
   /** It is undefined if the whole range is deleted. */
   selectors: Selectors | undefined
+}
+
+interface Doubt {
+  readonly problem: string
+  readonly flag: '--range' | '--yes'
 }
 
 const declareArgs = (command: ArgsDeclaration) =>
   declareRangeArgs(command)
     .option('--prev-kv', 'print the deleted keys and values', false)
-    .option(
-      '--range',
-      'delete from key to range_end without the warning and its 2-second delay',
-      false,
-    )
+    .option('--range', 'confirm that two arguments mean all keys from key to range_end', false)
     .option('--dry-run', 'print the keys without deleting them', false)
-    .option('--yes', 'skip the confirmation prompt when deleting many keys', false)
+    .option('--yes', 'confirm the deletion of many keys, or of all keys', false)
     .option(...whereFlag)
     .option('--name <glob>', 'only keys whose last path segment matches, as in find', parsePattern)
     .option('--regex <re>', 'only keys that match this regular expression', parsePattern)
@@ -72,12 +77,14 @@ export const delCommand = defineCommand({
     return { columns: (await import('./del/many-keys.js')).dryRunColumns, comparable }
   },
   async run(ctx, options) {
-    const { range, prevKv, isDryRun, isConfirmed, selectors } = options
+    const { range, prevKv, isDryRun, isConfirmed, selectors, doubt } = options
     const prompts = mayAsk(ctx, { yes: isConfirmed })
+    if (!prompts) await checkUnconfirmed(ctx, options)
+    else if (doubt !== undefined) ctx.warning(doubt.problem)
+    const isDoubtful = doubt !== undefined
     if (selectors !== undefined) {
       const { deleteSelected } = await import('./del/selected.js')
-      if (!isDryRun) await warnAndDelay(ctx, options)
-      const count = await deleteSelected(ctx, { ...options, selectors, prompts })
+      const count = await deleteSelected(ctx, { ...options, selectors, prompts, isDoubtful })
       return count === 0 ? explainNoDeletion(ctx, options) : undefined
     }
     if (isDryRun) {
@@ -88,9 +95,8 @@ export const delCommand = defineCommand({
     if (!isConfirmed) await (await loadDeletionCheck(ctx))?.confirm([range], { yes: isConfirmed })
     if (prompts) {
       const { confirmDeletion } = await import('./del/many-keys.js')
-      await confirmDeletion(ctx, range)
+      await confirmDeletion(ctx, range, { isDoubtful })
     }
-    await warnAndDelay(ctx, options)
     const budget = ctx.startCommandTimeout()
     const { kv } = await ctx.connect()
     const response = await kv.deleteRange({ ...range, prev_kv: prevKv }, budget())
@@ -113,7 +119,7 @@ async function explainNoDeletion(
   // `find` lists the keys below its argument, so scripts expect the same of these selectors.
   const lacksPrefix = selectors !== undefined && !keyArgs.hasRangeFlag
   const isShown = lacksPrefix || ctx.audience.gets('hint')
-  if (!isShown && !ctx.wouldRefuse()) return
+  if (!isShown && !ctx.isStrict) return
   const { explainNoKeys } = await import('../framework/hints/no-keys.js')
   // The hint for a plain `del` has a command that deletes the whole prefix.
   const command = isDryRun || selectors ? 'del with flags' : 'del'
@@ -126,9 +132,6 @@ async function explainNoDeletion(
   })
 }
 
-/** The time that the user has to cancel a range deletion. */
-const delayMs = 2000
-
 export function parseDelOptions(flags: DelFlags, args: readonly string[]): DelOptions {
   checkRangeFlags(flags)
   const [key, end, ...rest] = args
@@ -137,32 +140,43 @@ export function parseDelOptions(flags: DelFlags, args: readonly string[]): DelOp
     throw new UsageError(message)
   }
   const range = keyRangeFromArgs(flags, key, end)
-  const isImplicitRange = end !== undefined && !flags.range
+  const keyArgs = toKeyArgs(flags, args)
   const { prevKv, dryRun: isDryRun = false, yes: isConfirmed = false } = flags
-  const implicitRange = isImplicitRange ? `${goQuote(key)} and ${goQuote(end)}` : undefined
   const selectors = (flags.where ?? flags.name ?? flags.regex) === undefined ? undefined : flags
-  return {
-    range,
-    selectors,
-    keyArgs: toKeyArgs(flags, args),
-    prevKv,
-    isDryRun,
-    isConfirmed,
-    implicitRange,
-  }
+  const doubt = isDryRun ? undefined : findDoubt(flags, keyArgs)
+  return { range, selectors, keyArgs, prevKv, isDryRun, isConfirmed, doubt }
 }
 
-const formatRangeWarning = (keys: string): string =>
-  `Warning: Keys between ${keys} will be deleted. ` +
-  'Please interrupt the command within next 2 seconds to cancel. ' +
-  'You can provide `--range` flag to avoid the delay.\n'
+/** Two arguments look like two keys, and `"/$folder"` is `/` if the variable is not set. */
+function findDoubt(flags: DelFlags, { key, end, hasRangeFlag }: KeyArgs): Doubt | undefined {
+  // --yes is not enough, because a script that means a prefix has it too.
+  if (end !== undefined && !flags.range) {
+    const range = `from ${goQuote(key)} to just before ${goQuote(end)}`
+    return { problem: `two arguments select every key ${range}.`, flag: '--range' }
+  }
+  if (!hasRangeFlag || flags.yes || (key !== '' && key !== '/')) return undefined
+  const subject = `${flags.prefix ? 'the prefix' : 'the first key'}${key && ' after its /'}`
+  return { problem: describeEmpty(subject), flag: '--yes' }
+}
 
-/** Prints the range warning, if there is one, and waits so that the user can cancel. */
-export async function warnAndDelay(
-  ctx: Pick<CommandContext, 'writeStderr' | 'clock'>,
-  { implicitRange: keys }: DelOptions,
+/** The time that etcdctl gives the user to cancel a range deletion. */
+const delayMs = 2000
+
+/** Refuses a doubtful deletion that nobody can confirm. etcdctl only delays that of a range. */
+export async function checkUnconfirmed(
+  ctx: Pick<CommandContext, 'writeStderr' | 'clock' | 'isDropIn'>,
+  { doubt, keyArgs: { key, end } }: DelOptions,
 ): Promise<void> {
-  if (keys === undefined) return
-  ctx.writeStderr(formatRangeWarning(keys))
+  if (doubt === undefined) return
+  if (!ctx.isDropIn) {
+    const advice = `Nothing was deleted; if all those keys are meant, add ${doubt.flag}`
+    throw new UsageError(`${doubt.problem} ${advice}`, 'conditionNotMet')
+  }
+  if (end === undefined) return
+  ctx.writeStderr(
+    `Warning: Keys between ${goQuote(key)} and ${goQuote(end)} will be deleted. ` +
+      'Please interrupt the command within next 2 seconds to cancel. ' +
+      'You can provide `--range` flag to avoid the delay.\n',
+  )
   await new Promise<void>((resolve) => ctx.clock.after(delayMs, resolve))
 }

@@ -155,10 +155,9 @@ export const diffCommand = defineCommand({
         const list = { ...noChanges, retention: changeRetention }
         count = await ctx.out.printRows(columns, rows(), createChangeWriter(comparer), list)
         if (ignored.count > 0)
-          ctx.mistake(
+          ctx[force ? 'warning' : 'mistake'](
             'files named .* or *~ are ignored, so these keys are not compared: ' +
               ignored.format(displayText),
-            { acceptedBy: 'force' },
           )
         if (count > 0) return
         const sides = [

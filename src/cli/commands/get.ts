@@ -63,7 +63,7 @@ const declareArgs = (command: ArgsDeclaration) =>
       '',
     )
     .option('--limit <int>', 'maximum number of keys (0 means no limit)', parseInt64, 0n)
-    .option('--prefix', 'select all keys with the given prefix', false)
+    .option('--prefix', 'select all keys with the given prefix')
     .option('--from-key', 'select all keys greater than or equal to the given key', false)
     .option('--rev <int>', 'read the keys at this revision', parseInt64, 0n)
     .option('--keys-only', 'print only the keys', false)
@@ -118,7 +118,6 @@ interface GetOptions extends HintOptions, RowOptions {
 export const getCommand = defineCommand({
   declareArgs,
   options: parseCommandOptions,
-  effect: 'read',
   formats: ({ raw }) => (raw ? ['simple'] : 'etcdctl'),
   rows: async (flags) => (await import('./get/rows.js')).declareRows(flags),
   // The server counts for --count-only, unless `get/rows.ts` must count the matching rows.

@@ -23,6 +23,7 @@ import {
   UsageError,
 } from '../framework/command.js'
 import { forceFlag, inputFormatFlag, listsFlag } from '../framework/flags/input-flags.js'
+import { checkPrunedDestination } from '../framework/mistakes/pruned-destination.js'
 import {
   declarePlanFlags,
   executePlan,
@@ -30,7 +31,6 @@ import {
   planFormats,
   planRows,
 } from '../framework/plans/execute-plan.js'
-import { pruneDoubts } from '../framework/plans/plan-notices.js'
 import { openDestination } from '../framework/sources/destination.js'
 import { parseSeparator, reportInputMistakes, withSource } from '../framework/sources/sources.js'
 import { displayText } from '../output/text/display-text.js'
@@ -93,9 +93,10 @@ export const importCommand = defineCommand({
       isWritten: true,
     })
     try {
-      reportInputMistakes(ctx, input)
-      if (input.source.keyCount === 0 && !options.prune)
-        ctx.mistake(`${input.source.name} has no keys`, { level: 'all', shown: 'onTerminal' })
+      reportInputMistakes(ctx, input, options)
+      const isEmpty = input.source.keyCount === 0 && !options.prune
+      if (isEmpty && (ctx.isStrict || ctx.audience.gets('remedy')))
+        ctx.mistake(`${input.source.name} has no keys`)
       await importFrom(ctx, input, options)
     } finally {
       await input.source.close()
@@ -104,12 +105,17 @@ export const importCommand = defineCommand({
 })
 
 async function importFrom(ctx: CommandContext, input: ImportInput, options: ImportOptions) {
-  const { prune, onlyNew, leases, toPrefix, force } = options
+  const { prune, onlyNew, leases = 'skip', toPrefix, force } = options
   const report = createMistakeReporter({ isWholeState: prune, force }, (text) => ctx.warning(text))
   const target = relocateInput(input, toPrefix)
   if (prune && input.kind === 'export' && target.directory.prefix.length === 0)
     throw new UsageError('--prune needs a prefix: without one it could delete every key')
   if (prune) await requirePrunableInput(input, { prefix: target.directory.prefix, force }, report)
+  if (prune && !force && toPrefix !== undefined) {
+    const typed = { ...target.directory, prefix: toPrefix }
+    const source = input.kind === 'export' ? input.source.directory : undefined
+    checkPrunedDestination({ typed, name: '--to-prefix', source })
+  }
   const destination = await openDestination(ctx, undefined, { isSpread: true })
   await withSource(ctx, destination, async (current) => {
     let notableKeys: NotableKeys | undefined
@@ -120,11 +126,7 @@ async function importFrom(ctx: CommandContext, input: ImportInput, options: Impo
         notableKeys = keys
       },
     )
-    if (prune)
-      await checkPrunePlan(
-        { current, input, target, toPrefix, changes, ...pruneDoubts(ctx) },
-        report,
-      )
+    if (prune) await checkPrunePlan({ input, changes }, report)
     const ttlOf = (lease: bigint) => input.source.ttlOf(lease)
     const plan = {
       destination,
@@ -132,18 +134,16 @@ async function importFrom(ctx: CommandContext, input: ImportInput, options: Impo
       fetchLeaseTtl: ttlOf,
       lacksTtls: input.kind !== 'export',
       prunesLeasedKeys: prune && input.kind === 'export',
-      printNotices: () => notableKeys && reportNotableKeys(ctx, notableKeys),
+      printNotices: () => notableKeys && reportNotableKeys(ctx, notableKeys, options),
     }
     await executePlan(ctx, plan, options)
   })
 }
 
-function reportNotableKeys(ctx: CommandContext, keys: NotableKeys): void {
+function reportNotableKeys(ctx: CommandContext, keys: NotableKeys, { force }: ImportOptions): void {
   // The input has had its warning, which fails strict mode only if the file is not rewritten.
-  if (keys.emptied.count > 0) {
-    const text = `the import would empty these keys: ${keys.emptied.format(displayText)}`
-    ctx.mistake(text, { acceptedBy: 'force', shown: 'ifRefused' })
-  }
+  if (keys.emptied.count > 0 && ctx.isStrict && !force)
+    ctx.mistake(`the import would empty these keys: ${keys.emptied.format(displayText)}`)
   const messages = [
     [
       keys.keepingLease,
@@ -153,6 +153,6 @@ function reportNotableKeys(ctx: CommandContext, keys: NotableKeys): void {
   ] as const
   for (const [sample, message] of messages) {
     if (sample.count > 0)
-      ctx.mistake(`${message}: ${sample.format(displayText)}`, { acceptedBy: 'force' })
+      ctx[force ? 'warning' : 'mistake'](`${message}: ${sample.format(displayText)}`)
   }
 }

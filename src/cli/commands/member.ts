@@ -215,7 +215,7 @@ function parsePeerUrls(peerUrls: string): readonly string[] {
 
 /**
  * Shows an interactive user the risks of `change`, and throws if the user is prompted and declines.
- * --strict=all refuses instead of prompting, also in a script. With --yes, it does nothing.
+ * --strict refuses instead of prompting, also in a script. With --yes, it does nothing.
  */
 async function confirmChange(
   ctx: CommandContext,
@@ -223,7 +223,7 @@ async function confirmChange(
   { skipConfirmation }: { skipConfirmation: boolean },
 ) {
   const prompts = mayAsk(ctx, { yes: skipConfirmation })
-  if (skipConfirmation || !(prompts || ctx.wouldRefuse({ level: 'all' }))) return
+  if (skipConfirmation || !(prompts || ctx.isStrict)) return
   const { confirmMembershipChange } = await import('./member/quorum-impact.js')
   if (!(await confirmMembershipChange(ctx, change)))
     throw new CommandError('nothing changed', { code: 'conditionNotMet' })

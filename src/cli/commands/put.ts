@@ -118,12 +118,6 @@ function parseTtlSeconds(text: string): number {
 export const missingValueMessage =
   'put command needs 1 argument and input from stdin or 2 arguments'
 
-/**
- * Matches tsctl's own flags that say whether, where or for how long a key is written. etcdctl
- * ignores its flags after the value, so they are left out.
- */
-const safetyFlagPattern = /^--(if-(absent|rev|value)|ttl|while|context)(?==|$)/
-
 /** Validates the flags and arguments, and decides the mode. */
 export function parsePutOptions(
   flags: PutFlags,
@@ -131,7 +125,7 @@ export function parsePutOptions(
   line?: Pick<CommandLine, 'positionalsBeforeSeparator'>,
 ): PutOptions {
   const { lease, ifAbsent, ifRev, ifValue, ttl: ttlSeconds } = flags
-  const [key, value, ...ignoredArgs] = args
+  const [key, value] = args
   if (key === undefined) throw new UsageError(missingValueMessage)
   if (flags.ignoreValue && value !== undefined) {
     throw new UsageError("put command needs only 1 argument when 'ignore-value' is set")
@@ -148,8 +142,6 @@ export function parsePutOptions(
       '--while needs a value and a command: put <key> <value> --while -- command',
     )
   }
-  const lateFlag = line && ignoredArgs.map((arg) => safetyFlagPattern.exec(arg)?.[0]).find(Boolean)
-  if (lateFlag) throw new UsageError(`${lateFlag} must come before the \`--\`; nothing was written`)
   if (!ifAbsent && (ifRev ?? ifValue ?? ttlSeconds) === undefined) return { mode: 'plain', ...put }
   const condition = { isAbsent: ifAbsent, revision: ifRev, value: ifValue }
   return { mode: 'conditional', ...put, condition, ttlSeconds }

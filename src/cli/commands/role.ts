@@ -30,7 +30,7 @@ const permissionTypes: ReadonlyMap<string, Permission_Type> = new Map([
   ['readwrite', Permission_Type.READWRITE],
 ])
 
-/** Parses the arguments of `role grant-permission`. Extra arguments are ignored, as in etcdctl. */
+/** Parses the arguments of `role grant-permission`. etcdctl ignores extra arguments. */
 export function parseGrantPermissionOptions(flags: RangeFlags, args: readonly string[]) {
   const [role, type, key, end] = args
   if (role === undefined || type === undefined || key === undefined) {
@@ -145,6 +145,7 @@ export const roleCommand = defineGroup({
   'revoke-permission': subcommand('Removes a permission from a role', {
     declareArgs: (command) => declareRangeArgs(command.argument('<role name>'), '[endkey]'),
     options: parseRevokePermissionOptions,
+    effect: 'revoke',
     outcome: { kind: 'roleRevokePermission' },
     async run(ctx, { role, range, typedKey: key }) {
       await requireSingleCluster(ctx)

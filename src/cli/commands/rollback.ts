@@ -29,6 +29,7 @@ import { argToBytes, type CommandContext, defineCommand, UsageError } from '../f
 import { onceForEach } from '../framework/command-run/once.js'
 import { checkDeletedFlags, sinceFlag } from '../framework/flags/deleted-flags.js'
 import { separatorFlag } from '../framework/flags/source-flag.js'
+import { checkPrunedDestination } from '../framework/mistakes/pruned-destination.js'
 import {
   declarePlanFlags,
   executePlan,
@@ -68,6 +69,7 @@ export const rollbackCommand = defineCommand({
         .option('--deleted', 'restore only the keys that no longer exist', false)
         .option(...sinceFlag)
         .option('--prune', 'delete keys that do not exist in the source', false)
+        .option('--force', 'prune even if the prefix is empty or only the separator', false)
         .option(...separatorFlag),
     ),
   options(flags, args) {
@@ -97,13 +99,14 @@ export const rollbackCommand = defineCommand({
       return { ...planFlags, directory, to: undefined }
     if (from === undefined || changes !== undefined) throw new UsageError(needsMomentMessage)
     if (args.length === 0) throw new UsageError(needsPrefixMessage('--from'))
+    if (prune && !flags.force)
+      checkPrunedDestination({ typed: directory, name: 'the prefix', source: directory })
     return { ...planFlags, directory, to: { from, prune } }
   },
   formats: (options) => (options.to === undefined ? 'any' : planFormats(options)),
   outcome: planRows,
-  effect: 'prune',
   async run(ctx, options) {
-    const { directory, to, leases } = options
+    const { directory, to, leases = 'skip' } = options
     if (to === undefined) return refuseWithoutMoment(ctx, directory.prefix)
     const destination = await openDestination(ctx)
     const ranges = directoryRanges(directory)

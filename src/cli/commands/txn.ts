@@ -19,16 +19,10 @@ import {
   UsageError,
 } from '../framework/command.js'
 import { loadDeletionCheck } from '../framework/contexts/deletion-check.js'
-import { checkRequest } from '../framework/mistakes/request-checks.js'
 import { parseCompare, parseCompareFlag } from './txn/compare.js'
 import { TxnInput } from './txn/input.js'
-import {
-  findCompareWarning,
-  hasSecondComparison,
-  type Operation,
-  type OperationContext,
-  parseOperation,
-} from './txn/operation.js'
+import { checkCompare, createReporter } from './txn/line-checks.js'
+import { type Operation, parseOperation } from './txn/operation.js'
 
 type TxnFlags = FlagsOf<typeof declareFlags>
 
@@ -71,7 +65,7 @@ export const txnCommand = defineCommand({
     if (fromFlags !== undefined) return runFromFlags(ctx, fromFlags)
     const { kv } = await ctx.connect()
     const input = new TxnInput(ctx, interactive ? undefined : notice)
-    const onWarning = (text: string): void => ctx.mistake(`txn, line ${input.lineNumber}: ${text}`)
+    const report = createReporter(ctx, () => `txn, line ${input.lineNumber}`, 'invalidInput')
     const promptAndReadSection = async <T>(
       title: string,
       parseLine: (line: string) => T | Promise<T>,
@@ -79,16 +73,17 @@ export const txnCommand = defineCommand({
       if (interactive) await ctx.out.write(`${title}:\n`)
       return input.readSection(parseLine)
     }
-    const parseOperationLine = (line: string) =>
-      parseOperation({ ...operationDeps(ctx), onWarning }, line)
+    const parseOperationLine = (line: string) => parseOperation(ctx, line, report)
     const request = {
-      compare: await promptAndReadSection('compares', (line) =>
-        parseCompareWithWarning(line, onWarning),
-      ),
+      compare: await promptAndReadSection('compares', (line) => {
+        checkCompare(line, report)
+        return parseCompare(line)
+      }),
       success: await promptAndReadSection('success requests (get, put, del)', parseOperationLine),
       failure: await promptAndReadSection('failure requests (get, put, del)', parseOperationLine),
     }
-    await input.checkRest()
+    if (await input.hasRest())
+      report.ignored('text follows the third section; each empty line ends a section')
     await checkDeletions(ctx, request)
     // As in etcdctl, the default timeout does not apply.
     const call = ctx.globals.isCommandTimeoutSet ? ctx.commandTimeout() : {}
@@ -112,9 +107,6 @@ function parseTxnOptions(flags: TxnFlags, args: readonly string[]): TxnOptions {
     return { interactive, fromFlags: undefined }
   }
   if (success.length === 0) throw new UsageError('txn: --if and --else require --then')
-  // Ignoring a second comparison, as etcdctl does on standard input, would write unconditionally.
-  const joined = compares.find(hasSecondComparison)
-  if (joined !== undefined) throw new UsageError(`txn: use one --if for each comparison: ${joined}`)
   return { interactive, fromFlags: { compares, success, failure } }
 }
 
@@ -122,23 +114,18 @@ async function runFromFlags(
   ctx: CommandContext,
   { compares, success, failure }: NonNullable<TxnOptions['fromFlags']>,
 ): Promise<void> {
-  const onWarning = (text: string): void => ctx.mistake(`txn: ${text}`)
+  const reporterFor = (flag: string) => createReporter(ctx, () => `txn ${flag}`, 'invalidArguments')
   const parseOperations = async (lines: readonly string[], flag: string) => {
     const parsed = []
-    for (const line of lines)
-      parsed.push(await parseOperation({ ...operationDeps(ctx), onWarning, flag }, line))
+    for (const line of lines) parsed.push(await parseOperation(ctx, line, reporterFor(flag)))
     return parsed
   }
+  for (const line of compares) checkCompare(line, reporterFor('--if'))
   const request = {
-    compare: compares.map((line) => parseCompareWithWarning(line, onWarning, parseCompareFlag)),
+    compare: compares.map(parseCompareFlag),
     success: await parseOperations(success, '--then'),
     failure: await parseOperations(failure, '--else'),
   }
-  const hasCount = [...request.success, ...request.failure].some(
-    (it) => it.request_range?.count_only,
-  )
-  if (hasCount && ctx.out.format.isText)
-    onWarning('the result of --count-only is printed only with -w fields or -w json')
   await checkDeletions(ctx, request)
   const { kv } = await ctx.connect()
   const response = await kv.txn(request, ctx.commandTimeout())
@@ -155,20 +142,4 @@ async function checkDeletions(
   if (ranges.length === 0) return
   const check = await loadDeletionCheck(ctx)
   await check?.confirm(ranges.map((range) => DeleteRangeRequest.fromPartial(range)))
-}
-
-const operationDeps = (ctx: CommandContext): OperationContext => ({
-  writeStderr: ctx.writeStderr,
-  clock: ctx.clock,
-  check: (command, parsed) => checkRequest(ctx, command, parsed),
-})
-
-function parseCompareWithWarning(
-  line: string,
-  onWarning: (text: string) => void,
-  parse = parseCompare,
-): ReturnType<typeof parseCompare> {
-  const text = findCompareWarning(line)
-  if (text !== undefined) onWarning(text)
-  return parse(line)
 }

@@ -26,7 +26,7 @@ function createUserOptionsParser(commandName: string) {
 
 /**
  * Where a user's password comes from. `{ known }` holds a password from the command line, `prompt`
- * prompts for it twice, `input` reads the first word of a line from standard input without a
+ * prompts for it twice, `input` reads a line from standard input without a
  * prompt, and `nowhere` means that the user has no password.
  */
 export type PasswordSource = { known: Secret } | 'nowhere' | 'prompt' | 'input'
@@ -73,15 +73,14 @@ async function readPassword(
 ): Promise<Secret> {
   if (password === 'nowhere') return noSecret
   if (password === 'prompt') return promptWithConfirmation(ctx, user)
-  const [text = '', ...ignored] =
-    password === 'input'
-      ? (await ctx.input.promptPassword()).split(/\s/)
-      : [password.known.reveal()]
-  // etcdctl accepts both in silence.
-  const shown = password === 'input' && ctx.program === 'tsctl' ? 'always' : 'ifRefused'
-  if (text === '') ctx.mistake(describeEmpty('the password'), { shown })
-  if (ignored.length > 0)
-    ctx.mistake('with --interactive=false, the password ends at its first space', { shown })
+  const text = password === 'input' ? await ctx.input.promptPassword() : password.known.reveal()
+  // etcdctl reads only the first word of the line, and accepts an empty password.
+  if (ctx.isDropIn) return toPassword(password === 'input' ? text.replace(/\s.*/s, '') : text)
+  if (text === '') {
+    const advice =
+      'For a user who logs in only with a certificate, run `user add NAME --no-password`'
+    throw new UsageError(`${describeEmpty('the password')} ${advice}`)
+  }
   return toPassword(text)
 }
 

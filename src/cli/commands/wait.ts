@@ -27,6 +27,7 @@ import {
   requireOneArg,
   UsageError,
 } from '../framework/command.js'
+import { type KeyArgs, toKeyArgs } from '../framework/flags/range-flags.js'
 import { reportOutages, scheduleNoKeysHint } from '../framework/hints/waiting-notice.js'
 import { keyValueColumns, toKeyValueRow } from '../output/columns/key-value-columns.js'
 import { describeTimeout, describeValue, isReached, type WaitGoal } from './wait/goal.js'
@@ -35,13 +36,14 @@ import { type DescribeMismatch, KeyTally } from './wait/key-tally.js'
 export interface WaitOptions extends WaitGoal {
   /** The maximum time to wait, or 0 for no limit. */
   timeoutMs: number
+  keyArgs: KeyArgs
 }
 
 export const waitCommand = defineCommand({
   declareArgs: (command) =>
     command
       .argument('<key>', 'key')
-      .option('--prefix', 'wait for keys with the given prefix', false)
+      .option('--prefix', 'wait for keys with the given prefix')
       .option('--count <int>', 'with --prefix: wait for at least this many keys', parseWholeNumber)
       .option('--deleted', 'wait until no matching key is left', false)
       .conflicts('deleted', ['value', 'count'])
@@ -54,13 +56,22 @@ export const waitCommand = defineCommand({
       ),
   options(flags, args, { explicitFlags }): WaitOptions {
     const key = requireOneArg(args, 'wait needs one key')
-    const { prefix: isPrefix, count, deleted, value, timeout: timeoutMs } = flags
+    const { prefix: isPrefix = false, count, deleted, value, timeout: timeoutMs } = flags
     if (count !== undefined && !isPrefix) throw new UsageError('--count needs --prefix')
     if (count !== undefined && count < 1) {
       throw new UsageError('--count must be at least 1; --deleted waits until no key is left')
     }
     const until = deleted ? 'deleted' : (count ?? 1)
-    return { key, isPrefix, until, value, hasConditions: explicitFlags.has('where'), timeoutMs }
+    const hasConditions = explicitFlags.has('where')
+    return {
+      key,
+      isPrefix,
+      until,
+      value,
+      hasConditions,
+      timeoutMs,
+      keyArgs: toKeyArgs(flags, args),
+    }
   },
   formats: 'any',
   rows: { columns: [], comparable: keyValueColumns(), followsChanges: true },
@@ -86,11 +97,7 @@ export const waitCommand = defineCommand({
     const signal = new LinkedAbortController(ctx.signal, timeoutController.signal).signal
     const connection = await ctx.connect({ logsInLazily: true })
     using _outages = reportOutages(ctx, connection)
-    const hintOptions = {
-      command: 'wait',
-      key,
-      hasRangeFlag: options.isPrefix,
-    } as const
+    const hintOptions = { ...options.keyArgs, command: 'wait' } as const
     let isDone = false
     const isSilent = (): boolean => !isDone && progress.hasResponse && !tally.hadKeys
     await using hint = scheduleNoKeysHint(ctx, hintOptions, isSilent)

@@ -49,7 +49,8 @@ const declareFlags = (command: ArgsDeclaration) =>
     .argument('[range_end]', 'key')
     .argument('[-- command…]', 'childCommand')
     .option('-i, --interactive', 'read watches from standard input', false)
-    .option('--prefix', 'watch all keys with the given prefix', false)
+    .option('--prefix', 'watch all keys with the given prefix')
+    .option('--range', 'watch from key to range_end, even if range_end looks like a command', false)
     .option('--rev <revision>', 'start at this revision instead of now', parseInt64, 0n)
     .option('--prev-kv', 'also print the previous key and value', false)
     .option('--diff', 'print a diff of the value for each change, as history --diff does', false)
@@ -166,7 +167,13 @@ function parseOptions(
   const environment = parseWatchEnvironment(env)
   if (flags.interactive) {
     const declareArgs = toArgsDeclarer(declareFlags)
-    return { mode: 'interactive', environment, declareArgs, explicitFlags }
+    return {
+      mode: 'interactive',
+      environment,
+      declareArgs,
+      explicitFlags,
+      hasArgs: positionals.length > 0,
+    }
   }
   parseDecodeOptions(flags) // Only validates; `ctx.out.loadDecoder()` reads these flags.
   const parsed = parseWatchOptions(flags, { positionals, positionalsBeforeSeparator }, environment)

@@ -56,13 +56,10 @@ export async function parseFastCommand(
   const variable = environment.env.TSCTL_STRICT ?? ''
   const isStrict = parsed.flags.has('strict') || /^(1|true|all)$/.test(variable)
   if (!/^(1|true|0|false|all|)$/.test(variable)) return undefined
-  const isEmptySetting = (name: string): boolean =>
-    name.includes('CTL_') && environment.env[name] === ''
-  if (variable === 'all' && Object.keys(environment.env).some(isEmptySetting)) return undefined
   // An argument that begins with a typographic dash or space may be a pasted flag.
   if (args.some((arg) => /^[\u00a0\u2010-\u2212\u3000\uff0d]/.test(arg))) return undefined
   // `put KEY @FILE` must fail before it writes.
-  if (isStrict && parsed.positionals[2]?.startsWith('@')) return undefined
+  if (parsed.positionals[2]?.startsWith('@')) return undefined
   const target = await findTarget({ ...parsed, isRead: call.isRead, isStrict }, environment)
   return target && { request: { ...target, ...call }, format, mayNeedHint, isEmpty, isStrict }
 }
@@ -128,7 +125,6 @@ function createPutOperation(
     message: Buffer.concat(fields),
     isRead: false,
     format: async () => Buffer.from('OK\n'),
-    mayNeedHint: async () => value.startsWith('@'),
   }
 }
 

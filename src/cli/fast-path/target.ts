@@ -60,6 +60,8 @@ export async function findTarget(
     if (!isRegularFile(locateContextsFile(env).file ?? '')) return undefined
     const context = await loadSelectedContext(selection, env)
     if (context === undefined) return createTarget(flags, env)
+    // The full CLI refuses an empty variable that leaves the choice to this context.
+    if ([env.TSCTL_CONTEXT, env.ETCDCTL_ENDPOINTS, env.ETCDCTL_USER].includes('')) return undefined
     // Only the full CLI enforces a guard, and warns that an unknown field may be a misspelt one.
     if (!isRead && context.guard !== undefined) return undefined
     if ((!isRead || isStrict) && context.unknownFields.length > 0) return undefined

@@ -17,7 +17,7 @@ import type { ContextGetter } from './contexts/current.js'
 import { timeLeftMs } from './fast-path-result.js'
 import type { GlobalOptions } from './flags/global-flags.js'
 import { formatDebugSettings, resolveSettings } from './flags/settings.js'
-import { createMistakeHandler, type StrictMode } from './mistakes/strict-mode.js'
+import { createMistakeHandler, type StrictOrigin } from './mistakes/strict-mode.js'
 import type { ConnectProgress } from './terminal/connect-progress.js'
 
 /** The context of one command run, with the steps that end the run. */
@@ -34,7 +34,8 @@ export interface CommandRun {
 
 interface CommandRunOptions extends Omit<OutputDeps, 'audience' | 'globals' | 'mistake'> {
   getCurrentContext: ContextGetter
-  strictMode: StrictMode | undefined
+  strictOrigin: StrictOrigin | undefined
+  isDropIn: boolean
   /** Whether the output may be for a program in any format, so that no progress may precede it. */
   printsData: boolean
 }
@@ -48,7 +49,8 @@ export function createCommandRun(
   io: Io,
   options: CommandRunOptions,
 ): CommandRun {
-  const { output, getCurrentContext, strictMode } = options
+  const { output, getCurrentContext, strictOrigin, isDropIn } = options
+  const isStrict = strictOrigin !== undefined
   const { env, clock, random, lookup, onInterrupt } = io
   const abortController = new AbortController()
   const { signal } = abortController
@@ -71,8 +73,8 @@ export function createCommandRun(
   const warning = (text: string): void => (context.logWarning ?? context.warning)(text)
   const abort = (): void => abortController.abort()
   const audience = planAudience(io, { values: parsed.values, getFormat: () => printer.format })
-  const mistakeDeps = { parsed, output, audience, strictMode, notify, abort }
-  const { mistake, wouldRefuse } = createMistakeHandler(mistakeDeps)
+  const mistakeDeps = { output, strictOrigin, notify, abort }
+  const mistake = createMistakeHandler(mistakeDeps)
 
   const input = new StandardInput(io, { ...options, audience })
   const printer: Printer = new Printer(io, { ...options, audience, globals, mistake })
@@ -81,7 +83,9 @@ export function createCommandRun(
     settings,
     promptPassword: input.promptPassword,
     warning,
-    ...createMistakeHandler({ ...mistakeDeps, notify: ({ text }) => warning(text) }),
+    mistake: createMistakeHandler({ ...mistakeDeps, notify: ({ text }) => warning(text) }),
+    isStrict,
+    isDropIn,
   })
   let connectProgress: ConnectProgress | undefined
   const { closeAll, ...connections } = createRunConnections(io, {
@@ -115,7 +119,8 @@ export function createCommandRun(
     warning: (text, command) => notify({ kind: 'warning', text, command }),
     hint: (text, command) => notify({ kind: 'hint', text, command }),
     mistake,
-    wouldRefuse,
+    isStrict,
+    isDropIn,
     get isInteractive() {
       // Standard input is tested last, because opening it takes a fifth of a short command's time.
       return io.stdout.isTTY === true && io.stderr.isTTY === true && io.stdin.isTTY === true

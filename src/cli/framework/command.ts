@@ -82,12 +82,18 @@ export interface CommandContext extends HostDeps {
   /** Prints progress or a next step. See `Notice` for the rules of `text` and `command`. */
   hint(text: string, command?: string): void
   /**
-   * Prints a notice which says that the result is probably not what the user meant. Under --strict
-   * it then throws, so call it before writing or starting a child wherever that is possible.
+   * Prints a likely mistake: a notice which says that the result is probably not what the user
+   * meant. Under --strict it then throws, so call it before writing or starting a child wherever
+   * that is possible. A line that is certainly wrong gets a `UsageError` instead.
    */
-  mistake(text: string, options?: MistakeOptions): void
-  /** Returns whether `mistake()` would throw. To refuse a line, call `mistake()` itself. */
-  wouldRefuse(options?: MistakeOptions): boolean
+  mistake(text: string, options?: Partial<Pick<Notice, 'kind' | 'command'>>): void
+  /** Whether --strict is on, so that `mistake()` throws. */
+  readonly isStrict: boolean
+  /**
+   * Whether the line must behave as in etcdctl, even if that gives a wrong result: the program has
+   * that name, etcdctl accepts the line, and --strict is off.
+   */
+  readonly isDropIn: boolean
   /**
    * Whether a user was named, but the command connected without logging in because the password was
    * empty. etcdctl does the same, and it works while authentication is off.
@@ -121,15 +127,6 @@ export interface CommandContext extends HostDeps {
   readonly settings: Settings
   /** The name under which the CLI was invoked. */
   readonly program: ProgramName
-}
-
-export interface MistakeOptions extends Partial<Pick<Notice, 'kind' | 'command'>> {
-  /** The flag with which the user says that this is intended, also under --strict. */
-  readonly acceptedBy?: 'force' | 'leases' | 'range' | 'yes' | undefined
-  /** The lowest level of --strict that refuses it. The default is `plain`. */
-  readonly level?: 'plain' | 'all' | 'none' | undefined
-  /** When it is printed. The default is `always`. */
-  readonly shown?: 'always' | 'onTerminal' | 'ifRefused'
 }
 
 /** The description of --decode, which is shared by the commands that have that flag. */
@@ -189,7 +186,7 @@ export interface CommandSpec<Flags, Options> {
   readonly endsWithReader?: boolean | ((options: Options) => boolean)
   /** Whether its output is for a program in any format, as a file, a log or a health check is. */
   readonly printsData?: boolean | ((options: Options) => boolean)
-  /** Whether it takes more arguments than it declares, so that --strict must not count them. */
+  /** Whether it takes more arguments than it declares, so that none of them is extra. */
   readonly hasHiddenArgs?: boolean
   /** What it does with its key or name, which selects the checks of `mistakes/line-checks.ts`. */
   readonly effect?: KeyEffect
@@ -222,7 +219,7 @@ export interface CommandSpec<Flags, Options> {
   run(ctx: CommandContext, options: Options): Promise<void>
 }
 
-type KeyEffect = 'read' | 'store' | 'delete' | 'prune' | 'grant' | 'acquire'
+type KeyEffect = 'store' | 'delete' | 'grant' | 'revoke' | 'acquire'
 
 const allCountFlags: readonly CountFlag[] = ['count-only', 'exit-code', 'expect-count']
 

@@ -37,9 +37,7 @@ export interface AuthImportOptions {
 
 export async function importAccess(ctx: CommandContext, options: AuthImportOptions): Promise<void> {
   const policy = { isWholeState: options.prune, force: options.force }
-  const onMistake = createMistakeReporter(policy, (text) =>
-    ctx.mistake(text, { acceptedBy: 'force' }),
-  )
+  const onMistake = createMistakeReporter(policy, options.force ? ctx.warning : ctx.mistake)
   const isPiped = options.file === '-'
   const file = await parseAccessFile(
     await (isPiped ? ctx.input.readAll() : ctx.files.readFile(options.file)),

@@ -127,7 +127,7 @@ async function resolveWithoutPrompt(
     resolveSrv: async () => [],
     warning: () => undefined,
     mistake: () => undefined,
-    wouldRefuse: () => false,
+    isStrict: false,
   }
   return context === undefined
     ? resolveConnectOptions(settings.options, deps)

@@ -41,7 +41,6 @@ export async function printKeys(ctx: CommandContext, range: KeyRange): Promise<n
   return count
 }
 
-/** This is no mistake, because the released levels of --strict accept such a dry run. */
 export function warnOfRefusal(
   ctx: CommandContext,
   guard: Guard | undefined,
@@ -51,29 +50,43 @@ export function warnOfRefusal(
   if (text !== undefined) ctx.warning(text)
 }
 
-/** Prompts before deleting many keys or the whole keyspace, and throws if the user declines. */
-export async function confirmDeletion(ctx: CommandContext, range: KeyRange): Promise<void> {
-  if (range.range_end.length === 0) return
+interface Confirmation {
+  /** Whether the line needs a confirmation, however few keys it deletes. */
+  readonly isDoubtful: boolean
+}
+
+/** Prompts before a doubtful deletion or one of many keys, and throws if the user declines. */
+export async function confirmDeletion(
+  ctx: CommandContext,
+  range: KeyRange,
+  { isDoubtful }: Confirmation,
+): Promise<void> {
+  if (range.range_end.length === 0 && !isDoubtful) return
   const isEverything = range.key.equals(openEnd) && range.range_end.equals(openEnd)
   const { kv } = await ctx.connect()
   const request = { ...range, keys_only: true, limit: String(listedKeysMax) }
   // Ignore failures, because a user may be allowed to delete keys but not to read them.
   const response = await kv.range(request, ctx.commandTimeout()).catch(() => undefined)
   const count = Number(response?.count ?? 0)
-  if (!isEverything && count <= unconfirmedKeysMax) return
+  if (!isDoubtful && count <= unconfirmedKeysMax) return
   const names = (response?.kvs ?? []).map(({ key }) => `  ${displayText(key)}\n`).join('')
   const more = count > listedKeysMax ? `  and ${count - listedKeysMax} more\n` : ''
   ctx.writeStderr(names + more)
-  const keysLabel = isEverything ? 'EVERY key' : `these ${count} keys`
-  const countSuffix = isEverything && response !== undefined ? ` (${count})` : ''
-  await confirm(ctx, keysLabel + countSuffix)
+  if (response === undefined) return confirm(ctx, isEverything ? 'EVERY key' : 'these keys')
+  await confirm(ctx, isEverything ? `EVERY key (${count})` : describeKeys(count))
 }
 
-export async function confirmSelection(ctx: CommandContext, keys: KeySample): Promise<void> {
-  if (keys.count <= unconfirmedKeysMax) return
+export async function confirmSelection(
+  ctx: CommandContext,
+  keys: KeySample,
+  { isDoubtful }: Confirmation,
+): Promise<void> {
+  if (!isDoubtful && keys.count <= unconfirmedKeysMax) return
   ctx.writeStderr(`  ${keys.format(displayText, '\n  ')}\n`)
-  await confirm(ctx, `these ${keys.count} keys`)
+  await confirm(ctx, describeKeys(keys.count))
 }
+
+const describeKeys = (count: number): string => (count === 1 ? 'this key' : `these ${count} keys`)
 
 async function confirm(ctx: CommandContext, keys: string): Promise<void> {
   if (await ctx.input.confirm(`Delete ${keys} of ${(await ctx.endpoints()).join(', ')}?`)) return

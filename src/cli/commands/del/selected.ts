@@ -22,12 +22,14 @@ interface SelectedDeletion {
   readonly isConfirmed: boolean
   /** Whether to prompt before deleting many keys. */
   readonly prompts: boolean
+  /** Whether to prompt before deleting any key. */
+  readonly isDoubtful: boolean
 }
 
 /** Returns the number of selected keys. */
 export async function deleteSelected(
   ctx: CommandContext,
-  { range, selectors, isDryRun, isConfirmed, prompts }: SelectedDeletion,
+  { range, selectors, isDryRun, isConfirmed, prompts, isDoubtful }: SelectedDeletion,
 ): Promise<number> {
   const read = createSelection(ctx, range, selectors)
   const destination = await openDestination(ctx)
@@ -64,7 +66,7 @@ export async function deleteSelected(
     else {
       await requireWritePermission(plan, destination)
       await check?.confirm([], { yes: isConfirmed })
-      if (prompts) await confirmSelection(ctx, deleted)
+      if (prompts) await confirmSelection(ctx, deleted, { isDoubtful })
       await applyPlan(ctx, plan, { total: deleted.count, leases: 'drop' })
     }
     return deleted.count

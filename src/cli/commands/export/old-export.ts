@@ -146,7 +146,7 @@ async function planReplacement(
       ? `no export wrote these files in ${folder}, so they stay, and \`import\` reads them as keys`
       : `${folder} has no list of its exported files, so all that are not keys now are removed`
     const advice = recorded ? '; --prune removes them' : ''
-    ctx.mistake(`${problem}: ${formatSample(unlisted)}${advice}`, { level: recorded && 'all' })
+    ctx.mistake(`${problem}: ${formatSample(unlisted)}${advice}`)
   }
   reportForeignFiles(ctx, unknown.filter(isForeign), { folder, prune })
   const replaced = formatSample(others.filter(isNew))
@@ -170,9 +170,8 @@ function reportForeignFiles(
   const text =
     `these files in ${folder} belong to a repository or another export, so they stay, ` +
     `and \`import\` would read them as keys: ${formatSample(paths)}; move their folder elsewhere`
-  // --strict=all has always accepted an export with --prune.
   if (prune) ctx.warning(text)
-  else ctx.mistake(text, { level: 'all' })
+  else ctx.mistake(text)
 }
 
 /** Throws if a mistyped prefix or folder may be the reason why some files are no keys. */

@@ -2,7 +2,7 @@
 import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import type { CommandContext } from '../../framework/command.js'
 import type { KeyArgs } from '../../framework/flags/range-flags.js'
-import { looksLikePrefix } from '../../framework/mistakes/line-checks.js'
+import { looksLikePrefix } from '../../framework/mistakes/key-checks.js'
 import { hasKeys, type Inspect, type ReadOptions } from './read.js'
 
 export interface HintOptions extends ReadOptions {
@@ -44,8 +44,7 @@ async function explainEmptyResult(
   const isSingleKey = keyArgs.end === undefined && !keyArgs.hasRangeFlag
   const isVacuousCheck = isSingleKey && expectedCount === 0 && ctx.out.plan.conditions.length > 0
   const isShown = isVacuousCheck || ctx.audience.gets('emptyGetHint')
-  const level = hasRevisionFilter || snapshot !== undefined ? 'all' : 'plain'
-  if (!isShown && !(looksLikePrefix(keyArgs.key) && ctx.wouldRefuse({ level }))) return
+  if (!isShown && !(looksLikePrefix(keyArgs.key) && ctx.isStrict)) return
   const { explainNoKeys } = await import('../../framework/hints/no-keys.js')
   const moment = request.revision === '0' ? undefined : { revision: Number(request.revision) }
   const source: SourceSpec | undefined =
@@ -60,7 +59,7 @@ async function explainEmptyResult(
     await explainMissingKey(ctx, { keyArgs, request, from: source, revision: moment?.revision })
   }
   const lookup = { from: source, isUnchecked: hasRevisionFilter, explainOtherwise }
-  await explainNoKeys(ctx, { ...keyArgs, ...lookup, command: 'get', level, isShown })
+  await explainNoKeys(ctx, { ...keyArgs, ...lookup, command: 'get', isShown })
 }
 
 const printsEncodedValues = (ctx: CommandContext, { request, decode }: HintOptions): boolean =>

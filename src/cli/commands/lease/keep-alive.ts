@@ -55,6 +55,6 @@ export async function renewUntilEnd(ctx: CommandContext, leaseId: string): Promi
   if (isEndConfirmed) return
   const cause = connection.lastConnectError ?? renewalError
   warnOfUnconfirmedEnd(ctx, cause)
-  if (!hasResponse && ctx.wouldRefuse())
+  if (!hasResponse && ctx.isStrict)
     throw new CommandError('no server was reached', { code: 'noConnection', cause })
 }

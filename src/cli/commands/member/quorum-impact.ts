@@ -47,7 +47,8 @@ export async function confirmMembershipChange(
     ctx.hint(text, command)
   }
   const risk = assessQuorumRisk(change, health.members)
-  const report = (text: string): void => ctx.mistake(text, { level: 'all', acceptedBy: 'yes' })
+  const report = (text: string): void =>
+    ctx.mistake(ctx.isStrict ? `${text}; --yes accepts that` : text)
   if (risk?.losesQuorum) report(risk.text)
   else if (risk !== undefined) ctx.warning(risk.text)
   const doubt =

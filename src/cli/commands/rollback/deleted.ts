@@ -27,7 +27,7 @@ export async function restoreDeletedKeys(
   { source, cluster, destination }: { source: Source; cluster: Source; destination: Destination },
   options: PlanFlags & Pick<DeletedKeysQuery, 'directory' | 'since'>,
 ): Promise<void> {
-  const { directory, since, leases } = options
+  const { directory, since, leases = 'skip' } = options
   const target = source === cluster ? undefined : cluster
   const deleted = await openDeletedKeys(ctx, source, { directory, since, target, withValues: true })
   const { recreatedKeys } = deleted

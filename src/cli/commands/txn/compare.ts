@@ -4,7 +4,7 @@
 //
 // The targets are ver, version, c, create, m, mod, val, value and lease. The operators are =, !=, >
 // and <. The key and the value are Go string literals, even if the value is a number. A lease ID is
-// hexadecimal, as everywhere on the command line. Any text after the value is ignored.
+// hexadecimal, as everywhere on the command line. As in etcdctl, text after the value is not read.
 
 import type { Compare, DeepPartial } from '../../../protocol/etcd/gen/rpc.js'
 import {

@@ -38,15 +38,12 @@ export class TxnInput {
     return items
   }
 
-  /** Reports text after the last section, which shows that an empty line has shifted a section. */
-  async checkRest(): Promise<void> {
+  /** Returns whether text follows the last section, as it does after a surplus empty line. */
+  async hasRest(): Promise<boolean> {
     this.#restDeadline = this.#ctx.clock.now() + restTimeoutMs
     let line = await this.#readLine()
     while (line === '') line = await this.#readLine()
-    if (line === undefined) return
-    const problem = 'text after the third section is ignored; each empty line ends a section'
-    const text = `txn, line ${this.lineNumber}: ${problem}`
-    this.#ctx.mistake(text, { level: 'all', shown: 'onTerminal' })
+    return line !== undefined
   }
 
   async #readLine(): Promise<string | undefined> {
@@ -55,11 +52,11 @@ export class TxnInput {
     return next.done ? undefined : next.value.replace(surroundingWhitespace, '')
   }
 
-  /** Unless the rest would be refused, only the part that has already been read is checked. */
+  /** On a terminal, and as in etcdctl, nothing more is read after the last section. */
   async *#readChunks(notice: string | undefined): AsyncGenerator<Uint8Array> {
-    const { clock, wouldRefuse, input } = this.#ctx
+    const { clock, isDropIn, input } = this.#ctx
     // This also opens the input as a stream, whose pending read does not keep the process alive.
-    const readsRest = wouldRefuse({ level: 'all' }) && !this.#ctx.input.stream().isTTY
+    const readsRest = !isDropIn && !input.stream().isTTY
     const chunks = input.chunks(notice)[Symbol.asyncIterator]()
     for (;;) {
       const ms = this.#restDeadline && this.#restDeadline - clock.now()

@@ -29,34 +29,40 @@ import {
 } from './single-watch.js'
 
 /**
- * The flags that an input line accepts, which are those that etcdctl has. All others are rejected
- * as unknown.
+ * The flags that an input line accepts: those that etcdctl has, and --range. All others are
+ * rejected as unknown.
  */
-const lineFlags = ['prefix', 'rev', 'prev-kv', 'progress-notify', 'interactive']
+const lineFlags = ['prefix', 'range', 'rev', 'prev-kv', 'progress-notify', 'interactive']
 
 /** The flags of the command line that apply to all watches. The output format reads them. */
-const sessionFlags = ['decode', 'encryption-provider-config', 'show-managed-fields']
+const sessionFlags = ['interactive', 'decode', 'encryption-provider-config', 'show-managed-fields']
 
 export interface InteractiveOptions {
   environment: WatchEnvironment
   /** The names of the flags on the command line. */
   explicitFlags: ReadonlySet<string>
+  /** Whether the command line has a key or a command. */
+  hasArgs: boolean
   declareArgs: ArgsDeclarer
   matches?: EventFilter | undefined
 }
 
 export async function runInteractiveWatch(
   ctx: CommandContext,
-  { environment, explicitFlags, declareArgs, matches }: InteractiveOptions,
+  { environment, explicitFlags, hasArgs, declareArgs, matches }: InteractiveOptions,
 ) {
   const allFlags = collectFlags(declareArgs)
-  for (const { name } of allFlags) {
-    if (!explicitFlags.has(name) || name === 'interactive' || sessionFlags.includes(name)) continue
-    const isLineFlag = lineFlags.includes(name)
-    // etcdctl silently ignores its own flags on the command line.
-    if (isLineFlag && ctx.program === 'etcdctl') continue
-    const advice = isLineFlag ? '; add it to each "watch" line of the input instead' : ''
-    ctx.mistake(`--${name} has no effect with --interactive${advice}`)
+  // etcdctl silently ignores its own flags and the arguments of the command line.
+  if (!ctx.isDropIn) {
+    const advice = '; add it to each "watch" line of the input instead'
+    if (hasArgs) throw new UsageError(`an argument has no effect with --interactive${advice}`)
+    const ignored = allFlags.find(
+      ({ name }) => explicitFlags.has(name) && !sessionFlags.includes(name),
+    )?.name
+    if (ignored !== undefined) {
+      const remedy = lineFlags.includes(ignored) ? advice : '; remove one of them'
+      throw new UsageError(`--${ignored} has no effect with --interactive${remedy}`)
+    }
   }
   const connection = await ctx.connect()
   using _outages = reportOutages(ctx, connection)
@@ -112,7 +118,7 @@ export async function runInteractiveWatch(
       else if (request.kind === 'progress') {
         for (const watch of watches) await watch.requestProgress()
       } else {
-        await checkRequest(ctx, { declareArgs }, request.parsed)
+        await checkRequest(ctx, { name: 'watch', declareArgs }, request.parsed)
         await Promise.race([startWatch(request.watch), failed])
       }
     }

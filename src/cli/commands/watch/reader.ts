@@ -60,7 +60,7 @@ export class ReaderCheck implements Disposable {
     const { conditions, columns } = out.plan
     // --strict checks the key of a watch without events, and the fields of --where and --columns.
     const hasPendingChecks = !this.#hasEvents || conditions.length > 0 || columns.length > 0
-    if (hasPendingChecks && this.#ctx.wouldRefuse()) return false
+    if (hasPendingChecks && this.#ctx.isStrict) return false
     this.#isObserving = true
     out.observeReader((closeOutput) => {
       this.#closeOutput = closeOutput

@@ -18,14 +18,15 @@ import {
   goQuote,
   UsageError,
 } from '../../framework/command.js'
-import { allKeysHint, type KeyArgs } from '../../framework/flags/range-flags.js'
+import { allKeysHint, type KeyArgs, toKeyArgs } from '../../framework/flags/range-flags.js'
 import { loadValueComparer } from '../../output/changes/load-comparer.js'
 import type { ResultOf } from '../../output/result.js'
 import type { DiffPrinter } from './diff.js'
 import type { EventFilter } from './rows.js'
 
 /** The flags that shape one watch. A line of `watch -i` has only those of etcdctl. */
-type RequestFlags = Partial<Record<'prefix' | 'prevKv' | 'progressNotify' | 'diff', boolean>> & {
+type RequestFlags = Partial<Record<'prevKv' | 'progressNotify' | 'diff', boolean>> & {
+  prefix?: boolean | undefined
   rev?: bigint
 }
 
@@ -62,7 +63,7 @@ export function parseWatchEnvironment(env: Environment): WatchEnvironment {
  * `WatchRangeError`, and exits after any other error.
  */
 export function parseWatchOptions(
-  { prefix = false, rev = 0n, prevKv, diff = false, progressNotify = false }: RequestFlags,
+  { prefix, rev = 0n, prevKv, diff = false, progressNotify = false }: RequestFlags,
   line: Pick<ParsedArgs, 'positionals' | 'positionalsBeforeSeparator'>,
   environment: WatchEnvironment,
 ): WatchOptions {
@@ -97,7 +98,7 @@ export function parseWatchOptions(
   }
   return {
     createRequest,
-    keyArgs: { key, end: rangeEnd, hasRangeFlag: prefix },
+    keyArgs: toKeyArgs({ prefix }, [key, rangeEnd]),
     command: countBeforeSeparator === undefined ? [] : args.slice(countBeforeSeparator),
     withDiff: diff,
   }

@@ -28,7 +28,7 @@ import {
 } from './connect-options.js'
 import { flagsOfFirstCluster } from './first-cluster-flags.js'
 
-type ContextDeps = ConnectOptionsDeps & Pick<CommandContext, 'mistake' | 'wouldRefuse'>
+type ContextDeps = ConnectOptionsDeps & Pick<CommandContext, 'mistake' | 'isStrict'>
 
 /**
  * Returns the connection options for a context, including its guard (its read-only and
@@ -73,7 +73,7 @@ function createPasswordSource({ context, passwordCommand }: Settings, deps: Pass
       fromCommand = { ...(await refreshPassword()), refreshPassword }
       const password = fromCommand.password.reveal()
       const warning = findPasswordWarning(password)
-      if (warning !== undefined) deps.mistake?.(warning, { level: 'all' })
+      if (warning !== undefined) deps.mistake?.(warning)
       return password
     },
     completeUser: (user: User | undefined) => user && { ...user, ...fromCommand },
@@ -95,7 +95,7 @@ async function findIssuedToken({ all, options }: Settings, env: Environment): Pr
  */
 function guardWithWarning(
   { name, guard, unknownFields }: ClusterContext,
-  { mistake, wouldRefuse }: ContextDeps,
+  { mistake, isStrict }: ContextDeps,
 ): GuardRules | undefined {
   if (unknownFields.length === 0) return guard
   let hasWarned = false
@@ -106,7 +106,7 @@ function guardWithWarning(
     const hint = 'the fields that restrict writes are "readOnly" and "protect"'
     mistake(`${problem}: ${unknownFields.join(', ')}; ${hint}`)
   }
-  if (wouldRefuse()) onWrite()
+  if (isStrict) onWrite()
   const noRules = { change: '', isReadOnly: false, protected: [], describeUnprotecting: () => '' }
   return { context: name, ...noRules, ...guard, onWrite }
 }

@@ -7,11 +7,12 @@ import { resolveConnectOptions, transportFromFlags } from '../cluster/connect-op
 import type { SrvRecord } from '../cluster/discovery.js'
 import type { CommandContext, SecondCluster } from '../command.js'
 import { findUnknownVariables } from '../flags/settings.js'
-import { findEmptySelector } from '../mistakes/line-checks.js'
+import { refuseEmptySelector } from '../mistakes/empty-selectors.js'
 import type { Io } from './io.js'
 import { once, onceForEach } from './once.js'
 
-interface ClusterOptionsDeps extends Pick<CommandContext, 'warning' | 'mistake' | 'wouldRefuse'> {
+interface ClusterOptionsDeps
+  extends Pick<CommandContext, 'warning' | 'mistake' | 'isStrict' | 'isDropIn'> {
   promptPassword(prompt: string): Promise<string>
   readonly parsed: ParsedArgs
   settings(): CommandContext['settings']
@@ -25,26 +26,27 @@ export interface ClusterOptions
 
 export function createClusterOptions(
   { env, files, resolveSrv = (name) => resolveSrvInDns(name, files) }: Io,
-  { parsed, settings, promptPassword, warning, mistake, wouldRefuse }: ClusterOptionsDeps,
+  deps: ClusterOptionsDeps,
 ): ClusterOptions {
-  const connectDeps = { password: promptPassword, resolveSrv, warning, mistake, wouldRefuse }
+  const { parsed, settings, promptPassword, warning, mistake, isStrict } = deps
+  const connectDeps = { password: promptPassword, resolveSrv, warning, mistake, isStrict }
   const loadContextSupport = () => import('../cluster/other-cluster.js')
   const loginOf = onceForEach((_cluster: SecondCluster | undefined) => ({ lacksPassword: false }))
 
-  const warnOfVariables = once(async (): Promise<void> => {
-    const empty = findEmptySelector({ ...parsed, env }, settings())
-    if (empty !== undefined) mistake(empty.text, empty)
+  // Only a command that uses its cluster calls this.
+  const checkEnvironment = once(async (): Promise<void> => {
+    if (!deps.isDropIn) refuseEmptySelector({ parsed, env }, settings())
     if (env.ETCDCTL_API === '2')
       warning('ETCDCTL_API=2 is ignored: tsctl has only the v3 API, and cannot see v2 keys')
     const unknown = findUnknownVariables(env).filter((name) => env[name])
     if (unknown.length === 0) return
-    const { describeMisspelledVariables } = await import('../hints/misspelled-variables.js')
-    for (const text of describeMisspelledVariables(unknown, settings())) mistake(text)
+    const { checkVariables } = await import('../mistakes/misspelled-variables.js')
+    checkVariables(deps, unknown, settings())
   })
 
   const resolveCurrent = once(async (): Promise<ConnectOptions> => {
     const { guardContext, options: globals } = settings()
-    await warnOfVariables()
+    await checkEnvironment()
     return guardContext === undefined
       ? resolveConnectOptions(globals, connectDeps)
       : (await loadContextSupport()).contextConnectOptions(settings(), { ...connectDeps, env })
@@ -83,7 +85,7 @@ export function createClusterOptions(
   return {
     resolve,
     async endpoints(cluster) {
-      if (cluster === undefined) await warnOfVariables()
+      if (cluster === undefined) await checkEnvironment()
       const { discoverySrv, endpoints } = (cluster ? await settingsOf(cluster) : settings()).options
       return discoverySrv === '' ? endpoints : (await resolve(cluster)).endpoints
     },

@@ -60,7 +60,7 @@ export class PlannedOutput {
     refuseSplitColumns(printable, argv)
     const settings = await this.settings()
     throwIfRefused(this.plan, 'beforeNames')
-    const ignoresNames = printsAllColumns && !this.format.replacesText
+    const ignoresNames = printsAllColumns && !this.deps.flags.explicitFlags.has('columns')
     selectRows(printable, ignoresNames ? { ...settings, columns: [] } : settings, comparable)
     throwIfRefused(this.plan, 'afterNames')
     this.printNotices()

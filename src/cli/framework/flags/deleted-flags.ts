@@ -63,10 +63,9 @@ export async function openDeletedKeys(
     ...describeAdjacentKeys(await findAdjacentDeletedKeys(source, fullQuery), query.directory),
   ])
   // Nearly every cluster has been compacted, so this counts only for a period that the user named.
-  if (query.since !== undefined && deleted.isIncomplete)
+  if (query.since !== undefined && deleted.isIncomplete && ctx.isStrict)
     ctx.mistake(
       'some deletions may be missing, because the period of --since is not fully recorded',
-      { shown: 'ifRefused' },
     )
   return deleted
 }

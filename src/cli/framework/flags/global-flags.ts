@@ -93,7 +93,7 @@ export interface GlobalOptions {
   readonly s3KmsKey: string
   /** The value of --context. The context that is actually in effect is `Settings.context`. */
   readonly context: string
-  /** The value of --strict. What is in effect is `StrictMode`. */
+  /** The value of --strict. `all` means the same as true. What is in effect is `ctx.isStrict`. */
   readonly strict: boolean | 'all'
 }
 
@@ -244,7 +244,7 @@ export const strictFlag: GlobalFlag = {
     'strict',
     'strict',
     false,
-    'exit with 1 at a likely mistake; --strict=all also refuses dangerous commands',
+    'exit with 1 at a likely mistake, which is otherwise at most a warning',
   ),
   parse(text) {
     try {

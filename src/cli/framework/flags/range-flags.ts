@@ -5,7 +5,7 @@ import type { ArgsDeclaration } from '../arguments/declaration.js'
 import { argToBytes, UsageError } from '../command.js'
 
 export interface RangeFlags {
-  readonly prefix: boolean
+  readonly prefix?: boolean | undefined
   readonly fromKey: boolean
 }
 
@@ -16,12 +16,18 @@ export interface KeyArgs {
   readonly end?: string | undefined
   /** Whether --prefix or --from-key is set. */
   readonly hasRangeFlag: boolean
+  /** Whether --prefix=false says that a key such as `/app/` is no prefix. */
+  readonly isOneKeyMeant: boolean
 }
 
-export const toKeyArgs = (flags: RangeFlags, [key = '', end]: readonly string[]): KeyArgs => ({
+export const toKeyArgs = (
+  { prefix, fromKey }: Readonly<Partial<Record<keyof RangeFlags, unknown>>>,
+  [key = '', end]: readonly (string | undefined)[],
+): KeyArgs => ({
   key,
   end,
-  hasRangeFlag: flags.prefix || flags.fromKey,
+  hasRangeFlag: prefix === true || fromKey === true,
+  isOneKeyMeant: prefix === false,
 })
 
 /**
@@ -32,7 +38,7 @@ export const declareRangeArgs = <Flags>(command: ArgsDeclaration<Flags>, end = '
   command
     .argument('<key>', 'key')
     .argument(end, 'key')
-    .option('--prefix', 'select all keys with the given prefix', false)
+    .option('--prefix', 'select all keys with the given prefix')
     .option('--from-key', 'select all keys greater than or equal to the given key', false)
 
 /** Throws etcdctl's error if both --prefix and --from-key are set. */

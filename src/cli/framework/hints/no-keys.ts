@@ -5,15 +5,15 @@ import { childPrefix } from '../../../data/keyspace/key-directory.js'
 import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { prefixRange } from '../../../protocol/etcd/key-range.js'
 import { displayText } from '../../output/text/display-text.js'
-import { argToBytes, bytesToArg, type CommandContext, type MistakeOptions } from '../command.js'
+import { argToBytes, bytesToArg, type CommandContext } from '../command.js'
 import type { KeyArgs } from '../flags/range-flags.js'
-import { describeEmptyRange, isReversedRange, looksLikePrefix } from '../mistakes/line-checks.js'
+import { describeEmptyRange, looksLikePrefix } from '../mistakes/key-checks.js'
 import { withSource } from '../sources/sources.js'
 import { commandArgs } from './command-args.js'
 import { countKeysBelow, formatKeysBelow } from './keys-below.js'
 import { formatSuggestedCommand } from './suggested-command.js'
 
-export interface NoKeysOptions extends KeyArgs, Pick<MistakeOptions, 'level'> {
+export interface NoKeysOptions extends KeyArgs {
   readonly command: 'get' | 'del' | 'del with flags' | 'watch' | 'wait' | 'request'
   /** The source that was read, if it is not the current state of the cluster. */
   readonly from?: SourceSpec | undefined
@@ -37,17 +37,16 @@ const wildcardPattern = /\*|\?(?![^/]*=)/
 /** Prints a hint if a mistake is likely. Its own requests never fail the command. */
 export async function explainNoKeys(ctx: CommandContext, options: NoKeysOptions): Promise<void> {
   const { command, key, end, hasRangeFlag, isUnchecked } = options
-  const { level, isShown = ctx.audience.gets('hint') } = options
+  const { isShown = ctx.audience.gets('hint') } = options
   if (end !== undefined) {
-    // `del` has warned of its range beforehand, and every command of a reversed one.
-    if (command === 'get' && isShown && !isReversedRange({ key, end }))
-      ctx.hint(describeEmptyRange({ key, end }))
+    // The range of `del` has been confirmed.
+    if (command === 'get' && isShown) ctx.hint(describeEmptyRange({ key, end }))
     return
   }
-  const isMistake = looksLikePrefix(key) && (key.endsWith('*') || !hasRangeFlag)
-  if (!isShown && !(isMistake && ctx.wouldRefuse({ level }))) return
+  const isMistake = looksLikePrefix(key) && !hasRangeFlag
+  if (options.isOneKeyMeant || !(isShown || (isMistake && ctx.isStrict))) return
   const report = (text: string, command?: string) =>
-    isMistake ? ctx.mistake(text, { kind: 'hint', command, level }) : ctx.hint(text, command)
+    isMistake ? ctx.mistake(text, { kind: 'hint', command }) : ctx.hint(text, command)
   const hasWildcard = wildcardPattern.test(key)
   if (hasRangeFlag && !hasWildcard) return options.explainOtherwise?.()
   const exists = isUnchecked && (await mayExist(ctx, options))

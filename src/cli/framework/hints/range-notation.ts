@@ -3,6 +3,7 @@
 import { isOpenEnd, keyAfter } from '../../../protocol/etcd/key-order.js'
 import { type KeyRange, prefixRange } from '../../../protocol/etcd/key-range.js'
 import { bytesToArg } from '../arguments/argument.js'
+import { looksLikePrefix } from '../mistakes/key-checks.js'
 import { commandArgs } from './command-args.js'
 import { quoteForLocalShell } from './suggested-command.js'
 
@@ -13,7 +14,9 @@ export function rangeArgs(
   range: KeyRange,
 ): readonly string[] {
   const { keys, flag } = toNotation(range)
-  return commandArgs(command, [...operands, ...keys], flag === undefined ? [] : [flag])
+  const isFolderName = range.range_end.length === 0 && keys.some(looksLikePrefix)
+  const flags = isFolderName ? ['--prefix=false'] : flag === undefined ? [] : [flag]
+  return commandArgs(command, [...operands, ...keys], flags)
 }
 
 /** Returns a range as a user types it. An empty argument stands for the smallest key. */

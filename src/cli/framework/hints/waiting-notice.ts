@@ -43,7 +43,7 @@ export function scheduleNoKeysHint(
   const { key, end, hasRangeFlag } = options
   const expectsKeysBelow =
     key.endsWith('/') && end === undefined && !hasRangeFlag && ctx.audience.gets('directoryHint')
-  const mayExplain = ctx.wouldRefuse() || ctx.audience.gets('hint')
+  const mayExplain = ctx.isStrict || ctx.audience.gets('hint')
   let explanation: Promise<void> | undefined
   function explain(): Promise<void> | undefined {
     if (!isSilent() || !mayExplain || ctx.signal.aborted) return explanation
@@ -56,11 +56,11 @@ export function scheduleNoKeysHint(
   const timer = mayExplain ? ctx.clock.after(silenceMs, () => void explain()) : undefined
   return {
     checkDirectoryNow() {
-      if (expectsKeysBelow && !ctx.wouldRefuse()) void explain()
+      if (expectsKeysBelow && !ctx.isStrict) void explain()
     },
     async [Symbol.asyncDispose]() {
       timer?.cancel()
-      if (ctx.wouldRefuse()) await explain()
+      if (ctx.isStrict) await explain()
     },
   }
 }

@@ -91,7 +91,6 @@ const introduction = "etcdctl's commands keep their exit codes, and tsctl adds c
 const notes = [
   'A write that timed out may still have been applied.',
   '`env`, `lock`, `put --while` and `run` exit with the code of their child command.',
-  'Set TSCTL_STRICT=all in a script, so that a likely mistake gives exit code 1.',
 ]
 
 /** Returns the text of `tsctl help exit-codes`. */

@@ -34,8 +34,8 @@ export async function checkHasKeys(
   const omissions = ctx.program === 'tsctl' ? await Promise.all(sides.map(describeOmission)) : []
   const omission = omissions.find(Boolean)
   const text = [...problems].join(', and ')
-  if (omission) ctx.mistake(omission, { level: mayBeEmpty ? 'all' : 'plain' })
-  else if (!mayBeEmpty) ctx.mistake(text, { shown: 'ifRefused' })
+  if (omission) ctx.mistake(omission)
+  else if (!mayBeEmpty && ctx.isStrict) ctx.mistake(text)
   return text
 }
 

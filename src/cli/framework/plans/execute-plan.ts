@@ -55,7 +55,8 @@ export interface PlanFlags {
   diff?: boolean
   exitCode?: boolean
   yes: boolean
-  leases: LeaseRule
+  /** Without it, leased keys are skipped too, but that is a likely mistake. */
+  leases?: LeaseRule | undefined
 }
 
 /** Declares the flags of `PlanFlags`. */
@@ -69,7 +70,6 @@ export const declarePlanFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
       '--leases <rule>',
       'for leased keys: skip, keep (same lease), renew (new lease) or drop (no lease)',
       parseChoice(leaseRules),
-      'skip',
     )
 
 /** A dry run prints the plan as rows. Otherwise the command prints only a summary. */
@@ -154,7 +154,7 @@ export async function executePlan(
   ).finally(() => progress.stop())
   plan.printNotices?.()
   reportEndedLeases(ctx, endedLeaseKeys)
-  await reportSkipped(ctx, plan, summary.skipped)
+  await reportSkipped(ctx, plan, summary.skipped, { hasLeaseRule: flags.leases !== undefined })
   reportLostLeases(ctx, summary.losingLease)
   if (summary.kubernetesKeys && !plan.movesKubernetes) {
     ctx.warning(formatKubernetesWarning(summary.kubernetesKeys))
@@ -204,7 +204,7 @@ async function confirmAndApply(
   await plan.beforeWrite?.()
   return applyPlan(ctx, plan, {
     total: summary.written + summary.deleted.count,
-    leases: flags.leases,
+    leases: flags.leases ?? 'skip',
   })
 }
 

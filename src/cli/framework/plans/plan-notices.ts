@@ -4,7 +4,6 @@
 import type { KeySample } from '../../../data/keyspace/key-sample.js'
 import { isSkipped, type SkipReason } from '../../../data/keyspace/plans/plan.js'
 import type { KubernetesKeys, PlannedChanges } from '../../../data/keyspace/plans/plan-checks.js'
-import type { PrunedPrefix } from '../../../data/keyspace/plans/pruned-prefix.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
 import { formatCount } from '../../../platform/plural.js'
 import { displayText } from '../../output/text/display-text.js'
@@ -23,7 +22,6 @@ interface SkipNotice {
    * command line asks for, but that is not made.
    */
   readonly kind: 'warning' | 'hint' | 'mistake'
-  readonly acceptedBy?: 'leases'
   readonly forms: PluralForms
   /** Whether the keys are listed, because the user has to look at each of them. */
   readonly listsKeys?: true
@@ -37,10 +35,9 @@ const undeletedNotice: SkipNotice = {
 const skipNotices: Readonly<Record<SkipReason, SkipNotice | undefined>> = {
   leasedWrite: {
     kind: 'mistake',
-    acceptedBy: 'leases',
     forms: ['has a lease and is skipped', 'have a lease and are skipped'],
   },
-  leasedDeletion: { ...undeletedNotice, kind: 'mistake', acceptedBy: 'leases' },
+  leasedDeletion: { ...undeletedNotice, kind: 'mistake' },
   leasedOmission: undeletedNotice,
   extra: {
     kind: 'hint',
@@ -91,6 +88,7 @@ export async function reportSkipped(
   ctx: CommandContext,
   plan: PlanSides,
   skipped: ReadonlyMap<SkipReason, KeySample>,
+  { hasLeaseRule }: { hasLeaseRule: boolean },
 ): Promise<void> {
   // With --prune, a lock may also be taken before the user follows the advice.
   const risk =
@@ -103,11 +101,9 @@ export async function reportSkipped(
     const advice = reason === 'leasedWrite' ? `; ${await suggestLeaseRules(plan)}${risk}` : ''
     const list = notice.listsKeys ? `:\n  ${keys.format(displayText, '\n  ')}` : ''
     const text = formatKeyCount(keys.count, notice.forms) + advice + list
-    const { kind, acceptedBy } = notice
-    if (kind !== 'mistake') ctx[kind](text)
-    else if (ctx.wouldRefuse({ acceptedBy }) && (await isExpectedSkip(plan, reason)))
-      ctx.warning(text)
-    else ctx.mistake(text, { acceptedBy })
+    const isRequested = hasLeaseRule && (reason === 'leasedWrite' || reason === 'leasedDeletion')
+    const isExpected = isRequested || (ctx.isStrict && (await isExpectedSkip(plan, reason)))
+    ctx[isExpected ? 'warning' : notice.kind](text)
   }
 }
 
@@ -138,16 +134,6 @@ async function haveSkippedLeasesEnded(plan: PlanSides, { ignoresHeldKeys = false
   }
   return true
 }
-
-/** Reports a pruned prefix that may lack a variable, but may also be meant. */
-export const pruneDoubts = (ctx: CommandContext): Pick<PrunedPrefix, 'onDoubt'> => ({
-  onDoubt: (text, { isWarning }) =>
-    ctx.mistake(text, {
-      level: 'all',
-      acceptedBy: 'force',
-      shown: isWarning ? 'always' : 'ifRefused',
-    }),
-})
 
 /** Suggests only the rules that would be accepted, and would write a key. */
 async function suggestLeaseRules(plan: PlanSides): Promise<string> {

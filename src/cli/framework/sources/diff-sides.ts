@@ -48,7 +48,7 @@ export async function withSide(
       const problem = `--file-prefix does not apply to ${source.name}, which is an export`
       throw new UsageError(`${problem}; pass the prefix of each side as an argument instead`)
     }
-    reportInputMistakes(ctx, { source, warnings })
+    reportInputMistakes(ctx, { source, warnings }, side)
     await action(source, namedKeys)
   } finally {
     await source.close()

@@ -72,12 +72,11 @@ export function printNotices(
 export function reportInputMistakes(
   ctx: CommandContext,
   { source, warnings }: { source: Source; warnings?: readonly string[] | undefined },
+  { force }: { force?: boolean | undefined },
 ): void {
   const { notices = [], isRewritten } = source
   printNotices(ctx, warnings)
-  // A released level of --strict accepts such a file, and must not refuse more.
-  if (isRewritten) printNotices(ctx, notices)
-  else for (const notice of notices) ctx.mistake(notice, { acceptedBy: 'force' })
+  for (const notice of notices) ctx[force || isRewritten ? 'warning' : 'mistake'](notice)
 }
 
 /** Opens a source, calls `action` with it, and closes it. */
@@ -100,8 +99,7 @@ export const currentClusterOf = (source: Source, spec: SourceSpec | undefined) =
   spec && formatMoment(spec) !== undefined ? undefined : source.liveCluster?.connection
 
 /**
- * Reports on a terminal that a prefix has no keys, which is no error unless --strict finds a
- * wildcard at its end.
+ * Reports on a terminal that a prefix has no keys, which is no error.
  * @throws SourceError if the source is an export that does not cover the prefix
  */
 export async function reportNoKeys(
@@ -111,10 +109,6 @@ export async function reportNoKeys(
 ): Promise<void> {
   const { prefix } = directory
   coveredDirectory(source, directory)
-  if (`${prefix}`.endsWith('*'))
-    ctx.mistake(`no keys below ${displayText(prefix)}, because a prefix has no wildcards`, {
-      shown: 'ifRefused',
-    })
   if (!ctx.stderr.isTTY) return
   const location = prefix.length === 0 ? '' : ` below ${displayText(prefix)}`
   ctx.hint(`no keys${location} in ${source.name} at revision ${await source.revision()}`)

@@ -4,15 +4,16 @@ import { prefixRange } from '../../../protocol/etcd/key-range.js'
 import { displayText } from '../../../protocol/etcd/quote.js'
 import { InputError } from '../../documents/file-text.js'
 import type { MistakeReporter } from '../../documents/likely-mistakes.js'
-import { effectiveChanges, requireNonEmptySource } from '../plans/plan-checks.js'
-import { checkPrunedPrefix, type PrunedPrefix } from '../plans/pruned-prefix.js'
-import type { Source } from '../sources/source.js'
+import {
+  effectiveChanges,
+  type PlannedChanges,
+  requireNonEmptySource,
+} from '../plans/plan-checks.js'
 import { type AmbiguousKey, keyBelow } from './destination.js'
 import { errorFieldsMax, isErrorMessage } from './error-message.js'
 import { matchKeys } from './key-set.js'
 import { findMisreadKeys } from './misread-lists.js'
 import type { ImportInput } from './open-input.js'
-import type { ImportTarget } from './plan-import.js'
 
 /** The keys of a dump are whole, so --to-prefix and --force would only repeat their prefix. */
 const dumpAdvice =
@@ -39,10 +40,12 @@ export async function requirePrunableInput(
     const problem =
       `its keys already start with ${displayText(prefix)}, ` +
       'so --to-prefix would add that prefix twice'
-    if (isDump && !force) throw new InputError(`${name}: ${problem}; ${dumpAdvice}`)
-    return report(
-      `${name}: ${problem}; remove it from the keys, or import a file written by \`tsctl export\``,
-    )
+    const advice = isDump
+      ? dumpAdvice
+      : 'remove it from the keys, or import a file written by `tsctl export`'
+    // The message does not offer --force, which would delete the original keys.
+    if (!force) throw new InputError(`${name}: ${problem}; ${advice}`)
+    return report(`${name}: ${problem}`)
   }
   if (kind === 'export' || keyCount > errorFieldsMax) return
   const settings: { name: string; value: Buffer }[] = []
@@ -54,24 +57,12 @@ export async function requirePrunableInput(
     report(`${name} holds only an error message; the command that wrote it may have failed`)
 }
 
-interface PrunePlan extends Pick<PrunedPrefix, 'changes' | 'onDoubt'> {
-  readonly current: Source
+interface PrunePlan extends Pick<PlannedChanges, 'changes'> {
   readonly input: ImportInput
-  readonly target: ImportTarget
-  /** The value of --to-prefix. */
-  readonly toPrefix: Buffer | undefined
 }
 
 /** Reports the likely mistakes that only the plan shows. */
 export async function checkPrunePlan(plan: PrunePlan, report: MistakeReporter): Promise<void> {
-  const { current, changes, input, target, toPrefix, onDoubt } = plan
-  const origin = input.kind === 'export' ? input.source.directory : undefined
-  const argument = { name: '--to-prefix', prefix: toPrefix }
-  const { untouchedKeys } = input
-  await checkPrunedPrefix(
-    { ...target, current, changes, origin, argument, untouchedKeys, onDoubt },
-    report,
-  )
   const replaced = await findReplacedKey(plan)
   if (replaced === undefined) return
   const { key, otherKey, line, cause } = replaced

@@ -101,7 +101,7 @@ test.each([
     seen.leave = () => listener(() => (seen.isClosed = true))
   }
   const out = { plan: { conditions: [], columns: [] }, observeReader, reportOnRows() {} }
-  using check = new ReaderCheck({ clock, out, wouldRefuse: () => false } as never)
+  using check = new ReaderCheck({ clock, out, isStrict: false } as never)
   for (const step of steps.split(' ')) {
     if (step === 'gone') seen.leave()
     else if (/^\d/.test(step)) await clock.advance(Number(step))

@@ -1,0 +1,50 @@
+// This module describes the arguments that a line has too many. They are never repeated, because
+// one of them may be a password.
+
+import { ownValue } from '../../../platform/own-value.js'
+import { formatCount } from '../../../platform/plural.js'
+import { describeDetachedValue, findDetachedValues } from '../arguments/detached-value.js'
+import { endsWithChildCommand } from '../arguments/resolve-command.js'
+import { childIndex, type DeclaredLine, hasRangeBeforeChild, ownArgs } from './declared-line.js'
+
+/** The flag whose value users tend to write as a further argument, by command. */
+export const flagsForExtraArg: Readonly<Record<string, readonly [subject: string, flag: string]>> =
+  {
+    'member add': ['a URL', '--peer-urls'],
+    'member replace': ['a URL', '--peer-urls'],
+    'member update': ['a URL', '--peer-urls'],
+    'snapshot restore': ['a directory', '--data-dir'],
+    'user add': ['a password', '--new-user-password'],
+    wait: ['a value', '--value'],
+  }
+
+/** Returns undefined unless the line has more arguments than its command declares. */
+export function findExtraArgs(line: DeclaredLine): string | undefined {
+  const { declaredArgs, argv = [], path } = line
+  const isBeforeChild = hasRangeBeforeChild(line)
+  if (line.hasHiddenArgs || declaredArgs.some((it) => it.variadic)) return undefined
+  if (!isBeforeChild && (childIndex(line) >= 0 || endsWithChildCommand(line, line)))
+    return undefined
+  const declared = declaredArgs.slice(0, isBeforeChild ? -1 : undefined)
+  const extra = ownArgs(line).slice(declared.length)
+  if (extra.length === 0) return undefined
+  const [detached] = findDetachedValues(argv, path)
+  if (detached !== undefined) return describeDetachedValue(detached)
+  const names = declared.map((it) => (it.required ? `<${it.name()}>` : `[${it.name()}]`))
+  const usage = names.length === 0 ? 'none' : `only ${names.join(' ')}`
+  const count = formatCount(extra.length, 'argument')
+  const problem = `there ${extra.length === 1 ? 'is' : 'are'} ${count} too many`
+  const advice = adviseOnExtraArgs(line, extra)
+  return `${problem}: \`${path.join(' ')}\` takes ${usage}${advice ? `; ${advice}` : ''}`
+}
+
+function adviseOnExtraArgs(line: DeclaredLine, extra: readonly string[]): string | undefined {
+  const [subject, flag] = ownValue(flagsForExtraArg, line.path.join(' ')) ?? []
+  if (flag !== undefined) return `pass ${subject} with ${flag}`
+  if (hasRangeBeforeChild(line)) return 'to run a command, put `--` before it'
+  if (extra.some((arg) => /^-./.test(arg))) return 'flags must come before the `--`'
+  if (line.declaredArgs.length === 0)
+    return 'select a cluster or a member with --context NAME or --endpoints URL'
+  if (extra.includes('')) return 'one is empty, so is a shell variable unset?'
+  return line.effect === 'store' ? 'a value with spaces needs quotes' : undefined
+}

@@ -1,0 +1,108 @@
+// This module finds the keys, prefixes and ranges of a line that select something other than their
+// author has meant.
+
+import { describeKeyList, describeWildcard } from '../../../data/access/pattern-syntax.js'
+import { isRegularFile } from '../../../platform/files/small-file.js'
+import { argToBytes, goQuote } from '../arguments/argument.js'
+import { camelCase, describeEmpty, kindOf } from '../arguments/declaration.js'
+import type { CommandContext } from '../command.js'
+import { type KeyArgs, toKeyArgs } from '../flags/range-flags.js'
+import { shellQuote } from '../hints/shell-quote.js'
+import {
+  argsBeforeSeparator,
+  childIndex,
+  type DeclaredLine,
+  hasRangeBeforeChild,
+  ownArgs,
+} from './declared-line.js'
+
+/** Only such a key suggests a missing --prefix. Any other may well have keys below it. */
+export const looksLikePrefix = (key: string): boolean => /[/*]$/.test(key)
+
+/** Returns the index of the key that the flag --prefix applies to, or -1 if there is no such key. */
+const keyIndex = ({ flags, declaredArgs }: DeclaredLine): number =>
+  flags.some(({ name, isBoolean }) => name === 'prefix' && isBoolean)
+    ? declaredArgs.findIndex((it) => kindOf(it) === 'key')
+    : -1
+
+export function keyArgsOf(line: DeclaredLine): KeyArgs {
+  const index = keyIndex(line)
+  return toKeyArgs(line.values, index < 0 ? [] : ownArgs(line).slice(index))
+}
+
+export const findMisreadKey = (line: DeclaredLine): string | undefined =>
+  findMisreadRange(line) ?? findWildcard(line) ?? findMissingPrefixFlag(line)
+
+function findMisreadRange(line: DeclaredLine): string | undefined {
+  const { key, end } = keyArgsOf(line)
+  // An end that is empty or NUL is no bound.
+  if (end === undefined || end === '' || end === '\0') return undefined
+  const mayBeCommand = hasRangeBeforeChild(line) && !line.values.range
+  const commandAdvice = 'to run a command, put `--` before it'
+  if (argToBytes(end).compare(argToBytes(key)) < 0) {
+    const advice = mayBeCommand ? `; ${commandAdvice}` : ''
+    return `${describeEmptyRange({ key, end })}, or begin with the lower key${advice}`
+  }
+  if (!mayBeCommand || !key.startsWith('/') || (end.startsWith('/') && !isRegularFile(end)))
+    return undefined
+  const problem = `two arguments watch every key from ${goQuote(key)} to just before ${goQuote(end)}`
+  return `${problem}; ${commandAdvice}, or add --range if the range is meant`
+}
+
+export function describeEmptyRange({ key, end }: { key: string; end: string }): string {
+  const range = `the range from ${goQuote(key)} to just before ${goQuote(end)}`
+  const advice = end.startsWith('--') ? 'flags must come before the `--`' : 'name one key at a time'
+  return `two arguments select ${range}, which is empty; ${advice}`
+}
+
+function findWildcard(line: DeclaredLine): string | undefined {
+  const { declaredArgs, flags, values } = line
+  const isPrefix = (_arg: string, index: number): boolean =>
+    index === keyIndex(line)
+      ? values.prefix === true
+      : declaredArgs[index]?.name().includes('prefix') === true
+  const arg = argsBeforeSeparator(line).filter(isPrefix).find(describeWildcard)
+  const prefix =
+    arg ??
+    flags
+      .filter(({ name, isBoolean }) => !isBoolean && /prefix$|^moved-from$/.test(name))
+      .map(({ name }) => `${values[camelCase(name)] ?? ''}`)
+      .find(describeWildcard)
+  if (prefix === undefined) return undefined
+  // An empty prefix would select every key, so it is not offered.
+  const meant = prefix.replace(/\*+$/, '')
+  const advice = meant === '' ? 'name the start of the keys' : `use ${shellQuote(meant)}`
+  const literal =
+    arg !== undefined && childIndex(line) < 0
+      ? 'put the flags first, and `--` before the prefix'
+      : `use ${shellQuote(`${prefix}/`)}`
+  return `${describeWildcard(prefix)}; ${advice}; for keys with a real *, ${literal}`
+}
+
+/** With these flags, a key that does not exist looks like a good result. */
+const vacuousFlags = ['expectCount', 'countOnly', 'deleted']
+const deletionSelectors = ['where', 'name', 'regex']
+
+function findMissingPrefixFlag(line: DeclaredLine): string | undefined {
+  const { effect, values } = line
+  const { key, end, hasRangeFlag, isOneKeyMeant } = keyArgsOf(line)
+  if (end || hasRangeFlag || isOneKeyMeant || !looksLikePrefix(key)) return undefined
+  const flags = effect === 'delete' ? deletionSelectors : vacuousFlags
+  if (effect !== 'grant' && flags.every((name) => (values[name] ?? false) === false))
+    return undefined
+  const problem = `this ${effect === 'grant' ? 'grants' : 'selects'} only the key ${goQuote(key)}`
+  const advice = `${key.endsWith('*') ? 'replace the * with' : 'add'} --prefix`
+  return `${problem}; ${advice} for the keys below it, or add --prefix=false for this one key`
+}
+
+export const findEmptyGrant = (line: DeclaredLine): string | undefined =>
+  keyArgsOf(line).key === '' && line.values.prefix
+    ? `${describeEmpty('the prefix')} To grant every key, use "" --from-key`
+    : undefined
+
+export function reportDoubtfulGrant(ctx: CommandContext, line: DeclaredLine): void {
+  const { key, end } = keyArgsOf(line)
+  if (key === '' && end) ctx.mistake(describeEmpty('the start of the range'))
+  const list = end ? undefined : describeKeyList(key)
+  if (list !== undefined && ctx.audience.gets('remedy')) ctx.warning(list)
+}
