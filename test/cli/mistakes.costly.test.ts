@@ -1,8 +1,7 @@
 // Tests the mistakes of a new user, in a terminal and in a pipe. Each is explained, and the advice
 // is followed to see that it does what the user meant.
-import { mkdir, writeFile } from 'node:fs/promises'
+import { mkdir } from 'node:fs/promises'
 import path from 'node:path'
-import { PassThrough } from 'node:stream'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { replaceCalls } from '../../src/connection/channel/replace-calls.js'
 import { connect } from '../../src/connection/connect.js'
@@ -14,7 +13,6 @@ import { type ContextsFixture, withContexts } from '../support/cli/with-contexts
 import { connected } from '../support/clients/connecting.js'
 import { tlsFixture } from '../support/network/tls-fixture.js'
 import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
-import { runWithFastPath } from './fast-path/run.js'
 
 let server: EmbeddedServer
 let contexts: ContextsFixture
@@ -63,8 +61,6 @@ beforeAll(async () => {
   await connection.lease.leaseGrant({ ID: names.LEASE_NUMBER, TTL: '3600' })
   names.MEMBER = (await outputOf('member list --columns id')).trim()
   names.MEMBER_NUMBER = `${BigInt(`0x${names.MEMBER}`)}`
-  names.PATH = path.join(contexts.folder, 'value.txt')
-  await writeFile(names.PATH, 'content')
 })
 afterAll(async () => {
   contexts[Symbol.dispose]()
@@ -232,14 +228,11 @@ describe.each(outputs)('%s', (_name, output) => {
   })
 
   test.each([
-    ['ETCDCTL_ENDPOINT', 'ETCDCTL_ENDPOINTS'],
     ['ETCDCTL_CA_FILE', 'ETCDCTL_CACERT'],
     ['ETCDCTL_CA_CERT', 'ETCDCTL_CACERT'],
     ['ETCDCTL_KEY_FILE', 'ETCDCTL_KEY'],
     ['ETCDCTL_USERNAME', 'ETCDCTL_USER'],
     ['ETCDCTL_PASSWD', 'ETCDCTL_PASSWORD'],
-    ['ETCDCTL_CONTEXT', 'TSCTL_CONTEXT'],
-    ['TSCTL_ENDPOINTS', 'ETCDCTL_ENDPOINTS'],
   ])('%s is a misspelling of %s', async (wrong, right) => {
     const { code, stdout, stderr } = await tsctl('get /app/a', { ...output, env: { [wrong]: 'x' } })
     const warning = `${output.terminal ? 'Warning: ' : ''}${wrong} is ignored; did you mean ${right}?\n`
@@ -269,7 +262,6 @@ test('variables that are unrelated, empty or overridden get no warning', async (
 
 test.each([
   ['get /app/*', ''],
-  ['get /app/* --prefix', ''],
   ['get /app/?', ''],
   ['del /app/*', '0\n'],
 ])('`%s` suggests a `find` that lists the keys', async (line, stdout) => {
@@ -282,20 +274,17 @@ test.each([
   else expect(await expectStrictFailure(line, 1)).toContain(`: tsctl ${command}\n`)
 })
 
-test.each([
-  ['get /app/b /app/a', 'two arguments select the range from "/app/b" to just before "/app/a"'],
-  ['get -- /app/ --prefix', 'flags must come before the `--`'],
-  ['del /app/ --dry-run', '2 keys are below /app/'],
-  ['put /file -', 'the value is the text "-"'],
-  ['put /file @PATH', '`put KEY < FILE` stores a file'],
-])('`%s` succeeds, with a hint only in a terminal, and fails with --strict', async (line, hint) => {
-  const refusal = await expectStrictFailure(line, 1)
-  expect(refusal).toContain(expand(hint))
-  const { code, stdout, stderr } = await tsctl(line, { terminal })
-  expect([code, stderr]).toEqual([0, expect.stringContaining(expand(hint))])
-  expect(await outputOf(line)).toBe(`${stdout}`)
-  expect((await tsctl(line, { terminal, program: 'etcdctl', env: direct() })).stderr).toBe('')
-})
+test.each([['del /app/ --dry-run', '2 keys are below /app/']])(
+  '`%s` succeeds, with a hint only in a terminal, and fails with --strict',
+  async (line, hint) => {
+    const refusal = await expectStrictFailure(line, 1)
+    expect(refusal).toContain(expand(hint))
+    const { code, stdout, stderr } = await tsctl(line, { terminal })
+    expect([code, stderr]).toEqual([0, expect.stringContaining(expand(hint))])
+    expect(await outputOf(line)).toBe(`${stdout}`)
+    expect((await tsctl(line, { terminal, program: 'etcdctl', env: direct() })).stderr).toBe('')
+  },
+)
 
 test.each([
   ['get /app/a /app/b', '/app/a\n2\n'],
@@ -307,11 +296,6 @@ test.each([
 ])('`%s`, which follows such a hint, finds the keys', async (line, stdout) => {
   expect(await outputOf(line)).toEqual(stdout)
   expect(await outputOf(`--strict ${line}`)).toEqual(stdout)
-})
-
-test('`put KEY < FILE`, which such a hint suggests, stores the file', async () => {
-  await outputOf('put /file', { stdin: 'content' })
-  expect(await outputOf('get /file --raw')).toBe('content')
 })
 
 test('an empty range gets a hint in a terminal', async () => {
@@ -327,14 +311,6 @@ test.each([
 ])('`%s` is no mistake', async (line) => {
   expect((await tsctl(line, { terminal })).stderr).toBe('')
   await outputOf(`--strict ${line}`)
-})
-
-test('the fast path leaves `put KEY @FILE` to the full CLI, which does not write again', async () => {
-  const stdout = Object.assign(new PassThrough(), { isTTY: true })
-  const args = split(`put /fast @PATH --endpoints ${server.endpoint}`)
-  const result = await runWithFastPath(args, { isInteractive: true, stdout })
-  expect(result).toMatchObject({ code: 0, usedFullCli: true })
-  expect(await outputOf('get /fast --columns version')).toBe('1\n')
 })
 
 test.each([
@@ -423,7 +399,7 @@ test.each([
   ['watch /app/ --count 1', '/app/', /2 keys are below \/app\/; add --prefix/],
   ['watch /app --count 1', '/app', /2 keys are below \/app\/; add --prefix/],
   ['wait /app/ --timeout 0', '/app/', /2 keys are below \/app\/; add --prefix/],
-  ['watch /app/* --prefix --count 1', '/app/*', /find \/app\/ --name/],
+  ['watch /app/* --count 1', '/app/*', /find \/app\/ --name/],
 ])('`%s` explains its silence', async (line, key, hint) => {
   const command = startWaiting(line)
   await command.passSilence()

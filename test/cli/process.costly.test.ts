@@ -209,7 +209,11 @@ describeWithEtcd('against a real etcd', () => {
 
 test('warns if the bytes of an argument cannot be recovered', needsLinux, async () => {
   const stderrWith = async (nodeFlags: string[], arg: string) =>
-    (await waitForExit(spawn(process.execPath, [...nodeFlags, nodeScript, 'version', arg]))).stderr
+    (
+      await waitForExit(
+        spawn(process.execPath, [...nodeFlags, nodeScript, 'version', `--context=${arg}`]),
+      )
+    ).stderr
   // A title overwrites /proc/self/cmdline, which macOS lacks.
   expect(await stderrWith(['--title=other'], 'id\ufffd')).toContain('bytes that are not UTF-8')
   expect(await stderrWith(['--title=other'], 'idé')).toBe('')

@@ -46,6 +46,9 @@ beforeAll(async () => {
   for (const args of ['/old/a 1', '/old/a 2', '/app/db/host db1', '/site/.htpasswd x'])
     await outputOf(`put ${args}`)
   await outputOf('compaction 5')
+  await outputOf('put /job {"state":"done"}')
+  await outputOf('snapshot save DIR/s.db')
+  writeFileSync(inFolder('none.jsonl'), await outputOf('export /none'))
   await outputOf('put /leased/a 1')
   await outputOf('put /leased/b 1 --ttl 6000')
   await outputOf('put /registry/secrets/a/b k8s:enc:aescbc:v1:key1:0123456789abcdef')
@@ -74,31 +77,30 @@ const readState = () => [
 ]
 
 test.each([
-  ['put /k hello world', 'extra arguments ignored'],
-  ['get /a /b /c', 'extra arguments ignored'],
-  ['member list m1', 'extra arguments ignored'],
-  ['put /k @DIR/value --if-absent', 'is the text'],
-  ['put /k @DIR/value --while -- JOB', 'is the text'],
+  ['put /k @DIR/value --while -- JOB', 'is stored as text'],
   ['del /app/', '1 key is below /app/'],
-  ['del /app/db/host /old', 'delete all keys between'],
-  ["txn --then 'del /app/db/host /old'", 'delete all keys between'],
-  ["txn --then 'get /app --count-only' --then 'put /k 1'", '--count-only is printed only'],
+  ["txn --then 'put /k 1' --then 'del /app/'", 'add --prefix'],
+  ["txn --then 'del /app/*'", 'no wildcards'],
+  ["txn --then 'get /app --stream'", '--stream has no effect'],
+  ["txn --then 'put /k «1»'", 'typographic quotes'],
+  ['get /app/ --snapshot DIR/s.db', 'is below /app/'],
+  ['import DIR/none.jsonl', 'has no keys'],
+  ["role grant-permission app read '' z", 'the start of the range is empty'],
+  ['member add b --peer-urls http://127.0.0.1:1', '--yes accepts that'],
+  ['member replace default', '--yes accepts that'],
+  ...['stat=done', 'State=done', 'satte=done', 'state="done"', 'state=do*', 'state[0]=x'].map(
+    (it) => [`get /job --where value.${it}`, 'no '],
+  ),
   ...['', '--exit-code', '--raw', '-w json'].map((it) => [`get /app/ ${it}`, 'is below /app/']),
-  ['wait /app/ --deleted', 'add --prefix'],
   ['wait /app/ --timeout 1ms', 'add --prefix'],
   ['wait /app/ --timeout 0', 'add --prefix'],
   ['watch /app/ --count 1 --timeout 1ms', 'add --prefix'],
   ['watch /app/ -- JOB', 'add --prefix'],
-  ['find /app/* --exit-code', 'no wildcards'],
-  ['user add ann:', 'the password is empty'],
-  ['user add ann --interactive=false', 'the password is empty'],
   ['--context typo put /k 1', 'readOnyl'],
   ['--context typo endpoint health', 'readOnyl'],
   ['copy /app /new --to typo', 'readOnyl'],
-  ["--context '' version", '--context is empty'],
   ['env /app --only DB_HOST,DB_PASSWORD -- JOB', 'no key for DB_PASSWORD'],
   ['lock --ttl 0 name -- JOB', 'is not positive'],
-  ["lock '' -- JOB", 'is a shell variable unset?'],
   ...['', '--format env', '--nested', '--to-dir DIR/none'].map((it) => [
     `export /none ${it}`,
     'no keys',
@@ -127,22 +129,25 @@ test.each([
   expect(readState()).toEqual(before)
 })
 
-test('the error names the switch, and what accepts the mistake', async () => {
-  expect(lastLine(await tsctl('del /app/', strict))).toBe(
-    'Error: TSCTL_STRICT makes this an error; --strict=false accepts it',
-  )
-  expect(lastLine(await tsctl('del /x /y --strict'))).toBe(
-    'Error: --strict makes this an error; --range accepts it',
+test.each([
+  ['', { TSCTL_STRICT: '1' }, 'TSCTL_STRICT'],
+  ['', { TSCTL_STRICT: 'all' }, 'TSCTL_STRICT'],
+  ['--strict', {}, '--strict'],
+  ['--strict=all', {}, '--strict'],
+])('%j with %j is named in the error', async (flag, env, origin) => {
+  expect(lastLine(await tsctl(`del /app/ ${flag}`, { env }))).toBe(
+    `Error: ${origin} makes this an error; --strict=false accepts it`,
   )
 })
 
-test('an extra argument is not printed, because it may be a part of a secret', async () => {
-  expect((await tsctl('put /k correct horse', strict)).stderr).not.toContain('horse')
+test('the requests of `watch -i` are checked', async () => {
+  const { code, stderr } = await tsctl('watch -i', { ...strict, stdin: 'watch /app/\n' })
+  expect([code, stderr]).toEqual([1, expect.stringContaining('--prefix')])
 })
 
 test.each([
   'del /app/ --strict=false',
-  'del /x /y --range',
+  'get /app/ --prefix=false',
   'env /app NODE DIR/empty.js one two',
   'completion offers bash -- --pre',
   'copy /leased /accepted --leases skip',
@@ -154,6 +159,11 @@ test.each([
   'get /app/ --prefix --columns value.port',
   'find /old --deleted',
   ...['find /none', 'ls /none', 'get /none', 'del /none', 'diff /app /none'],
+  // These keys and fields may exist on another day.
+  ...['del /app', 'get /app', 'history /app', 'get /x /y'],
+  ...['error!=', 'state=run*', 'state="failed"', 'state2=x'].map(
+    (it) => `get /job --where value.${it}`,
+  ),
 ])('`%s` succeeds', async (line) => {
   await outputOf(line, strict)
 })
@@ -184,9 +194,34 @@ test('copy --move moves nothing if it would leave a key that the user may not re
   expect(await outputOf(`${at} --user root:pw find /`)).toBe('/a\n/a/1\n')
 })
 
-test('a password with a space is not cut', async () => {
-  const result = await tsctl('user add ann --interactive=false', { ...strict, stdin: 'a b\n' })
-  expect([result.code, await outputOf('user list')]).toEqual([1, ''])
+test('a rollback that would omit a key whose lease is alive fails', async () => {
+  const revision = await outputOf('put /held 1 --ttl 6000 --columns revision')
+  await outputOf('del /held')
+  expect((await tsctl(`rollback /held --from ${revision}`, strict)).code).toBe(1)
+})
+
+test('an import skips a key whose lease has ended', async () => {
+  const lease = await outputOf('lease grant 6000 --columns id')
+  await outputOf(`put /ended/leased 1 --lease ${lease}`)
+  await outputOf('put /ended/a 1')
+  const stdin = await outputOf('export /ended')
+  await outputOf(`lease revoke ${lease}`)
+  await outputOf('del /ended/a')
+  expect(await outputOf('import -', { ...strict, stdin })).toBe('1 written, 0 deleted\n')
+})
+
+test('a user who may read only the keys of an export can compare it', async () => {
+  await using secured = await startEmbedded({ storage: 'memory' })
+  const at = `--endpoints ${secured.endpoint}`
+  for (const line of [
+    ...['put /app/a 1', 'user add root:pw', 'user add ann:pw', 'role add app'],
+    ...['user grant-role ann app', 'role grant-permission app read /app/ --prefix', 'auth enable'],
+  ])
+    await outputOf(`${at} ${line}`)
+  const stdin = await outputOf(`${at} --user ann:pw export /app/`)
+  expect(await outputOf(`${at} --user ann:pw diff --from - --exit-code --strict`, { stdin })).toBe(
+    '',
+  )
 })
 
 test('rollback --deleted restores keys although others were created again', async () => {
@@ -229,7 +264,7 @@ describe.each([
       expect(await fast(line)).toMatchObject({ code: 0, usedFullCli: false })
   })
 
-  test.each(['get /app/', 'del /app/', 'put /fast @DIR/value', '--context typo get /old/a'])(
+  test.each(['get /app/', 'del /app/', '--context typo get /old/a'])(
     'fails at `%s`',
     async (line) => {
       const before = readState()

@@ -2,9 +2,9 @@
 // the recordings.
 
 import { ignoreStalls } from '../support/clocks/stalls.js'
-import { tsctl } from './golden/clients.js'
+import { tsctlAsEtcdctl } from './golden/clients.js'
 import { describeGolden } from './golden/suite.js'
 
 ignoreStalls()
 
-describeGolden(tsctl, 'etcd')
+describeGolden(tsctlAsEtcdctl, 'etcd')

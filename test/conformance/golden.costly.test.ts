@@ -1,13 +1,13 @@
 // These tests continue golden.test.ts with the groups that need a cluster, processes or timeouts.
 
 import { ignoreStalls } from '../support/clocks/stalls.js'
-import { tsctl } from './golden/clients.js'
+import { tsctlAsEtcdctl } from './golden/clients.js'
 import { allGroups, describeGolden, quickGroups } from './golden/suite.js'
 
 ignoreStalls()
 
 describeGolden(
-  tsctl,
+  tsctlAsEtcdctl,
   'bundled',
   allGroups.filter((name) => !quickGroups.includes(name)),
 )

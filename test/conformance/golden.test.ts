@@ -2,9 +2,9 @@
 // real etcd. They compare standard output byte for byte, the exit code and standard error.
 
 import { ignoreStalls } from '../support/clocks/stalls.js'
-import { tsctl } from './golden/clients.js'
+import { tsctlAsEtcdctl } from './golden/clients.js'
 import { describeGolden, quickGroups } from './golden/suite.js'
 
 ignoreStalls()
 
-describeGolden(tsctl, 'bundled', quickGroups)
+describeGolden(tsctlAsEtcdctl, 'bundled', quickGroups)

@@ -162,7 +162,7 @@ describe('protected keys', () => {
   test.each([
     ['del /registry/pods/a'],
     ['del /registry/ --prefix'],
-    ['del / --prefix'],
+    ['del / --prefix --yes'],
     ['del --from-key /other'],
     ['del /a /z'],
     ['del /one'],

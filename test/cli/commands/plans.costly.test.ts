@@ -29,7 +29,7 @@ const revision = async (): Promise<number> =>
   JSON.parse((await tsctl('get', 'x', '-w', 'json')).slice(4)).header.revision
 
 beforeEach(async () => {
-  await tsctl('del', '', '--prefix')
+  await tsctl('del', '', '--prefix', '--yes')
   await tsctl(
     'txn',
     '--then',

@@ -21,8 +21,6 @@ export interface LaunchOptions {
   isTerminal: boolean
   /** True if the command starts child processes that share its output streams. */
   runsCommands: boolean
-  /** The name under which the program runs, if it is not its own. */
-  programName?: 'etcdctl' | undefined
 }
 
 /** A running command. */
@@ -40,6 +38,8 @@ export interface RunningClient {
 
 export interface GoldenClient {
   readonly name: 'tsctl' | 'etcdctl'
+  /** The name under which it runs. */
+  readonly programName: 'tsctl' | 'etcdctl'
   start(launch: LaunchOptions): RunningClient
 }
 
@@ -48,20 +48,27 @@ export const needsTerminal = { ...needsBash, ...needsScript }
 
 export const etcdctl: GoldenClient = {
   name: 'etcdctl',
+  programName: 'etcdctl',
   // The recordings set a variable that 3.4 does not need, and that later releases warn about.
   start: ({ env: { ETCDCTL_API: _, ...env }, ...launch }) =>
-    startProcess(['etcdctl'], { ...launch, env }),
+    startProcess(['etcdctl'], { ...launch, env }, 'etcdctl'),
 }
 
-export const tsctl: GoldenClient = {
+const tsctlNamed = (programName: GoldenClient['programName']): GoldenClient => ({
   name: 'tsctl',
+  programName,
   start(launch) {
     const usesFiles = launch.argv.includes('snapshot')
     const needsProcess =
       binary !== undefined || usesFiles || launch.isTerminal || launch.runsCommands
-    return needsProcess ? startProcess(programArgv(), launch) : startInProcess(launch)
+    return needsProcess
+      ? startProcess(programArgv(), launch, programName)
+      : startInProcess(launch, programName)
   },
-}
+})
+
+export const tsctlAsEtcdctl = tsctlNamed('etcdctl')
+export const tsctl = tsctlNamed('tsctl')
 
 const signalCodes = { SIGINT: 130, SIGTERM: 143 } as const
 
@@ -71,7 +78,10 @@ const clockWithoutDelDelay: Clock = {
   after: (delayMs, callback) => systemClock.after(delayMs === 2000 ? 0 : delayMs, callback),
 }
 
-function startInProcess({ argv, env, programName }: LaunchOptions): RunningClient {
+function startInProcess(
+  { argv, env }: LaunchOptions,
+  program: GoldenClient['programName'],
+): RunningClient {
   const out: Buffer[] = []
   const err: Buffer[] = []
   const stdin = new PassThrough()
@@ -91,7 +101,7 @@ function startInProcess({ argv, env, programName }: LaunchOptions): RunningClien
     stdout,
     stderr: sink(err),
     env,
-    ...(programName && { program: programName }),
+    program,
     // Other commands have timeouts of two seconds, which must not fire at once.
     clock: argv.includes('del') ? clockWithoutDelDelay : systemClock,
     random: systemRandom,
@@ -126,19 +136,24 @@ function startInProcess({ argv, env, programName }: LaunchOptions): RunningClien
   return running
 }
 
-function startProcess(program: readonly string[], launch: LaunchOptions): RunningClient {
+function startProcess(
+  program: readonly string[],
+  launch: LaunchOptions,
+  argv0: string,
+): RunningClient {
   const { argv, env, cwd } = launch
   const isTerminal = launch.isTerminal && !needsTerminal.skip
   const commandLine = [...program, ...argv]
+  const script = `exec -a ${argv0} ${commandLine.map(shellQuote).join(' ')}`
   const [file = '', ...args] = isTerminal
-    ? onTerminal(commandLine)
+    ? onTerminal(script)
     : isText(argv)
       ? commandLine
-      : inShell(commandLine)
+      : inShell(script)
   const { PATH = '', HOME = '' } = process.env
   const child = spawn(file, args, {
     cwd,
-    ...(launch.programName && { argv0: launch.programName }),
+    ...(file === program[0] && { argv0 }),
     env: { PATH, HOME, LC_ALL: 'C.UTF-8', SHELL: '/bin/bash', ...env },
   })
   const out: Buffer[] = []
@@ -176,20 +191,15 @@ const isText = (commandLine: readonly string[]): boolean =>
   commandLine.every((arg) => !/[\ud800-\udfff]/u.test(arg))
 
 /** Wraps the command in script(1), which gives it a terminal. */
-const onTerminal = (commandLine: readonly string[]): string[] => [
-  'script',
-  '-qec',
-  commandLine.map(shellQuote).join(' '),
-  '/dev/null',
-]
+const onTerminal = (script: string): string[] => ['script', '-qec', script, '/dev/null']
 
 /** Wraps the command in a shell, which can pass arguments that are not valid UTF-8. */
-const inShell = (commandLine: readonly string[]): string[] => [
+const inShell = (script: string): string[] => [
   'bash',
   // bash would read ~/.bashrc, because its input is a socket.
   '--norc',
   '-c',
-  `exec ${commandLine.map(shellQuote).join(' ')}`,
+  script,
 ]
 
 /** Quotes an argument for the shell, preserving every byte. */

@@ -60,7 +60,6 @@ const ignoredLinePatterns = [
   /^The request may have been applied if it was the one that filled the database/,
   /; if the range is large, add --stream and a longer timeout; /,
   /^unknown format /,
-  /^txn, line \d+: /,
   /^nothing was sent: the input needs three sections/,
   /^the members are /,
   /^to succeed if the member is already gone, add --if-present$/,

@@ -6,10 +6,9 @@ export type ClientServerPair = `${'tsctl' | 'etcdctl'} with ${'bundled' | 'etcd'
 
 type Table = Readonly<Record<string, string>>
 
-/** Deliberate differences of tsctl, with any server. */
+/** Deliberate differences of tsctl, under both of its names and with any server. */
 const tsctlDeviations: Table = {
   'misc: misc/bad-env-value': 'a variable that cannot be read is an error',
-  'misc: misc/alarm-unknown-sub': 'an unknown subcommand is an error',
   'snapshot: snapshot/restore-no-hash': 'a line above the error describes the file',
   'txn: txn/compare-lease': 'compares of leases work',
   'snapshot: snapshot/status-garbage':
@@ -22,4 +21,31 @@ export const deviations: Readonly<Record<ClientServerPair, Table>> = {
   'tsctl with etcd': tsctlDeviations,
   'etcdctl with bundled': {},
   'etcdctl with etcd': {},
+}
+
+/** The cases that differ only under the name tsctl, with their exit code under that name. */
+export const ownNameExitCodes: Readonly<Record<string, number>> = {
+  // A write prints a table, which etcdctl refuses after the write.
+  'member/remove/table': 0,
+  'member/update/table': 0,
+  'move-leader/table': 0,
+  'role/grant/table': 0,
+  'txn/failure/table': 0,
+  'user/add/table': 0,
+  'user/grant-role/table': 0,
+  // Any field is a sort target.
+  'get/bad-sort-by': 0,
+  // The deletion of a range or of every key needs a flag.
+  'bin/del/prev-kv-fields': 7,
+  'del/prev-kv/range-fields': 7,
+  'del/prev-kv/range-simple': 7,
+  // The line would give a wrong result.
+  'get/range-reversed': 128,
+  'get/three-args': 128,
+  'member/list/args-ignored': 128,
+  'put/three-args': 128,
+  'role/grant/empty-prefix': 128,
+  'user/add/empty-password-colon': 128,
+  // An unknown subcommand is an error.
+  'misc/alarm-unknown-sub': 1,
 }

@@ -53,9 +53,6 @@ const stepsForEndlessCommands: Readonly<Record<string, readonly Step[]>> = {
   'watch/table': [{ await_stdout: '.' }, { signal: 'SIGINT' }],
 }
 
-/** Under its own name, tsctl accepts these command lines, which etcdctl rejects. */
-const casesOfEtcdctlName: ReadonlySet<string | undefined> = new Set(['get/bad-sort-by'])
-
 /** Substitutes this run's addresses and captured values into recorded text. */
 export function fillPlaceholders(text: string, { addresses, captured }: ReplayContext): string {
   return text
@@ -65,7 +62,7 @@ export function fillPlaceholders(text: string, { addresses, captured }: ReplayCo
 
 export async function runCommand(
   command: Omit<Command, 'stdin'> & { stdin?: string | null },
-  testCase: Pick<GoldenCase, 'env' | 'tty' | 'exit'> & { name?: string },
+  testCase: Pick<GoldenCase, 'env' | 'tty' | 'exit'>,
   context: ReplayContext,
 ): Promise<Outcome> {
   const running = context.client.start({
@@ -74,7 +71,6 @@ export async function runCommand(
     cwd: context.cwd,
     isTerminal: testCase.tty === true,
     runsCommands: runsCommands(command.argv),
-    programName: casesOfEtcdctlName.has(testCase.name) ? 'etcdctl' : undefined,
   })
   const { text, count } = command.stdin_repeat ?? { text: command.stdin ?? '', count: 1 }
   if (text !== '') running.type(text.repeat(count))

@@ -10,12 +10,12 @@ import { binary } from '../../support/programs/program.js'
 import type { SkipOptions } from '../../support/runner/skipping.js'
 import { needsEtcdBefore } from '../../support/servers/etcd-version.js'
 import { needsEtcdIf } from '../../support/servers/real-etcd.js'
-import { type GoldenClient, needsTerminal, tsctl } from './clients.js'
+import { type GoldenClient, needsTerminal, tsctlAsEtcdctl } from './clients.js'
 import { type Comparable, expectedComparable, toComparable } from './comparison.js'
-import { type ClientServerPair, deviations } from './deviations.js'
+import { type ClientServerPair, deviations, ownNameExitCodes } from './deviations.js'
 import { isCommand } from './difference-rule.js'
 import { type GroupHooks, groupHooks } from './group-hooks.js'
-import { type CaseWithSetup, casesWithSetup, groups } from './recording.js'
+import { type CaseWithSetup, casesWithSetup, type GoldenCase, groups } from './recording.js'
 import { type ReplayContext, runCase } from './replay.js'
 import { type ServerKind, startServers } from './servers.js'
 
@@ -51,7 +51,7 @@ export function describeGolden(
   const options = needsEtcdIf(client.name === 'etcdctl' || server === 'etcd')
   const groupRuns = selectedGroups.map(createGroup)
 
-  describe(pair, options, () => {
+  describe(`${pair}, under the name ${client.programName}`, options, () => {
     const cwd = suiteDir()
     let workersDone: Promise<unknown>
     beforeAll(async () => {
@@ -120,7 +120,7 @@ async function runGroup(
       server,
       addresses,
       cwd,
-      hands: tsctl,
+      hands: tsctlAsEtcdctl,
       captured: new Map(),
     }
     const hooks = groupHooks(name, stage, servers)
@@ -145,8 +145,22 @@ async function runScene(
     await hooks.after(setupCase)
   }
   await hooks.before(expecting)
+  if (stage.client.programName === 'tsctl' && expecting.name in ownNameExitCodes) {
+    const result = await runUnderOwnName(expecting, stage)
+    await hooks.after(expecting)
+    return result
+  }
   const outcome = await runCase(expecting, stage)
   await hooks.after(expecting)
   const actual = toComparable(outcome, expecting, stage)
   return { actual, wanted: expectedComparable(expecting, stage) }
+}
+
+/** Compares only the exit code. A refused case is repeated as etcdctl, for the later cases. */
+async function runUnderOwnName(testCase: GoldenCase, stage: ReplayContext): Promise<Result> {
+  const wanted = { exit: ownNameExitCodes[testCase.name] ?? 0, stdout: '', stderr: [] }
+  const { exit } = await runCase({ ...testCase, steps: undefined }, stage)
+  if (exit !== 0) await runCase({ ...testCase, setup: [] }, { ...stage, client: stage.hands })
+  expect(exit, 'the case no longer differs').not.toBe(testCase.exit)
+  return { actual: { ...wanted, exit }, wanted }
 }

@@ -9,6 +9,7 @@ import {
   withAsciiBorders,
 } from '../../support/etcdctl-differences.js'
 import { installedVersion, isEtcdSince } from '../../support/servers/etcd-version.js'
+import { ownNameExitCodes } from './deviations.js'
 import {
   type DifferenceRule,
   isCommand,
@@ -180,7 +181,8 @@ const clientRules: readonly DifferenceRule[] = [
   {
     reason: 'tsctl draws tables that etcdctl refuses',
     since: undefined,
-    applies: ({ argv, format }) => format === 'table' && extraTableCommands.test(argv.join(' ')),
+    applies: ({ argv, format, name }) =>
+      format === 'table' && extraTableCommands.test(argv.join(' ')) && !(name in ownNameExitCodes),
     recorded: (outcome, { argv }) => {
       if (!outcome.stderr.includes('table not supported')) return outcome
       return replaceOutcome({ exit: argv[0] === 'watch' ? 130 : 0, stdout: '(a table)\n' })()

@@ -3,7 +3,7 @@
 // whether the file exists. The first matching row applies:
 //
 //     condition                                      context
-//     invoked as etcdutl                             none
+//     invoked as etcdutl, or an empty --context      none
 //     --endpoints or --discovery-srv                 of a named context, the guards; for its own
 //                                                    endpoints also TLS, the login and the proxy
 //     --context prod or TSCTL_CONTEXT=prod           prod
@@ -46,7 +46,8 @@ export function selectContext({
   const name = explicitFlags.has('context')
     ? String(values.context)
     : env.TSCTL_CONTEXT || undefined
-  if (program === 'etcdutl' || (!name && (isGuardOnly || envSelectsCluster(env)))) return undefined
+  if (program === 'etcdutl' || name === '') return undefined
+  if (name === undefined && (isGuardOnly || envSelectsCluster(env))) return undefined
   if (name === undefined && program === 'etcdctl') return undefined
   if (name === undefined && !hasContextsFile(env)) return undefined
   return { name, isGuardOnly }

@@ -88,7 +88,6 @@ export async function loadContext(
   location: ContextsLocation,
   name: string | undefined,
 ): Promise<ClusterContext | undefined> {
-  if (name === '') throw new UsageError('--context needs the name of a context', 'failure')
   const text = await readContextsText(location.file)
   // Skip the YAML parser, which is slow to load, if the file cannot have a current context.
   if (name === undefined && !text?.includes('current')) return undefined

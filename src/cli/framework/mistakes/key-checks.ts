@@ -2,7 +2,7 @@
 // author has meant.
 
 import { describeKeyList, describeWildcard } from '../../../data/access/pattern-syntax.js'
-import { isRegularFile } from '../../../platform/files/small-file.js'
+import { namesFile } from '../../../platform/files/names-file.js'
 import { argToBytes, goQuote } from '../arguments/argument.js'
 import { camelCase, describeEmpty, kindOf } from '../arguments/declaration.js'
 import type { CommandContext } from '../command.js'
@@ -43,7 +43,7 @@ function findMisreadRange(line: DeclaredLine): string | undefined {
     const advice = mayBeCommand ? `; ${commandAdvice}` : ''
     return `${describeEmptyRange({ key, end })}, or begin with the lower key${advice}`
   }
-  if (!mayBeCommand || !key.startsWith('/') || (end.startsWith('/') && !isRegularFile(end)))
+  if (!mayBeCommand || !key.startsWith('/') || (end.startsWith('/') && !namesFile(end)))
     return undefined
   const problem = `two arguments watch every key from ${goQuote(key)} to just before ${goQuote(end)}`
   return `${problem}; ${commandAdvice}, or add --range if the range is meant`

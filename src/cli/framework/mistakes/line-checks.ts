@@ -2,7 +2,7 @@
 // result. No check reads a key, so the verdict on a line does not depend on today's data. A message
 // never repeats a value, which may be a secret.
 
-import { isRegularFile } from '../../../platform/files/small-file.js'
+import { namesFile } from '../../../platform/files/names-file.js'
 import { describeEmpty } from '../arguments/declaration.js'
 import type { CommandContext } from '../command.js'
 import { UsageError } from '../errors.js'
@@ -79,6 +79,6 @@ export function findFlagAfterChild(line: DeclaredLine): string | undefined {
 function findNamedInput(line: DeclaredLine): string | undefined {
   const [, value = ''] = argsBeforeSeparator(line)
   const isStdin = /^@?-$/.test(value)
-  if (!isStdin && !(value.startsWith('@') && isRegularFile(value.slice(1)))) return undefined
+  if (!isStdin && !(value.startsWith('@') && namesFile(value.slice(1)))) return undefined
   return `the value is stored as text, although it names ${isStdin ? 'standard input' : 'a file'}`
 }

@@ -20,12 +20,16 @@ export function checkVariables(
     const origin = all.find(({ flag }) => flag.name === name)?.origin
     return origin === 'context' ? guardContext?.isExplicit === true : origin !== 'default'
   }
-  const mayUseOtherCluster = !isDropIn && !clusterFlags.some(isOverridden)
+  // A named context would override the other variables for the cluster, but not their flags.
+  const isClusterDecided = (meant: readonly string[]): boolean =>
+    meant.includes('context')
+      ? all.some(({ flag, origin }) => origin === 'flag' && clusterFlags.includes(flag.name))
+      : clusterFlags.some(isOverridden)
   for (const variable of variables) {
     const meant = similarFlags(variable.replace(/^[^_]*_/, '').replaceAll('_', '-'), flagNames)
     if (meant.length === 0 || meant.some(isOverridden)) continue
     const names = meant.map(envVariableName).join(' or ')
-    if (mayUseOtherCluster && meant.some((name) => clusterFlags.includes(name)))
+    if (!isDropIn && meant.some((it) => clusterFlags.includes(it)) && !isClusterDecided(meant))
       throw new UsageError(`${variable} selects no cluster; rename it to ${names}, or unset it`)
     mistake(`${variable} is ignored; did you mean ${names}?`)
   }

@@ -241,26 +241,15 @@ test('whatever a YAML library writes is imported unchanged, also with --prune', 
   await fc.assert(property, { numRuns: repetitions({ always: 5, all: 60 }), endOnFailure: true })
 })
 
-describe('a prefix of only separators', () => {
-  test.each([
-    ['mode: live', '/'],
-    ['mode: live', '//'],
-    [exported, '/'],
-  ])('is not pruned by %j at %s before one of its keys exists', async (content, prefix) => {
-    await putAll(`${prefix}billing/mode`)
-    const file = write('a', content)
-    const refusal = /^1 \| Error: .*is a shell variable unset/
-    expect(await tsctl('import', file, ...prune(prefix), '--dry-run')).toMatch(refusal)
-    expect(await tsctl('import', file, ...prune(prefix))).toMatch(refusal)
-    await tsctl('import', file, '--to-prefix', prefix)
-    expect(await tsctl('import', file, ...prune(prefix))).toBe('0 | 0 written, 1 deleted')
-  })
-
-  test('is accepted if the plan deletes nothing', async () => {
-    await putAll('other')
-    const file = write('a.yaml', 'mode: live')
-    expect(await tsctl('import', file, ...prune('/'))).toBe('0 | 1 written, 0 deleted')
-  })
+test.each([
+  ['mode: live', '/'],
+  ['mode: live', '//'],
+  [exported, '/'],
+])('%j prunes the prefix %s only with --force', async (content, prefix) => {
+  await putAll(`${prefix}billing/mode`)
+  const args = ['import', write('a', content), ...prune(prefix)]
+  expect(await tsctl(...args)).toMatch(/^128 \| Error: .*is a shell variable unset/)
+  expect(await tsctl(...args, '--force')).toBe('0 | 1 written, 1 deleted')
 })
 
 test.each([
@@ -302,29 +291,6 @@ test.each(['plain', 'export'])(
     expect(await tsctl(...args, ...prune('/app'))).toBe('0 | 0 written, 1 deleted')
   },
 )
-
-describe('a prefix that ends with the separator', () => {
-  test('does not prune other subdirectories before a key of the file exists', async () => {
-    await putAll('/prod/shop/mode', '/prod/billing/mode')
-    const file = write('a.yaml', 'mode: live')
-    const refusal = /^1 \| Error: .*delete \/prod\/billing\/mode.*is a shell variable unset/
-    expect(await tsctl('import', file, ...prune('/prod/'))).toMatch(refusal)
-    expect(await tsctl('import', file, ...prune('/prod/'), '--force', '--dry-run')).toMatch(
-      /^0 .*- \/prod\/billing\/mode.*Warning: /s,
-    )
-    await putAll('/prod/mode')
-    expect(await tsctl('import', file, ...prune('/prod/'))).toBe('0 | 1 written, 2 deleted')
-  })
-
-  test.each([
-    ['/shop/old', 'new: 1'],
-    ['/shop/db/old', 'db: {new: 1}'],
-  ])('lets its only key %s be renamed', async (key, content) => {
-    await putAll(key)
-    const file = write('a.yaml', content)
-    expect(await tsctl('import', file, ...prune('/shop/'))).toBe('0 | 1 written, 1 deleted')
-  })
-})
 
 test.each([
   ['404: Not Found', true],

@@ -34,7 +34,7 @@ describe.each([
 ])('%s', (_, filter) => {
   let file: string
   beforeEach(async () => {
-    await tsctl('del', '/', '--prefix')
+    await tsctl('del', '/', '--prefix', '--yes')
     for (const key of ['/app/a', '/app/b']) await tsctl('put', key, '1')
     const dump = await tsctl('get', '/app/', '--prefix', '-w', 'json')
     file = await write('dump.json', filter(dump.replace('0 | ', '')))

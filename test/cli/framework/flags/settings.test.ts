@@ -149,7 +149,7 @@ test('rejects an unknown context without connecting, and lists the existing ones
   const error = `Error: no context prdo in ${contexts.file}; available contexts: dev, prod, bare, token`
   expect(await connectOptionsFor(contexts, ['--context=prdo'])).toEqual({ error })
   expect(await connectOptionsFor(contexts, ['--context='])).toEqual({
-    error: 'Error: --context needs the name of a context',
+    error: expect.stringContaining('--context is empty'),
   })
 })
 

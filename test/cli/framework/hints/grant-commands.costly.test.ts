@@ -52,7 +52,7 @@ describe.for([
         ['find /', both],
         ['du', both],
         ['export /', both],
-        ['del / --prefix', 'write: the key /mode'],
+        ['del / --prefix --yes', 'write: the key /mode'],
       ].slice(0, name === 'etcd' ? 2 : undefined),
     )('%s names what the user may use, and grants nothing', async ([line = '', permitted]) => {
       const { stderr } = await runAs('dev', line)

@@ -31,7 +31,7 @@ afterEach(async () => {
     await one.ended
   }
   openSessions.clear()
-  await run('del', '', '--prefix')
+  await run('del', '', '--prefix', '--yes')
 })
 afterAll(() => server[Symbol.asyncDispose]())
 

@@ -56,7 +56,7 @@ export function useWebPage({ isPageShared = false } = {}) {
     await server?.[Symbol.asyncDispose]()
   })
   beforeEach(async () => {
-    await run('del', '', '--prefix')
+    await run('del', '', '--prefix', '--yes')
     for (const service of ['cart', 'checkout']) {
       await run('put', `/app/${service}/mode`, 'live')
       await run('put', `/app/${service}/limits`, '{"burst":400}')

@@ -103,7 +103,14 @@ test('rollback --prune restores a prefix, and a second run has nothing to change
       const before = await readState(chosenPrefix)
       await executeWrites(later)
       const rest = await readState()
-      const args = ['rollback', chosenPrefix, '--from', String(targetRevision), '--prune']
+      const args = [
+        'rollback',
+        chosenPrefix,
+        '--from',
+        String(targetRevision),
+        '--prune',
+        '--force',
+      ]
       expect((await tsctl(args)).code).toBe(0)
       expect(await readState(chosenPrefix)).toEqual(before)
       const others = Object.entries(rest).filter(
@@ -194,7 +201,7 @@ test('a plan interrupted at any transaction ends in the same state when run agai
       const targetRevision = await executeWrites(first)
       const before = await readState()
       await executeWrites(later)
-      const args = ['rollback', '', '--from', String(targetRevision), '--prune']
+      const args = ['rollback', '', '--from', String(targetRevision), '--prune', '--force']
       let count = 0
       const interrupted = await tsctl(args, async (...call) => {
         // The last transaction may be applied even though its response is lost.
@@ -219,7 +226,7 @@ test('a lost response neither stops a plan nor causes a duplicate write', async 
       await executeWrites(later)
       let count = 0
       const cause = new RpcError(Status.unavailable, 'etcdserver: request timed out')
-      const args = ['rollback', '', '--from', String(targetRevision), '--prune']
+      const args = ['rollback', '', '--from', String(targetRevision), '--prune', '--force']
       const { code } = await tsctl(args, async (...call) => {
         const response = await real.kv.txn(...call)
         if (count++ === lostIndex) throw withUnknownOutcome(new EtcdError('timeout', { cause }))
@@ -243,7 +250,7 @@ test('a concurrent writer loses none of its writes', async () => {
       const written: Store = {}
       const pending = [...otherWrites]
       const { code, output, stderr } = await tsctl(
-        ['rollback', '', '--from', String(targetRevision), '--prune'],
+        ['rollback', '', '--from', String(targetRevision), '--prune', '--force'],
         async (...call) => {
           const next = pending.shift()
           if (next !== undefined) {

@@ -1,0 +1,416 @@
+// Tests the lines that tsctl refuses because they would give a wrong result. A refused line changes
+// nothing, and both its remedy and the nearest correct line work, also under --strict. Each line
+// starts on the fast path, as it does in a process.
+import { writeFileSync } from 'node:fs'
+import path from 'node:path'
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { tryFastPath } from '../../../../src/cli/fast-path/start.js'
+import { systemClock } from '../../../../src/platform/time/clock.js'
+import { liveRun } from '../../../support/cli/live-run.js'
+import type { RunOptions } from '../../../support/cli/run.js'
+import { type ContextsFixture, withContexts } from '../../../support/cli/with-contexts.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { readStoredState } from '../../../support/servers/stored-state.js'
+import { runWithFastPath } from '../../fast-path/run.js'
+
+let server: EmbeddedServer
+let contexts: ContextsFixture
+
+/** DIR is a temporary folder, URL the server, and JOB a script that does nothing. */
+function argsOf(line: string): string[] {
+  const names = { NODE: process.execPath, DIR: contexts.folder, URL: server.endpoint }
+  const withJob = line.replace('JOB', 'NODE DIR/job.js')
+  return [...withJob.matchAll(/'([^']*)'|\S+/g)].map(([arg, quoted]) =>
+    (quoted ?? arg).replace(/NODE|DIR|URL/, (name) => names[name]),
+  )
+}
+
+const tsctl = (line: string, options: RunOptions = {}) =>
+  contexts.run(argsOf(line), { connection: 'real', ...options })
+
+async function outputOf(line: string, options?: RunOptions) {
+  const { code, stdout, stderr } = await tsctl(line, options)
+  expect(code, `${line}: ${stderr}`).toBe(0)
+  return `${stdout}`
+}
+
+const allKeys = ['/app/a', '/dns/*/a', '/prod/billing/key', '/prod/shop/old', '/staging/shop/new']
+const listKeys = async () =>
+  (await outputOf("get '' --prefix --columns key")).split('\n').slice(0, -1)
+
+async function resetKeys() {
+  await outputOf("del '' --prefix --yes")
+  await outputOf(`txn ${allKeys.map((key) => `--then 'put ${key} {"state":"done"}'`).join(' ')}`)
+}
+
+/** Returns the exit code and standard error of a line that must change nothing. */
+async function refusalOf(line: string, options: RunOptions = {}) {
+  const before = readStoredState(server)
+  const fast = await tryFastPath(argsOf(line), {
+    env: { ...contexts.env, ...options.env },
+    program: options.program ?? 'tsctl',
+    clock: systemClock,
+    isInteractive: () => false,
+    openStdout: () => expect.unreachable('the fast path has taken the line'),
+  })
+  expect(fast).toEqual({ isComplete: false, result: undefined })
+  const { code, stdout, stderr } = await tsctl(line, options)
+  expect([readStoredState(server), `${stdout}`]).toEqual([before, ''])
+  expect(stderr).not.toContain('s3cret')
+  return `${code} ${stderr}`
+}
+
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+  const at = `endpoints: [${server.endpoint}]`
+  contexts = await withContexts(
+    `current: dev\ncontexts:\n  dev:\n    ${at}\n  admin:\n    ${at}\n    user: root:pw\n`,
+  )
+  const files = { 'job.js': '', s3cret: 'data', 'shop.yaml': 'new: 1' }
+  for (const [name, text] of Object.entries(files))
+    writeFileSync(path.join(contexts.folder, name), text)
+  await resetKeys()
+  for (const line of ['role add app', 'role add root', 'user add ann:pw', 'snapshot save DIR/s.db'])
+    await outputOf(line)
+  writeFileSync(path.join(contexts.folder, 'shop.jsonl'), await outputOf('export /staging/shop/'))
+})
+beforeEach(resetKeys)
+afterAll(async () => {
+  contexts[Symbol.dispose]()
+  await server[Symbol.asyncDispose]()
+})
+
+/** A line, or a line with its input and environment. */
+type Call = string | [line: string, options: RunOptions]
+const toCall = (call: Call): [string, RunOptions] => (typeof call === 'string' ? [call, {}] : call)
+const txn = (stdin: string, flags = ''): Call => [`txn ${flags}`, { stdin }]
+const withEnv = (env: Record<string, string>, line = 'put /k 1'): Call => [line, { env }]
+const grant = (args: string) => `role grant-permission app read ${args}`
+const watch = (args: string) => `watch --initial --count 1 ${args}`
+
+/** The refused line, its exit code, a part of its message, and the line that follows the advice. */
+const refusals: [Call, number, string, Call][] = [
+  ["del '' --prefix", 7, 'add --yes', "del '' --prefix --yes"],
+  ['del / --prefix --strict=false', 7, 'add --yes', 'del / --prefix --yes'],
+  ["del '' --from-key", 7, 'add --yes', "del '' --from-key --yes"],
+  ['del / --from-key', 7, 'add --yes', 'del / --from-key -y'],
+  ['del / --prefix --name a', 7, 'add --yes', 'del / --prefix --name a --yes'],
+  ['del /app/ prefix --yes', 7, 'add --range', 'del /app/ prefix --range'],
+  ['del /a /b --name a', 7, 'add --range', 'del /a /b --name a --range'],
+  [`txn --then 'del "" --prefix'`, 7, 'add --yes', `txn --then 'del "" --prefix --yes'`],
+  [txn('\ndel / --prefix\n\n\n'), 7, 'add --yes', txn('\ndel / --prefix --yes\n\n\n')],
+  [txn('\n\ndel /a /b\n\n'), 7, 'add --range', txn('\n\ndel /a /b --range\n\n')],
+
+  ['put /k hello s3cret', 128, 'needs quotes', "put /k 'hello s3cret'"],
+  ["put /k 1 ''", 128, 'shell variable', 'put /k 1'],
+  ['put /k -- s3cret --ttl 600', 128, 'before the `--`', 'put /k --ttl 600 -- s3cret'],
+  ['get /a /b /c', 128, '1 argument too many', 'get /a /b'],
+  ['endpoint health URL', 128, '--endpoints URL', 'endpoint health --endpoints URL'],
+  ['defrag m2', 128, '--endpoints URL', 'defrag --endpoints URL'],
+  ['status admin', 128, '--context NAME', 'status --context dev --timeout 30s'],
+  ['member list --cacert= s3cret', 128, '--cacert=VALUE', 'member list'],
+  [watch('/app/a echo hi'), 128, 'put `--` before it', watch('/app/a -- JOB')],
+
+  [withEnv({ TSCTL_CONTEXT: '' }), 128, 'unset TSCTL_CONTEXT', withEnv({ TSCTL_CONTEXT: 'dev' })],
+  [withEnv({ ETCDCTL_ENDPOINTS: '' }, 'get /k'), 128, 'unset ETCDCTL_ENDPOINTS', 'get /k'],
+  ["put /k 1 --context admin --user ''", 128, '--user is empty', 'put /k 1 --context dev'],
+  ["put /k 1 --context ''", 128, 'add --endpoints', "put /k 1 --context '' --endpoints URL"],
+  [withEnv({ ETCDCTL_ENDPOINT: 's3cret' }), 128, 'ETCDCTL_ENDPOINTS, or unset', 'put /k 1'],
+  [withEnv({ ETCDCTL_CONTEXT: 'dev' }), 128, 'TSCTL_CONTEXT', withEnv({ TSCTL_CONTEXT: 'dev' })],
+
+  ['user add bob:', 128, '--no-password', 'user add bob --no-password'],
+  [
+    ['user passwd ann --interactive=false', { stdin: ' \r\n' }],
+    128,
+    'the password is empty',
+    ['user passwd ann --interactive=false', { stdin: 'pw\r\n' }],
+  ],
+
+  [
+    txn('value("/app/a") != "" value("/k") = "s3cret"\n\nput /k 1\n\n\n'),
+    3,
+    'line 1: text follows the comparison',
+    txn('value("/app/a") != ""\nvalue("/k") = "s3cret"\n\nput /k 1\n\n\n'),
+  ],
+  [txn('\nput /k a s3cret\n\n\n'), 3, 'line 2: ', txn('\nput /k "a s3cret"\n\n\n')],
+  [txn('\nput /k “a s3cret”\n\n\n'), 3, 'typographic', txn('\nput /k "a s3cret"\n\n\n')],
+  [txn('\nput /k "s3cret\n\n\n'), 3, 'not closed', txn('\nput /k "s3cret"\n\n\n')],
+  [txn('\ndel /a;del /b\n\n\n'), 3, 'its own line', txn('\ndel /a\ndel /b\n\n\n')],
+  [txn('\n\nput /k 1\n\nput /k s3cret'), 3, 'line 5: ', txn('\nput /k 1\n\n\n\r\n \n')],
+  ["txn --then 'put /k a s3cret'", 128, 'quote a value', `txn --then 'put /k "a s3cret"'`],
+  [
+    `txn --if 'ver("/k") = "0" && ver("/l") = "s3cret"' --then 'put /k 1'`,
+    128,
+    'its own line or --if',
+    `txn --if 'ver("/k") = "0"' --if 'ver("/l") = "0"' --then 'put /k 1'`,
+  ],
+
+  ['lock j JOB --context dev', 128, 'then `--`', 'lock j -- JOB --context dev'],
+  ['lock j JOB -h', 128, 'then `--`', 'lock j -- JOB -h'],
+  ['env /app JOB --context dev', 128, 'then `--`', 'env /app -- JOB --context dev'],
+
+  ['get /b /a', 128, 'begin with the lower key', 'get /a /b'],
+  ['del /b /a --range', 128, 'begin with the lower key', 'del /a /b --range'],
+  ["txn --then 'get /b /a'", 128, 'begin with the lower key', "txn --then 'get /a /b'"],
+  ['get -- /app/ --prefix', 128, 'before the `--`', 'get --prefix -- /app/'],
+  [watch('/app/a echo'), 128, 'add --range', watch('/app/a echo --range')],
+  [watch('/app/a ./job'), 128, 'put `--` before it', watch('/app/a -- JOB')],
+  [watch('/ DIR/job.js'), 128, 'put `--` before it', watch('/app/a -- JOB')],
+
+  ['put /k -', 128, 'put `--` before', 'put /k -- -'],
+  ['put /k @-', 128, '`put KEY < FILE`', ['put /k', { stdin: 'data' }]],
+  ['put /k @DIR/job.js', 128, 'names a file', 'put /k @DIR'],
+  ['put /k @DIR/s3cret', 128, 'names a file', 'put /k -- @DIR/s3cret'],
+  ["txn --then 'put /k -'", 128, 'put `--` before', "txn --then 'put /k -- -'"],
+  ['put /k –if-absent', 128, 'type --if-absent', 'put /k -- –if-absent'],
+  ['put /k 1 –if-absent', 128, 'type --if-absent', 'put /k 1 --if-absent'],
+  ['del /app/ –prefix --range', 128, 'type --prefix', 'del /app/ --prefix'],
+  ["get /app/ '\u00a0--prefix'", 128, 'type --prefix', 'get /app/ --prefix'],
+  ['get /app/ –w json', 128, 'type --write-out', 'get /app/a -w json'],
+  ['copy /app –dry-run', 128, 'type --dry-run', 'copy /app /new --dry-run'],
+
+  ['get /app/* --prefix', 128, 'use /app/;', 'get /app/ --prefix'],
+  ['del /none/* --prefix', 128, '`--` before the prefix', 'del --prefix -- /none/*'],
+  ['ls /none/*', 128, '`--` before the prefix', 'ls -- /none/*'],
+  ['diff /app /staging/*', 128, 'use /staging/;', 'diff /app /staging/'],
+  ['wait /dns/* --prefix', 128, 'not a wildcard', 'wait --prefix -- /dns/*'],
+  [watch('/dns/* --prefix'), 128, "use '/dns/*/'", watch("'/dns/*/' --prefix")],
+  ['env /dns/* -- JOB', 128, "use '/dns/*/'", "env '/dns/*/' -- JOB"],
+  [
+    'import DIR/shop.yaml --to-prefix /dns/*',
+    128,
+    "use '/dns/*/'",
+    "import DIR/shop.yaml --to-prefix '/dns/*/'",
+  ],
+  [grant('/app/* --prefix'), 128, 'not a wildcard', grant('--prefix -- /dns/*')],
+
+  [grant('/app/'), 128, '--prefix=false', grant('/app/ --prefix=false')],
+  [grant('/app/*'), 128, 'replace the * with --prefix', grant('/app/ --prefix')],
+  ['get /app/ --expect-count 0', 128, 'add --prefix ', 'get /app/ --prefix --expect-count 1'],
+  ['get /app/* --count-only', 128, '--prefix=false', 'get /app/* --count-only --prefix=false'],
+  ['wait /app/ --deleted', 128, '--prefix=false', 'wait /app/ --deleted --prefix=false'],
+  ['del /app/ --where version=1', 128, '--prefix', 'del /app/ --where version=1 --prefix=false'],
+  ['del /app/ --regex a$', 128, 'add --prefix ', 'del /app/ --regex a$ --prefix'],
+
+  [grant("'' --prefix"), 128, '"" --from-key', grant("'' --from-key")],
+  ["lock '' JOB", 128, 'the name is empty', 'lock j JOB'],
+  ["elect '' me", 128, 'the name is empty', 'lock j JOB'],
+
+  [
+    'copy /staging/shop /prod/ --prune -y',
+    128,
+    '--force',
+    'copy /staging/shop /prod/shop --prune -y',
+  ],
+  [
+    'copy /staging/ /prod/ --prune --dry-run',
+    128,
+    '--force',
+    'copy /staging/ /prod/ --prune -y --force',
+  ],
+  ["copy '' --from DIR/s.db --prune", 128, 'is empty', "copy '' --from DIR/s.db --prune --force"],
+  ['copy a:b c: --separator : --prune', 128, 'ends with :', 'copy /app /new --prune'],
+  ["rollback '' --from 2 --prune -y", 128, '--force', "rollback '' --from 2 --prune -y --force"],
+  ['rollback / --from 2 --prune -y', 128, '--force', 'rollback /prod/ --from 2 --prune -y'],
+  [
+    'import DIR/shop.yaml --to-prefix /prod/ --prune -y',
+    128,
+    '--force',
+    'import DIR/shop.yaml --to-prefix /prod/ --prune -y --force',
+  ],
+  [
+    'import DIR/shop.jsonl --to-prefix /prod/ --prune -y',
+    128,
+    '--force',
+    'import DIR/shop.jsonl --to-prefix /prod/shop/ --prune -y',
+  ],
+
+  [
+    txn('\nget /app/a --print-value-only\n\n\n'),
+    128,
+    '-w json',
+    txn('\nget /app/a\n\n\n', '-w json'),
+  ],
+  ...['', '-w jsonl', '-w table'].map((flags): (typeof refusals)[number] => [
+    txn('\nget /app/a --count-only\n\n\n', flags),
+    128,
+    '-w json',
+    txn('\nget /app/a --count-only\n\n\n', '-w json'),
+  ]),
+  ['lease grant 60 -w jsonl --columns nonsense', 4, 'id', 'lease grant 60 -w jsonl --columns id'],
+]
+
+test.for(refusals)('%j exits with %i', async ([refused, code, advice, remedy]) => {
+  const refusal = await refusalOf(...toCall(refused))
+  expect(refusal).toMatch(RegExp(`^${code} `))
+  expect(refusal).toContain(advice)
+  const [line, options] = toCall(remedy)
+  await outputOf(line, { ...options, env: { ...options.env, TSCTL_STRICT: '1' } })
+})
+
+test.for<Call>([
+  ...["del '' --prefix --dry-run", 'del /a /b --dry-run', 'del /app/ --prefix', 'del /missing'],
+  ...['get /missing', 'get /a /b', 'get /a /a', "get /b ''", 'get / --from-key --count-only'],
+  ...['get /app/ /app0 --expect-count 1', 'get /none/ --prefix --expect-count 0'],
+  ...['put /k @ann', 'put /k -- -1', 'put title –prefix', 'get /app/ –other'],
+  ...['lock j --context dev JOB now', 'lock --help j', 'del /certs/*.example.com'],
+  ...[watch('/app/ /app0'), 'wait /app --deleted', 'ls /certs/*.example.com'],
+  ...[grant('/ --prefix'), grant('/app/ /app0'), grant('foo')],
+  'copy /staging/shop/ /prod/shop/ --prune --yes',
+  'copy /staging/ /prod/ --yes',
+  'import DIR/shop.jsonl --prune --yes',
+  "get /app/a --user ''",
+  withEnv({ TSCTL_CONTEXT: '', ETCDCTL_ENDPOINTS: '' }, 'get /app/a --context dev'),
+  withEnv({ TSCTL_CONTEXT: '', ETCDCTL_ENDPOINT: 'x' }, 'snapshot status DIR/s.db'),
+  withEnv({ ETCDCTL_ENDPOINT: 'x' }, 'get /app/a --endpoints URL'),
+  txn('value("/app/a") = "no"\n\nput /k 1\n\n\n'),
+])('%j is correct, also under --strict', async (call) => {
+  const [line, options] = toCall(call)
+  await outputOf(`--strict ${line}`, options)
+})
+
+test.each([
+  ...['get /app/', 'del /app/', 'get /app/ --where version=1', 'put /k l’eau'],
+  ...["role grant-permission root readwrite '' --prefix", 'role grant-permission root read /'],
+])('`%s` runs without a message', async (line) => {
+  expect(await tsctl(line)).toMatchObject({ code: 0, stderr: '' })
+})
+
+test('a permission that was granted by mistake can be revoked', async () => {
+  const asEtcdctl = { program: 'etcdctl', env: { ETCDCTL_ENDPOINTS: server.endpoint } } as const
+  for (const args of ['/old/* --prefix', '/old/', "'' --prefix"]) {
+    await outputOf(grant(args), asEtcdctl)
+    await outputOf(`role revoke-permission app ${args} --strict`)
+  }
+  expect(await outputOf('role get app')).not.toContain('/old/')
+})
+
+test('a variable for the cluster does not replace an empty or misspelled context', async () => {
+  const env = { ETCDCTL_ENDPOINTS: server.endpoint }
+  expect(await refusalOf('put /k 1 --context=', { env })).toMatch(/^128 /)
+  expect(await refusalOf('put /k 1', { env: { ...env, ETCDCTL_CONTEXT: 'dev' } })).toMatch(/^128 /)
+  await outputOf('put /k 1', { env: { ...env, TSCTL_CONTEXT: '', ETCDCTL_ENDPOINT: 'x' } })
+})
+
+test("an empty ETCDCTL_USER does not log in as the context's user", async () => {
+  using admin = await withContexts(contexts.text().replace('current: dev', 'current: admin'))
+  const refusal = await refusalOf('put /k 1', { env: { ...admin.env, ETCDCTL_USER: '' } })
+  expect(refusal).toMatch(/^128 .*unset ETCDCTL_USER/)
+  await outputOf('put /k 1', { env: { ETCDCTL_USER: '' } })
+})
+
+test('the fast path still serves correct lines', async () => {
+  const envs = [contexts.env, { ETCDCTL_ENDPOINTS: server.endpoint, TSCTL_CONTEXT: '' }]
+  for (const env of envs)
+    expect(await runWithFastPath(['put', '/k', 'a@b'], { env })).toMatchObject({
+      usedFullCli: false,
+    })
+})
+
+test('--prune does not offer the destination without its separator', async () => {
+  expect(await refusalOf('copy /staging/shop /prod/ --prune')).not.toMatch(/\/prod(?!\/)/)
+  await outputOf('copy /staging/shop /prod/shop --prune --yes')
+  expect(await listKeys()).toEqual(allKeys.map((key) => key.replace('old', 'new')))
+})
+
+test('`import --prune` refuses an empty prefix even with --force', async () => {
+  for (const file of ['shop.yaml', 'shop.jsonl'])
+    expect(await refusalOf(`import DIR/${file} --to-prefix '' --prune -y --force`)).toMatch(/^[^0]/)
+})
+
+test('a file whose keys repeat the prefix is refused for that, without --force', async () => {
+  const stdin = '{"key":"/prod/shop/new","value":"1"}\n'
+  const refusal = await refusalOf('import - --format jsonl --to-prefix /prod/ --prune', { stdin })
+  expect(refusal).toContain('would add that prefix twice')
+  expect(refusal).not.toContain('--force')
+})
+
+test('a piped password is the whole line', async () => {
+  await using secured = await startEmbedded({ storage: 'memory' })
+  const env = { ETCDCTL_ENDPOINTS: secured.endpoint }
+  const stdin = 'correct horse\r\n'
+  await outputOf('user add root --interactive=false', { env, stdin })
+  await outputOf('user add old --interactive=false', { env, stdin, program: 'etcdctl' })
+  await outputOf('auth enable', { env })
+  await outputOf("user get root --user 'root:correct horse'", { env })
+  await outputOf('user get old --user old:correct', { env })
+})
+
+describe.each([
+  ['del / --prefix', []],
+  ['del /app/ /app0', allKeys.slice(1)],
+  ['del / --prefix --name a', allKeys.slice(2)],
+])('on a terminal, `%s`', (line, kept) => {
+  const terminal = { columns: 200 }
+
+  test('asks, however few the keys', async () => {
+    const declined = await tsctl(line, { terminal, stdin: 'n\n' })
+    expect([declined.code, await listKeys()]).toEqual([7, allKeys])
+    const env = { XDG_STATE_HOME: contexts.folder }
+    await outputOf(line, { terminal, stdin: 'y\n', env })
+    expect(await listKeys()).toEqual(kept)
+  })
+})
+
+test('on a terminal, --yes does not confirm a range, and asks nothing', async () => {
+  expect(await refusalOf('del /a /b --yes', { terminal: { columns: 200 } })).toMatch(/^7 /)
+})
+
+describe('`watch -i`', () => {
+  test.each([
+    ['--prefix', '', 'each "watch" line'],
+    ['--rev 2', '', 'each "watch" line'],
+    ['/app/a', '', 'each "watch" line'],
+    ['--count 1', '', 'remove one'],
+    ['', 'watch /app/a echo\n', 'add --range'],
+    ['', 'watch /app/* --prefix\n', 'not a wildcard'],
+    ['', 'watch /a /b /c\n', 'too many'],
+  ])('refuses %j with the input %j', async (args, stdin, advice) => {
+    expect(await refusalOf(`watch -i ${args}`, { stdin })).toMatch(RegExp(`^128 .*${advice}`))
+  })
+
+  test.each(['/app/ --prefix', '/app/ z --range'])(
+    'accepts the request `watch %s`',
+    async (args) => {
+      const command = liveRun(['watch', '-i', '--strict'], { ETCDCTL_ENDPOINTS: server.endpoint })
+      command.type(`watch ${args} --rev 1\n`)
+      await command.waitForOutput(/\/app\/a/)
+      command.endInput()
+      expect(await command.code).toBe(3)
+    },
+  )
+})
+
+test('a transaction does not wait for the end of its input', async () => {
+  const command = liveRun(['txn'], { ETCDCTL_ENDPOINTS: server.endpoint })
+  command.type('\nput /k 1\n\n\n')
+  expect(await command.code).toBe(0)
+})
+
+describe('under the name etcdctl', () => {
+  const asEtcdctl = (options: RunOptions, env = {}): RunOptions => ({
+    ...options,
+    program: 'etcdctl',
+    env: { ETCDCTL_ENDPOINTS: server.endpoint, ...env },
+  })
+
+  test.for<Call>([
+    ...["del '' --prefix", 'put /k hello world', 'put /k -- v --ttl 5', 'put /k -', 'get /b /a'],
+    ...['get /app/* --prefix', 'del /app/ –prefix --range', 'defrag m2', 'lock j JOB --ttl 5'],
+    ...['get /app/ --count-only -w fields', grant('/app/'), grant("'' --prefix")],
+    ['user passwd ann --interactive=false', { stdin: '\n' }],
+    txn('\nput /k a b\nget /k --count-only --print-value-only\n\n\nput /k "c\n'),
+    txn('ver("/k") = "0" ver("/l") = "1"\n\ndel / --prefix\n\n\n'),
+  ])('%j runs silently, unless TSCTL_STRICT is on', async (call) => {
+    const [line, options] = toCall(call)
+    expect(await refusalOf(line, asEtcdctl(options, { TSCTL_STRICT: '1' }))).toMatch(/^(3|7|128) /)
+    expect(await tsctl(line, asEtcdctl(options))).toMatchObject({ code: 0, stderr: '' })
+  })
+
+  test.each([
+    ...["del '' --prefix --name a", 'put /k hello world --ttl 60', 'put /k a b --context dev'],
+    ...['get /app/ --expect-count 0', "txn --then 'del / --prefix'", 'ls /app/*', 'status admin'],
+  ])('`%s`, which etcdctl does not accept, is checked', async (line) => {
+    expect(await refusalOf(line, asEtcdctl({}))).toMatch(/^(7|128) /)
+  })
+})
