@@ -1,5 +1,5 @@
 // This module recognizes the lines that etcdctl 3.7 accepts. Under the name `etcdctl`, they behave
-// as in etcdctl, so they are not checked. A line with a command or a flag of tsctl is always checked.
+// as in etcdctl, so they are not checked. A line with a command or a flag of tsctl is checked.
 
 import { ownValue } from '../../../platform/own-value.js'
 import type { DeclaredLine } from './declared-line.js'

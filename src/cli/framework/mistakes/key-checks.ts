@@ -19,7 +19,7 @@ import {
 /** Only such a key suggests a missing --prefix. Any other may well have keys below it. */
 export const looksLikePrefix = (key: string): boolean => /[/*]$/.test(key)
 
-/** Returns the index of the key that the flag --prefix applies to, or -1 if there is no such key. */
+/** Returns the index of the key that the flag --prefix applies to, or -1 if there is none. */
 const keyIndex = ({ flags, declaredArgs }: DeclaredLine): number =>
   flags.some(({ name, isBoolean }) => name === 'prefix' && isBoolean)
     ? declaredArgs.findIndex((it) => kindOf(it) === 'key')
@@ -45,8 +45,8 @@ function findMisreadRange(line: DeclaredLine): string | undefined {
   }
   if (!mayBeCommand || !key.startsWith('/') || (end.startsWith('/') && !namesFile(end)))
     return undefined
-  const problem = `two arguments watch every key from ${goQuote(key)} to just before ${goQuote(end)}`
-  return `${problem}; ${commandAdvice}, or add --range if the range is meant`
+  const range = `from ${goQuote(key)} to just before ${goQuote(end)}`
+  return `two arguments watch every key ${range}; ${commandAdvice}, or add --range for the range`
 }
 
 export function describeEmptyRange({ key, end }: { key: string; end: string }): string {

@@ -172,8 +172,8 @@ function widenPrefix(commonPrefix: CommonPrefix | undefined, key: Buffer): Commo
 }
 
 /**
- * Matches what cannot be printed, looks like a flag or a wildcard, or needs other quoting in PowerShell than in
- * sh. Outside Windows, we cannot tell which of them the command will be pasted into.
+ * Matches what cannot be printed, looks like a flag or a wildcard, or needs other quoting in
+ * PowerShell than in sh. Outside Windows, we cannot tell into which the command will be pasted.
  */
 const unportablePattern = /^[-@,\u00a0\u2010-\u2212\u3000\uff0d]|\*$|[\p{C}\ufffd'\\\u2018-\u201b]/u
 

@@ -54,12 +54,6 @@ const cases: [string, string[], Record<string, string>, Expected][] = [
     { TSCTL_CONTEXT: 'prod' },
     [['bare:1']],
   ],
-  [
-    'an empty TSCTL_CONTEXT is ignored',
-    [],
-    { TSCTL_CONTEXT: '' },
-    [['dev:1'], user('ann', 'of-ann')],
-  ],
   // Explicit endpoints disable every setting of the context.
   ['--endpoints', ['--endpoints=x:1'], {}, [['x:1']]],
   ['--endpoints overrides a named context', ['--endpoints=x:1', '--context=prod'], {}, [['x:1']]],

@@ -106,7 +106,7 @@ for (const [name, start, options] of servers)
       ['/one', '/one --prefix'],
       ['a m', 'a'],
       ['m --from-key', 'm'],
-      ["'' --prefix", "''"],
+      ["'' --from-key", "''"],
       ['--prefix -- -x', '-- -x'],
     ])('a permission for %s is revoked after a try with %s', async (granted, tried) => {
       await tsctl.ok('role add app')
