@@ -71,7 +71,11 @@ function selectsLegacyColumns({ TSCTL_STATUS_COLUMNS: version }: Environment): b
 }
 
 async function listTargets(ctx: CommandContext, options: EndpointOptions) {
-  const targets = await listEndpoints(ctx, options)
+  // etcdctl omits a member that has not started.
+  const targets = await listEndpoints(ctx, {
+    ...options,
+    includesUnstarted: ctx.program === 'tsctl',
+  })
   const isUnlisted = options.cluster && targets.some(({ target }) => target === undefined)
   // Kine lists itself in the same way, but has no members behind it.
   if (

@@ -101,7 +101,8 @@ export const statusCommand = defineCommand({
       const problem = `the cluster is not healthy after ${waitMs / 1000}s`
       throw new CommandError(`${problem}: ${describeProblems(health)}`, { code: 'conditionNotMet' })
     }
-    throw new CommandError(ctx.out.format.isForPeople ? '' : describeProblems(health))
+    const showsSummary = ctx.out.isTerminal && ctx.out.format.isForPeople
+    throw new CommandError(showsSummary ? '' : describeProblems(health))
   },
 })
 

@@ -2,6 +2,8 @@
 
 import type { Connection } from '../../../connection/connect.js'
 import type { ReachedMember } from '../../../connection/reach-member.js'
+import { GeneralError } from '../../../platform/operating-error.js'
+import { hexId } from '../../../protocol/etcd/ids.js'
 import type { CommandContext } from '../command.js'
 import { ownExitCodeOf } from '../errors.js'
 import type { EndpointTarget } from './member-endpoints.js'
@@ -11,10 +13,10 @@ export type { EndpointTarget }
 /** Returns the command's endpoints or, with --cluster, every client URL of every member. */
 export async function listEndpoints(
   ctx: CommandContext,
-  { cluster }: { cluster: boolean },
+  { cluster, includesUnstarted = false }: { cluster: boolean; includesUnstarted?: boolean },
 ): Promise<readonly EndpointTarget[]> {
   if (!cluster) return (await ctx.endpoints()).map((endpoint) => ({ endpoint }))
-  return (await import('./member-endpoints.js')).listMemberEndpoints(ctx)
+  return (await import('./member-endpoints.js')).listMemberEndpoints(ctx, { includesUnstarted })
 }
 
 /** Opens a separate connection. The result names another endpoint if that was used instead. */
@@ -24,9 +26,12 @@ export async function connectToEndpoint(
 ): Promise<ReachedMember> {
   if (target === undefined)
     return { endpoint, connection: await ctx.connect({ endpoints: [endpoint] }) }
+  const { ID, clientURLs } = target.member
+  if (clientURLs.length === 0)
+    throw new GeneralError(`member ${hexId(ID)} has not started; start it, or remove it`)
   const { connectToMember } = await import('./member-endpoints.js')
   const reached = await connectToMember(ctx, target)
-  return target.member.clientURLs.includes(reached.endpoint) ? { ...reached, endpoint } : reached
+  return clientURLs.includes(reached.endpoint) ? { ...reached, endpoint } : reached
 }
 
 /** Calls `action` with the result of `connectToEndpoint`, and closes the connection afterwards. */

@@ -23,20 +23,30 @@ export interface EndpointTarget {
   readonly target?: MemberTarget
 }
 
-/** Returns every client URL of every member. */
-export async function listMemberEndpoints(ctx: CommandContext): Promise<readonly EndpointTarget[]> {
+/**
+ * Returns every client URL of every member. A member has none until it has started. With
+ * `includesUnstarted`, such a member is listed under its peer URL, and cannot be reached.
+ */
+export async function listMemberEndpoints(
+  ctx: CommandContext,
+  { includesUnstarted = false } = {},
+): Promise<readonly EndpointTarget[]> {
   const { members, header } = await fetchMemberList(ctx)
   const given = await ctx.endpoints()
-  return members.flatMap(({ ID, clientURLs }) =>
-    clientURLs.map((endpoint) => {
+  return members.flatMap(({ ID, clientURLs, peerURLs }): EndpointTarget[] => {
+    if (clientURLs.length === 0 && includesUnstarted) {
+      const target = { member: { ID, clientURLs }, members, endpoints: [] }
+      return [{ endpoint: peerURLs[0] ?? hexId(ID), target }]
+    }
+    return clientURLs.map((endpoint) => {
       // An etcd proxy and kine list themselves, without an ID.
       if (ID === '0') return { endpoint }
       // Each URL is checked by itself, so another URL of the member does not stand in for it.
       const endpoints = given.filter((it) => !clientURLs.some((url) => isSameAddress(url, it)))
       const member = { ID, clientURLs: [endpoint] }
       return { endpoint, target: { member, members, endpoints, clusterId: header?.cluster_id } }
-    }),
-  )
+    })
+  })
 }
 
 async function fetchMemberList(ctx: CommandContext): Promise<MemberListResponse> {

@@ -121,6 +121,7 @@ $ tsctl member promote m3
 
 # endpoint
 Queries each endpoint in --endpoints individually or, with --cluster, every member of the cluster.
+A member that has not started counts as down, and is named by its peer URL.
 - check every member
 $ tsctl endpoint health --cluster
 - show the leader and the database sizes

@@ -123,3 +123,46 @@ test('--cluster names the flag that reaches a running member at its listed addre
   const proxied = await run([...args, `${flag}${proxy.url}`], { connection: 'real' })
   expect([proxied.code, `${proxied.stdout}`]).toEqual([0, expect.stringContaining(listedUrl)])
 })
+
+/** A member without a peer port refuses to add another one. */
+async function startWithPeerPort() {
+  const urls = (await freePorts(1)).map((port) => `http://127.0.0.1:${port}`)
+  return startEmbedded({ config: { listenPeerUrls: urls, initialAdvertisePeerUrls: urls } })
+}
+
+test.each(['health', 'status', 'hashkv'])(
+  'endpoint %s --cluster counts a member that has not started as down',
+  async (subcommand) => {
+    await using server = await startWithPeerPort()
+    await using client = await connected(server.endpoint)
+    const peerUrl = `http://127.0.0.1:${(await freePorts(1))[0]}`
+    const { member } = await client.cluster.memberAdd({ peerURLs: [peerUrl], isLearner: true })
+    const args = ['endpoint', subcommand, '--cluster', `--endpoints=${server.endpoint}`]
+    const { code, stdout, stderr } = await run(args, { connection: 'real' })
+    expect([code, `${stdout}`]).toEqual([1, expect.stringContaining(server.endpoint)])
+    expect(stderr).toMatch(new RegExp(`${peerUrl}.*member \\w+ has not started`))
+    const success = { code: 0, stderr: '' }
+    expect(await run(args, { connection: 'real', program: 'etcdctl' })).toMatchObject(success)
+
+    await client.cluster.memberRemove({ ID: member?.ID ?? '' })
+    expect(await run(args, { connection: 'real' })).toMatchObject(success)
+  },
+)
+
+test.each(['simple', 'table', 'markdown'])(
+  'status -w %s gives the reason for its failure on standard error, unless a terminal shows it',
+  async (format) => {
+    await using server = await startWithPeerPort()
+    await using client = await connected(server.endpoint)
+    const peerURLs = [`http://127.0.0.1:${(await freePorts(1))[0]}`]
+    await client.cluster.memberAdd({ peerURLs, isLearner: true })
+    const args = ['status', '-w', format, '--timeout=1m', `--endpoints=${server.endpoint}`]
+    expect(await run(args, { connection: 'real' })).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/^Error: 1 of 2 members unhealthy/),
+    })
+    const onTerminal = await run(args, { connection: 'real', terminal: { columns: 200 } })
+    expect([onTerminal.code, onTerminal.stderr]).toEqual([1, expect.not.stringContaining('Error')])
+    expect(`${onTerminal.stdout}`).toContain('1 of 2 members healthy')
+  },
+)
