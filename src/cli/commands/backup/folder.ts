@@ -26,7 +26,7 @@ export const optionalFolderArg = (args: readonly string[], commandName: string) 
 
 interface OwnerCheckOptions {
   /** The result of the check that is an error. */
-  readonly failsOn: 'mismatch' | 'refusal' | undefined
+  readonly failsOn: 'refusal' | undefined
 }
 
 /**
@@ -36,22 +36,14 @@ interface OwnerCheckOptions {
 export async function openFolder(
   ctx: CommandContext,
   folder: string | undefined,
-  options: OwnerCheckOptions,
+  { failsOn }: OwnerCheckOptions,
 ): Promise<{ path: string; store: Store }> {
   if (folder !== undefined) return { path: folder, store: await openBackupStore(ctx, folder) }
   const { path, store, check } = await readFolder(ctx, undefined)
-  reportOwnerCheck(ctx, check, options)
-  return { path, store }
-}
-
-export function reportOwnerCheck(
-  ctx: CommandContext,
-  check: OwnerCheck,
-  { failsOn }: OwnerCheckOptions,
-): void {
   for (const warning of check.warnings) ctx.warning(warning)
   const problem = failsOn && check[failsOn]
   if (problem !== undefined) throw new CommandError(problem)
+  return { path, store }
 }
 
 interface ReadFolder {

@@ -1,5 +1,5 @@
-// `backup status [folder]` prints how current and complete a backup is. With --max-lag, it exits
-// with 1 if the backup has fallen behind or cannot be restored, for use in monitoring.
+// `backup status [folder]` prints how current and complete a backup is. It exits with 1 if the
+// backup cannot be restored or has fallen behind by more than --max-lag, for use in monitoring.
 
 import type { Chain } from '../../../data/backup/chain/chain.js'
 import { findMixedBackups } from '../../../data/backup/chain/mixed-backups.js'
@@ -13,7 +13,7 @@ import { parseLongDurationMs } from '../../framework/arguments/flag-values.js'
 import { CommandError, defineCommand } from '../../framework/command.js'
 import { bytesKind, type Column, secondsKind } from '../../output/columns/column.js'
 import { humanSize } from '../../output/text/numbers.js'
-import { optionalFolderArg, readFolder, reportOwnerCheck } from './folder.js'
+import { optionalFolderArg, readFolder } from './folder.js'
 import { printRanges, printRangesTable, rangeColumns } from './ranges.js'
 
 interface StatusRow extends BackupStatus {
@@ -26,7 +26,7 @@ export const backupStatusCommand = defineCommand({
       .argument('[folder]', 'path')
       .option(
         '--max-lag <duration>',
-        'fail if the backup is further behind than this (e.g. 1m), or cannot be restored',
+        'fail if the backup is further behind than this (e.g. 1m)',
         parseLongDurationMs,
       )
       .option('--ranges', 'list the ranges that can be restored, and why others cannot', false),
@@ -49,11 +49,7 @@ export const backupStatusCommand = defineCommand({
     }
     const { wipe } = status
     if (wipe !== undefined) ctx.warning(`warning: ${wipe.problem}`)
-    // Until the agent has seen the loss, it looks like the backup of a cluster with the same ID.
-    const alternative = 'if the cluster has lost its data, `doctor` prints the remedy; otherwise, '
-    const mismatch = check.mismatch && `${wipe === undefined ? '' : alternative}${check.mismatch}`
-    const failsOn = maxLagMs === undefined ? undefined : 'mismatch'
-    reportOwnerCheck(ctx, { ...check, ...(mismatch && { mismatch }) }, { failsOn })
+    for (const warning of check.warnings) ctx.warning(warning)
     const lagMs = status.reachedSample && now - status.reachedSample.time
     if (listsRanges) await printRanges(ctx, chain, now)
     else {
@@ -67,19 +63,23 @@ export const backupStatusCommand = defineCommand({
         await printRangesTable(ctx, chain, now)
       }
     }
+    // Until the agent has seen the loss, it looks like the backup of a cluster with the same ID.
+    const alternative = 'if the cluster has lost its data, `doctor` prints the remedy; otherwise, '
+    if (check.mismatch !== undefined)
+      throw new CommandError(`${wipe === undefined ? '' : alternative}${check.mismatch}`)
     // A liveness probe names the folder, and restarting the agent would not bring the data back.
-    if (wipe !== undefined && maxLagMs !== undefined && options.folder === undefined)
+    if (wipe !== undefined && options.folder === undefined)
       throw new CommandError("the context's cluster lacks the data of its backup")
+    if (status.failure !== undefined) throw new CommandError(status.failure)
     const problem = maxLagMs === undefined ? undefined : findLagProblem(status, { now, maxLagMs })
     if (problem !== undefined) throw new CommandError(problem)
   },
 })
 
 function findLagProblem(
-  { failure, reachedSample }: BackupStatus,
+  { reachedSample }: BackupStatus,
   { now, maxLagMs }: { now: number; maxLagMs: number },
 ): string | undefined {
-  if (failure !== undefined) return failure
   const advice = 'check that `backup follow` is running and can reach the cluster'
   if (reachedSample === undefined) return `the backup has not started: ${advice}`
   const state = `the backup ends at ${formatLocalTime(reachedSample.time)}`

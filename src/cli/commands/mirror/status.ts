@@ -1,5 +1,5 @@
 // `mirror status [prefix]` prints the positions of the mirrors in a destination. It exits with 1 if
-// a mirror has stopped or is not current within --max-lag, for use in monitoring.
+// a mirror has stopped, if its copy was changed, or if it is not current within --max-lag.
 
 import { countCurrentKeys, hasPuts, isUnchanged } from '../../../data/mirror/comparison.js'
 import {
@@ -78,10 +78,9 @@ export const mirrorStatusCommand = defineCommand({
       const keyCount = rows[index]?.keyCount
       const isActive = position.state === 'following' || position.state === 'copying'
       const target = { destination, positionKey, settings: position }
-      const copy =
-        lagLimit && isActive
-          ? ((await checkCopy(destination, listed).catch(ignoreDenial)) ?? 'denied')
-          : undefined
+      const copy = isActive
+        ? ((await checkCopy(destination, listed).catch(ignoreDenial)) ?? 'denied')
+        : undefined
       const clusters =
         lagLimit && position.state === 'promoted' ? await tryReadClusters(ctx, target) : undefined
       const facts = { position, settings: position, lagLimit, keyCount, copy, clusters }

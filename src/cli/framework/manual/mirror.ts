@@ -35,9 +35,9 @@ source cluster. An idle mirror shows a lag of up to 15 seconds.
 - check all mirrors from a monitoring system
 $ tsctl mirror status --to dr --max-lag 1m
 ! needs a second cluster
-* The exit code is 1 if there is no mirror, or if a mirror has stopped or cannot be read.
-* With --max-lag, the exit code is also 1 if a mirror lags by more than that time, if it was
-promoted, or if another client has changed the copy.
+* The exit code is 1 if there is no mirror, if a mirror has stopped or cannot be read, or if another
+client has changed the copy.
+* With --max-lag, the exit code is also 1 if a mirror lags by more than that time, or was promoted.
 
 # mirror promote
 Ends a mirror, so that applications can write to the copy. First stop the applications that write to

@@ -39,9 +39,10 @@ $ tsctl backup status /backup/prod --max-lag 1m
 - list the ranges that can be restored
 $ tsctl backup status /backup/prod --ranges
 ! needs a running backup agent
-* The exit code is 1 if the backup is further behind than --max-lag, or cannot be restored.
-* The command warns if the cluster has lost its data and started empty. If you pass --max-lag and
-omit FOLDER, the exit code is then 1.
+* The exit code is 1 if the newest state of the backup cannot be restored, or if the backup is
+further behind than --max-lag.
+* Without FOLDER, the exit code is also 1 if the backup belongs to another cluster, or if the
+cluster has lost its data and started empty.
 
 # backup verify
 Reads the whole backup, and checks that each snapshot equals the previous snapshot plus the changes
@@ -76,8 +77,9 @@ $ tsctl snapshot verify backup.db
 $ tsctl snapshot restore backup.db --data-dir restored.etcd
 
 # snapshot save
-Saves a snapshot of the member at the endpoint to a file. The file appears only once it is
-completely on disk. Use \`-\` to write to standard output.
+Saves a snapshot of a member to a file. Among several endpoints, the command chooses a healthy
+member. The file appears only once it is completely on disk. Use \`-\` to write to standard
+output.
 
 With --keep, the argument is an existing folder or s3://BUCKET/PREFIX. The command saves a snapshot
 of a healthy member there, under the name etcd-CLUSTER-TIME-rREVISION.db, and verifies it. It then

@@ -1,5 +1,5 @@
 // Tests what the commands say about a backup with a gap, two histories and damaged files.
-import { cp, mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
+import { cp, mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { ChainWriter } from '../../../../src/data/backup/agent/chain-writer.js'
@@ -182,12 +182,26 @@ test('damage in the newest changes is refused, and fails the probe', async () =>
       /8.changes is damaged at byte \d+; the last restorable state is B@1 /,
     ),
   })
-  expect((await cli('backup status B --max-lag 1h')).code).toBe(1)
+  expect((await cli('backup status B')).code).toBe(1)
   expect(await cli('backup verify B')).toMatchObject({
     code: 1,
     stderr: expect.stringMatching(/2-\? +damage: /),
   })
 })
+
+test.each(['', ' --ranges'])(
+  'status%s prints a backup without snapshots, and fails',
+  async (flag) => {
+    expect((await cli(`backup status B${flag}`)).code).toBe(0)
+    for (const name of await readdir(folder))
+      if (name.endsWith('.db')) await rm(path.join(folder, name))
+    expect(await cli(`backup status B${flag}`)).toEqual({
+      code: 1,
+      stdout: expect.stringMatching(/^(snapshots +0|HISTORY)/m),
+      stderr: expect.stringContaining('cannot be restored'),
+    })
+  },
+)
 
 test('the probe and verify fail if the newest time is in the future', async () => {
   const codes = async () => [

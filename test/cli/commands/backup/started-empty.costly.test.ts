@@ -73,6 +73,7 @@ test('a cluster that started empty is reported until it is restored', async () =
       expect(await tsctl('status', '--timeout=1m')).toEqual(reported(0))
       expect(await doctor()).toEqual(reported(1))
       expect(await checkLag()).toEqual(reported(1))
+      expect(await tsctl('backup', 'status')).toEqual(reported(1))
       // This is the liveness probe of the agent.
       expect(await checkLag(backup)).toEqual(hasAgentRun ? reported(0) : notReported(0))
     }

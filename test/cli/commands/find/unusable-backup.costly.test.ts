@@ -139,7 +139,7 @@ describe.each([
       'rollback /app --deleted --from @h1 --yes',
       'copy /app /old --from @h1:2',
       `snapshot save ${twin.dir}/saved.db --from @h1`,
-      'backup status --max-lag 1h',
+      'backup status',
       'backup prune --keep-for 1d',
       ...(isCompacted ? ['rollback /app --changes 4 --yes'] : []),
     ]

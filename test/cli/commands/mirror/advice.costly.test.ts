@@ -29,7 +29,7 @@ async function startMirror(resetFlags = '') {
 const commandsIn = (output: string): string[] =>
   [...output.matchAll(/^ {2}tsctl (.*)/gm)].map(([, line = '']) => line)
 
-test('--max-lag says once that it could not check the copies that the user may not read', async () => {
+test('status says once that it could not check the copies that the user may not read', async () => {
   const { tsctl, enableAuth, destination } = await startMirror()
   await tsctl('--context prod mirror reset /app /second --to dr')
   await destination.put('/app/a', 'foreign')
@@ -38,9 +38,8 @@ test('--max-lag says once that it could not check the copies that the user may n
     'role grant-permission m read /.tsctl/mirror/ --prefix',
   )
   await tsctl('context set dr --user m --password p')
-  const output = await tsctl('mirror status --to dr --max-lag 1h')
+  const output = await tsctl('mirror status --to dr')
   expect([output[0], output.match(/could not be checked/g)?.length]).toEqual(['0', 1])
-  expect(await tsctl('mirror status --to dr')).not.toContain('could not be checked')
 })
 
 test('the commands for a --to URL have its credentials, unless the source has others', async () => {

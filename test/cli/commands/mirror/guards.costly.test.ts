@@ -44,18 +44,16 @@ test('a failback from an incomplete copy says so before it asks', async () => {
   expect(await reverse('reset /app')).toMatch(/^7 .*incomplete copy.*use --yes/s)
 })
 
-test.each(['changed', 'emptied'])(
-  '--max-lag fails for a copy %s without an agent',
-  async (kind) => {
-    const { destination, mirror } = await startMirror()
-    await mirror('reset /app')
-    await destination.put('/other')
-    expect(await mirror('status --max-lag 1h')).toMatch(/^0 PREFIX.*\n.*\n.*no agent.*\n$/)
-    await (kind === 'changed' ? destination.put('/app/orders/1') : destination.deletePrefix('/app'))
-    expect(await mirror('status --max-lag 1h')).toMatch(/^1 .*another client has changed/s)
-    expect(await mirror('status /app --max-lag 1h')).toMatch(/^1 .*another client has changed/s)
-  },
-)
+test.each(['changed', 'emptied'])('status fails for a copy %s without an agent', async (kind) => {
+  const { destination, mirror } = await startMirror()
+  await mirror('reset /app')
+  await destination.put('/other')
+  expect(await mirror('status --max-lag 1h')).toMatch(/^0 PREFIX.*\n.*\n.*no agent.*\n$/)
+  expect(await mirror('status')).toMatch(/^0 PREFIX.*\n.*\n$/)
+  await (kind === 'changed' ? destination.put('/app/orders/1') : destination.deletePrefix('/app'))
+  expect(await mirror('status')).toMatch(/^1 .*another client has changed/s)
+  expect(await mirror('status /app --max-lag 1h')).toMatch(/^1 .*another client has changed/s)
+})
 
 test('after a compaction, --max-lag finds puts and says that it cannot find deletions', async () => {
   const { destination, mirror } = await startMirror()
