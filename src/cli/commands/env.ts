@@ -18,6 +18,12 @@ export const envCommand = defineCommand({
       .argument('[-- command…]', 'childCommand')
       .option(...fromFlag)
       .option('--only <names>', 'set only these variables, separated by commas', appendNames)
+      .option(
+        '--allow <names>',
+        'let keys set these risky variables, such as HOME or HTTPS_PROXY',
+        appendNames,
+      )
+      .conflicts('only', ['allow'], 'allows the variables that it names')
       .option(...separatorFlag),
   options(flags, args) {
     const [prefix, ...command] = args
@@ -28,17 +34,20 @@ export const envCommand = defineCommand({
       )
     }
     const directory = { prefix: argToBytes(prefix), separator: parseSeparator(flags.separator) }
-    const only = flags.only === undefined ? undefined : parseNames(flags.only)
-    return { directory, from: flags.from, only, command }
+    const spellings = parseNames('--only', flags.only)
+    // Keys map to uppercase names, so the case does not matter when they are selected.
+    const only = spellings?.map((name) => name.toUpperCase())
+    const allowed = only ?? parseNames('--allow', flags.allow?.toUpperCase()) ?? []
+    return { directory, from: flags.from, only, spellings, allowed, command }
   },
   formats: 'any',
   startsChildren: true,
   async run(ctx, options) {
-    const { directory, from, only, command } = options
+    const { directory, from, only, spellings = [], allowed, command } = options
     const variables = await withSource(ctx, from, async (source) => {
       const covered = coveredDirectory(source, directory)
       const warn = (line: string): void => ctx.warning(line.trimEnd())
-      const found = await readEnvVariables(source, covered, { only, warn })
+      const found = await readEnvVariables(source, covered, { only, allowed, warn })
       const location = `at or below ${JSON.stringify(`${directory.prefix}`)} in ${source.name}`
       // Fail rather than start the program without its configuration.
       if (found.length === 0) {
@@ -51,24 +60,28 @@ export const envCommand = defineCommand({
       return found
     })
     const env = Object.fromEntries(variables.map(({ name, value }) => [name, value]))
+    for (const spelling of spellings) {
+      const value = env[spelling.toUpperCase()]
+      if (value !== undefined) env[spelling] = value
+    }
     const exit = await supervise(ctx, command, { ...ctx.env, ...env }, { stdin: 'inherit' })
     if (exit.kind === 'unstarted' && exit.error.code === 'E2BIG') throw tooLargeError(variables)
     throwIfFailed(exit)
   },
 })
 
-/** Joins the values of a repeated --only. */
+/** Joins the values of a repeated flag. */
 function appendNames(text: string, previous: string | undefined): string {
   return previous === undefined ? text : `${previous},${text}`
 }
 
-/** Parses the value of --only. Keys map to uppercase names, so the case does not matter. */
-function parseNames(text: string): string[] {
+function parseNames(flag: string, text: string | undefined): string[] | undefined {
+  if (text === undefined) return undefined
   const names = text.split(',').map((name) => name.trim())
   if (!names.every((name) => /^\w+$/.test(name))) {
-    throw new UsageError('--only needs variable names, such as --only DB_HOST,DB_PORT')
+    throw new UsageError(`${flag} needs variable names, such as ${flag} HOME,DB_HOST`)
   }
-  return names.map((name) => name.toUpperCase())
+  return names
 }
 
 /** Systems limit each variable or their sum, so the error names the largest. */

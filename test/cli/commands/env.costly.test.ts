@@ -73,6 +73,8 @@ test.each([
   await tsctl('del', 'x/', '--prefix')
 })
 
+const success = { code: 0, stderr: '' }
+
 /** Runs `env PREFIX` with a command that succeeds if the shell condition holds. */
 async function runEnv(args: readonly string[], condition: string) {
   const env = { ETCDCTL_ENDPOINTS: server.endpoint, PATH: process.env.PATH ?? '' }
@@ -89,17 +91,58 @@ test.each([
   'RUBYOPT',
   'JAVA_TOOL_OPTIONS',
   'PROMPT_COMMAND',
-])('env sets %s with a warning, unless --only names it', async (name) => {
+  'HOME',
+  'HTTPS_PROXY',
+  'ALL_PROXY',
+])('env refuses %s unless a flag names it, and export warns', async (name) => {
   const key = `${name}/${name.toLowerCase()}`
   await tsctl('put', key, 'x')
-  expect(await runEnv([name], `test "$${name}" = x`)).toEqual({
-    code: 0,
-    stderr: `Warning: "${key}" sets ${name}, a variable that can inject code into some programs\n`,
+  expect(await runEnv([name], 'exit 3')).toEqual({
+    code: 1,
+    stderr: expect.stringContaining(`"${key}" would set ${name};`),
   })
-  expect(await runEnv([name, '--only', name], `test "$${name}" = x`)).toEqual({
-    code: 0,
-    stderr: '',
-  })
+  for (const flag of ['--only', '--allow'])
+    expect(await runEnv([name, flag, name], `test "$${name}" = x`)).toEqual(success)
+  expect(await tsctl('export', name, '--format=env')).toContain(
+    `0 | ${name}=x | Warning: "${key}" sets ${name}, a variable that can inject code`,
+  )
+})
+
+test('the refusal names an --allow that accepts all risky variables', async () => {
+  for (const name of ['home', 'http_proxy', 'trust_proxy']) await tsctl('put', `risky/${name}`, '1')
+  const condition = 'test "$HOME,$HTTP_PROXY,$TRUST_PROXY" = 1,1,1'
+  for (const [flags, names] of [
+    [[], 'HOME,HTTP_PROXY'],
+    [['--allow=home'], 'HTTP_PROXY'],
+  ] as const) {
+    const { stderr } = await runEnv(['risky', ...flags], condition)
+    const remedy = /add (--allow) (\S+);/.exec(stderr)?.slice(1) ?? []
+    expect(remedy).toEqual(['--allow', names])
+    expect(await runEnv(['risky', '--strict', ...flags, ...remedy], condition)).toEqual(success)
+  }
+  const onlyHarmless = ['risky', '--only=TRUST_PROXY']
+  expect(await runEnv(onlyHarmless, 'test "$HTTP_PROXY,$TRUST_PROXY" = ,1')).toEqual(success)
+  expect((await runEnv([...onlyHarmless, '--allow=HOME'], 'true')).code).toBe(128)
+})
+
+test('--allow does not accept a variable that is always refused', async () => {
+  await tsctl('put', 'reserved/path', '/tmp')
+  expect(await tsctl('env', 'reserved', '--allow=PATH', 'true')).toMatch(/^1 .*that is refused/)
+})
+
+test('--only sets a name as it is spelled, and in uppercase', async () => {
+  await tsctl('put', 'tf/TF_VAR_region', 'north')
+  const condition = 'test "$TF_VAR_region,$TF_VAR_REGION" = north,north'
+  expect(await runEnv(['tf', '--only=TF_VAR_region'], condition)).toEqual(success)
+})
+
+test('an empty key for a folder is ignored, but such a key with a value is not', async () => {
+  const keys = { 'shop/': '', 'shop/db/': '', 'shop/db/port': '81' }
+  for (const [key, value] of Object.entries(keys)) await tsctl('put', '--', key, value)
+  expect(await runEnv(['shop'], 'test "$DB_PORT" = 81')).toEqual(success)
+  expect(await tsctl('export', 'shop', '--format=env')).toBe('0 | DB_PORT=81')
+  await tsctl('put', 'shop/', 'x')
+  expect(await tsctl('env', 'shop', 'true')).toMatch(/^1 .*no letter or digit/)
 })
 
 test('--only ignores all other keys, even those that cannot be variables', async () => {

@@ -31,7 +31,7 @@ ends there. When you export a key or a prefix, --since skips the deletions befor
 revision.
 
 With --format env, the command writes a line NAME=value for each key. The variables have the same
-names as in \`tsctl env\`.
+names as in \`tsctl env\`. A variable for which \`env\` needs --allow causes only a warning.
 - export everything under app
 < tsctl put app/name shop
 < tsctl put app/port 80
@@ -59,17 +59,22 @@ $ kubectl apply --server-side --field-manager restore -f shop
 # env
 Runs a command with the keys at and under PREFIX as environment variables. With the prefix \`app\`,
 the key \`app/db/host\` becomes DB_HOST. The keys are read once, before the command starts, and
-override existing variables of the same name.
+override existing variables of the same name. If --only spells a name with lowercase letters, as in
+TF_VAR_region, that spelling is set too. An empty key for a folder, such as \`app/db/\`, is ignored.
 
 The command is not started if two keys map to the same variable, or if a value is not text. It is
 also not started if a key maps to PATH, NODE_OPTIONS, BASH_ENV, LD_… or DYLD_…, because these
-variables control which code runs. Similar variables, such as PYTHONPATH, cause only a warning.
-tsctl cannot know every dangerous variable, so use --only if other people can write under PREFIX.
+variables control which code runs. Other risky variables, such as HOME, JAVA_OPTS or HTTPS_PROXY, are
+refused unless --allow or --only names them. tsctl cannot know every dangerous variable, so use
+--only if other people can write under PREFIX.
 - run a program that is configured through its environment
 < tsctl put app/db/host db1
 $ tsctl env app -- sh -c 'echo $DB_HOST'
 - set only the variables that the program needs
 $ tsctl env app --only DB_HOST -- sh -c 'echo $DB_HOST'
+- let a key set a proxy
+$ tsctl put app/https_proxy http://proxy:3128
+$ tsctl env app --allow HTTPS_PROXY -- sh -c 'echo $DB_HOST $HTTPS_PROXY'
 - use the settings from a snapshot
 $ tsctl env app --from backup.db -- sh -c 'echo $DB_HOST'
 ! needs a snapshot file

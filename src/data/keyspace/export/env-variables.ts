@@ -24,8 +24,8 @@ const variablesMax = 10_000
 const reservedNames = /^(PATH|NODE_OPTIONS|BASH_ENV|LD_.*|DYLD_.*)$/
 
 /**
- * These variables also control which code runs, but only in some programs, and existing scripts may
- * set them on purpose. They get a warning. No such list is complete; `EnvOptions.only` is.
+ * These variables control which code some programs run, or where they send their requests. A key may
+ * set them on purpose: see `EnvOptions.allowed`. No such list is complete; `EnvOptions.only` is.
  */
 const riskyNames = new RegExp(
   `^(${[
@@ -37,8 +37,11 @@ const riskyNames = new RegExp(
     'SHELL|SHELLOPTS|BASHOPTS|PROMPT_COMMAND|PS4|ZDOTDIR|HOME|EDITOR|VISUAL|PAGER',
     'GIT_(SSH|SSH_COMMAND|ASKPASS|EXEC_PATH|CONFIG.*)|GCONV_PATH|OPENSSL_(CONF|ENGINES|MODULES)',
     'COMSPEC|PATHEXT|PSMODULEPATH',
+    '(HTTPS?|FTP|GRPC|SOCKS|ALL|NO)_PROXY|GOPROXY',
   ].join('|')})$`,
 )
+
+const risk = 'can inject code into some programs, or redirect their requests'
 
 export interface EnvVariable {
   readonly name: string
@@ -49,23 +52,26 @@ export interface EnvVariable {
 export interface EnvOptions {
   /** The names to set. Keys that map to other names are ignored. By default, all are set. */
   readonly only?: readonly string[] | undefined
+  /** The names of `riskyNames` that keys may set. By default, all are set with a warning. */
+  readonly allowed?: readonly string[] | undefined
   /** Receives each warning as a line. */
   warn(line: string): void
 }
 
 /**
  * Returns the variables for the keys of `directory`. Throws SourceError if a key cannot be a
- * variable, or if two keys map to the same name.
+ * variable, if two keys map to the same name, or if a risky name is not allowed.
  */
 export async function readEnvVariables(
   source: Source,
   directory: KeyDirectory,
-  { only, warn }: EnvOptions,
+  { only, allowed, warn }: EnvOptions,
 ): Promise<EnvVariable[]> {
   const variables = new Map<string, EnvVariable>()
   for (const range of directoryRanges(directory)) {
     for await (const kvs of source.keyValues(range, { detail: 'values' })) {
       for (const { key, value } of kvs) {
+        if (isFolderMarker({ key, value }, directory)) continue
         const segments = relativeSegments(key, directory)
         const name = variableName(segments.join(`${directory.separator}`))
         if (only !== undefined && !only.includes(name)) continue
@@ -74,13 +80,34 @@ export async function readEnvVariables(
         if (variables.size === variablesMax) {
           throw new SourceError(`more than ${variablesMax} keys; use a longer prefix`)
         }
-        const warning = only === undefined ? findWarning(name, segments) : undefined
+        const warning = only === undefined ? describeLostSegment(name, segments) : undefined
         if (warning !== undefined) warn(`Warning: ${quoteGoString(key)} ${warning}\n`)
         variables.set(name, { name, key: Buffer.from(key), value: `${value}` })
       }
     }
   }
+  const risky = [...variables.values()].filter(
+    ({ name }) => riskyNames.test(name) && !allowed?.includes(name),
+  )
+  if (allowed !== undefined && risky.length > 0) throw riskyVariablesError(risky)
+  for (const { key, name } of risky)
+    warn(`Warning: ${quoteGoString(key)} sets ${name}, a variable that ${risk}\n`)
   return [...variables.values()]
+}
+
+/** Consul stores a folder as an empty key, such as `shop/`. */
+const isFolderMarker = (
+  { key, value }: { key: Buffer; value: Buffer },
+  { separator }: KeyDirectory,
+): boolean => value.length === 0 && key.subarray(-separator.length).equals(separator)
+
+function riskyVariablesError(risky: readonly EnvVariable[]): SourceError {
+  const settings = risky.map(({ key, name }) => `${quoteGoString(key)} would set ${name}`)
+  const names = risky.map(({ name }) => name)
+  return new SourceError(
+    `${settings.join(', and ')}; such a variable ${risk}. If that is intended, ` +
+      `add --allow ${names.join(',')}; otherwise list the variables to set in --only`,
+  )
 }
 
 /** Returns why a key cannot be the variable `name`. `other` already has that name. */
@@ -97,9 +124,7 @@ function findProblem(name: string, value: Buffer, other?: EnvVariable): string |
   return undefined
 }
 
-function findWarning(name: string, segments: readonly string[]): string | undefined {
-  if (riskyNames.test(name))
-    return `sets ${name}, a variable that can inject code into some programs`
+function describeLostSegment(name: string, segments: readonly string[]): string | undefined {
   const lost = segments.find((segment) => /\p{L}/u.test(segment) && variableName(segment) === '')
   if (lost === undefined) return undefined
   return (
