@@ -1,5 +1,6 @@
 // This module parses the JSON documents that list the full keys of a store: the output of
 // `get -w json`, and the exports of Consul.
+import { isUtf8 } from 'node:buffer'
 import {
   type DocumentNode,
   decodeBase64,
@@ -8,6 +9,7 @@ import {
   type MappingNode,
   type MistakeListener,
   notAMappingMessage,
+  type ScalarNode,
   toJson,
   WrittenProblem,
 } from '../../documents/document.js'
@@ -166,22 +168,39 @@ function decodeField(field: unknown): Buffer {
  */
 export function parseConsulExport({ items, line }: ListNode): KeyEntry[] {
   if (items.some(({ kind }) => kind !== 'names')) throw new WrittenProblem(line, notAMappingMessage)
+  const isForConsul =
+    items.some((item) => consulField(item, 'flags') !== undefined) || hasOnlyEncodedValues(items)
   return items.map((item) => {
-    const [key, value] = [consulField(item, 'key'), consulField(item, 'value')]
-    if (key === undefined || consulField(item, 'flags') === undefined) {
-      const hint = 'write one {"key":…,"value":…} line per key instead'
-      throw new WrittenProblem(
-        item.line,
-        `a top-level list can be imported only if it comes from \`consul kv export\`; ${hint}`,
-      )
-    }
-    const bytes = value?.literal === 'null' ? Buffer.alloc(0) : value && decodeBase64(value.text)
+    const key = consulField(item, 'key')
+    if (key === undefined || !isForConsul) throw new WrittenProblem(item.line, otherListMessage)
+    const bytes = decodeConsulField(consulField(item, 'value'))
     if (key.text !== '' && bytes)
       return { key: Buffer.from(key.text), value: bytes, lease: 0n, line: item.line }
     const problem = key.text === '' ? 'the key is empty' : `the value of ${key.text} is not base64`
     throw new WrittenProblem(item.line, problem)
   })
 }
+
+const otherListMessage =
+  'a top-level list can be imported only in the format of `consul kv export`, with plain keys and ' +
+  'base64 values. If it has that format, add "flags":0 to an item; if the values are plain text, ' +
+  'write one {"key":…,"value":…} line per key instead'
+
+/**
+ * Recognizes Consul's format without its optional field `flags`. A word such as `live` is valid
+ * base64 too, but hardly ever that of text. In the items of `get -w json`, the keys are encoded.
+ */
+function hasOnlyEncodedValues(items: readonly DocumentNode[]): boolean {
+  const decode = (name: string): (Buffer | undefined)[] =>
+    items.map((item) => decodeConsulField(consulField(item, name)))
+  const isText = (bytes: Buffer | undefined): boolean => bytes !== undefined && isUtf8(bytes)
+  const values = decode('value').filter((bytes) => bytes?.length !== 0)
+  const areValuesEncoded = values.length === 0 || values.some(isText)
+  return areValuesEncoded && !values.includes(undefined) && !decode('key').every(isText)
+}
+
+const decodeConsulField = (field: ScalarNode | undefined): Buffer | undefined =>
+  field?.literal === 'null' ? Buffer.alloc(0) : field && decodeBase64(field.text)
 
 function consulField(item: DocumentNode, name: string) {
   if (item.kind !== 'names') return undefined

@@ -98,6 +98,12 @@ describe('import accepts', () => {
       '[{"LockIndex":0,"Key":"a","Flags":0,"Value":"MQ==","CreateIndex":7},{"Key":"b/","Flags":0,"Value":null}]',
       ['a=1', 'b/='],
     ],
+    [
+      'a file for Consul without flags',
+      '[{"key":"shop/","value":""},{"key":"shop/db1","value":"bGl2ZQ=="},{"key":"b","value":"AA/+"}]',
+      ['shop/=', 'shop/db1=live', 'b=\0\x0f\ufffd'],
+    ],
+    ['a binary value for Consul', '[{"key":"b","flags":0,"value":"/w=="}]', ['b=\ufffd']],
     ['settings with a header', '{"header":{"title":"x"}}', ['header/title=x']],
   ])('%s', async (_what, text, expected) => {
     expect(await importedEntries(text)).toEqual(expected)
@@ -140,11 +146,10 @@ test.each<[string, string, string]>([
   ['half a character', '{"a":"\\ud83d"}', 'unpaired surrogate'],
   ['excessive nesting', '['.repeat(100_000), 'nesting exceeds 500 levels'],
   ['a list', '[\n1,2]', 'line 1: expected an object'],
-  [
-    'a list of something else',
-    '[{"key":"a","value":"b"}]',
-    'only if it comes from `consul kv export`',
-  ],
+  ['a list with a plain value', '[{"key":"a","value":"b"}]', 'line per key instead'],
+  ['a list with a word that is base64', '[{"key":"a","value":"live"}]', 'line per key instead'],
+  ['a list with a binary value', '[{"key":"b","value":"/w=="}]', 'add "flags":0'],
+  ['a list with encoded keys', '[{"key":"L2E=","value":"MQ=="}]', 'with plain keys'],
 ])('rejects %s with a precise error', async (_what, text, expectedError) => {
   await expect(importedEntries(text)).rejects.toThrow(expectedError)
 })
