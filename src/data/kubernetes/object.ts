@@ -109,10 +109,16 @@ function decodeUnknownKind(raw: Uint8Array, state: DecodeState): JsonObject {
   return { metadata: decodeMessage(type, metadata.bytes, state), ...otherFields }
 }
 
-/** Returns the fields of a message that the schema does not list. */
+/**
+ * Returns the fields of a message that the schema does not list, except for empty ones. Older
+ * releases wrote the retired field `clusterName` as an empty string into all metadata.
+ */
 function collectUnknownFields(rawFields: RawFields, knownFields: readonly Field[]): JsonObject {
   const numbers = new Set(knownFields.map(({ number: fieldNumber }) => fieldNumber))
-  const others = [...rawFields].filter(([fieldNumber]) => !numbers.has(fieldNumber))
+  const others = [...rawFields].filter(
+    ([fieldNumber, occurrences]) =>
+      !numbers.has(fieldNumber) && occurrences.some(({ bytes }) => bytes.length > 0),
+  )
   if (others.length === 0) return {}
   const entries = others.map(([fieldNumber, occurrences]) => {
     const values = occurrences.map(({ bytes }) => formatRawValue(bytes))

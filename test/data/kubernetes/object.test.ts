@@ -101,6 +101,13 @@ test('an unknown field is shown by its number, so that changes to it are visible
   })
 })
 
+test('an empty unknown field is ignored', () => {
+  const raw = encodeMessage([1, encodeMessage([1, 'a'], [15, ''])])
+  const { object, hasUnknownFields } = decodeKubernetesObject(encodeStored('v1', 'ConfigMap', raw))
+  expect(hasUnknownFields).toBe(false)
+  expect(object).toEqual({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'a' } })
+})
+
 test('decodes a custom resource in CBOR', () => {
   // This encodes {"kind": "Gizmo", "spec": {"n": [1, -2, 1.5, true, null, 2^60], "b": bytes}} as
   // Kubernetes does, with strings as byte strings.
