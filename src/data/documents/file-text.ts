@@ -4,6 +4,7 @@
 // misread.
 
 import { isUtf8 } from 'node:buffer'
+import type { Files } from '../../platform/files/files.js'
 import { OperatingError } from '../../platform/operating-error.js'
 import { archiveFormatOf } from '../snapshot/file/compressed.js'
 
@@ -50,6 +51,13 @@ export function findPasswordWarning(password: string): string | undefined {
  */
 export const looksLikeDatabase = (start: Buffer): boolean =>
   archiveFormatOf(start) !== undefined || start.subarray(0, 4096).includes(Buffer.alloc(4))
+
+export async function isDatabaseFile(files: Files, file: string): Promise<boolean> {
+  await using handle = await files.open(file, 'read')
+  const start = Buffer.alloc(4096)
+  const size = await handle.read(start, 0)
+  return looksLikeDatabase(start.subarray(0, size))
+}
 
 /**
  * Decodes the content of a text file.

@@ -228,7 +228,7 @@ test.each([
   [
     ['find', '--from', 'README.md'],
     1,
-    /^Error: README\.md is neither an export nor an etcd snapshot, or it is damaged/,
+    /^Error: README\.md is text, but not the output of `export`; only `diff` and `import` read/,
   ],
   [['find', '--from', 'none.db'], 1, 'Error: open none.db: no such file or directory'],
   [

@@ -1,7 +1,7 @@
 // This module opens one side of `diff`, which may be any source or any input of `import`.
 
 import path from 'node:path'
-import { looksLikeDatabase } from '../../../data/documents/file-text.js'
+import { isDatabaseFile } from '../../../data/documents/file-text.js'
 import type { ImportInput, InputOptions } from '../../../data/keyspace/import/open-input.js'
 import type { KeyDirectory, Source } from '../../../data/keyspace/sources/source.js'
 import { formatMoment, type SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
@@ -60,16 +60,9 @@ async function isImportInput(files: Files, file: string, side: Side): Promise<bo
   if (file === '-') return true
   const stats = await files.stat(file)
   if (stats === undefined) return false
-  if (stats.isFile) return !(await isDatabase(files, file))
+  if (stats.isFile) return !(await isDatabaseFile(files, file))
   if (!stats.isDirectory) return true
   if (!side.acceptsPlainFolder) return false
   const { isBackup } = await import('../../../data/keyspace/backups/backup-source.js')
   return !(await isBackup(file, files)) && !(await files.exists(path.join(file, 'member/snap')))
-}
-
-async function isDatabase(files: Files, file: string): Promise<boolean> {
-  await using handle = await files.open(file, 'read')
-  const start = Buffer.alloc(4096)
-  const size = await handle.read(start, 0)
-  return looksLikeDatabase(start.subarray(0, size))
 }

@@ -7,6 +7,7 @@ import type { Files } from '../../../platform/files/files.js'
 import { hasErrorCode } from '../../../platform/operating-error.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { Change, KeyValueView } from '../../../protocol/etcd/key-value-view.js'
+import { isDatabaseFile } from '../../documents/file-text.js'
 import { findDigestProblem } from '../../snapshot/file/digest.js'
 import { readRecordChanges } from '../../snapshot/keys/changes.js'
 import { toInterval } from '../../snapshot/keys/interval.js'
@@ -43,10 +44,15 @@ export async function openSnapshotSource(
   { files }: { files: Files },
   { path, revision }: SnapshotSourceOptions,
 ): Promise<Source> {
-  const isDirectory = (await files.stat(path))?.isDirectory === true
+  const stats = await files.stat(path)
+  const isDirectory = stats?.isDirectory === true
   const open = isDirectory ? openMemberRecords : openRecords
-  const records = await open(path, { files }).catch((error) => {
+  const records = await open(path, { files }).catch(async (error) => {
     if (!(error instanceof Error && hasErrorCode(error, 'damagedFile'))) throw error
+    if (!isDirectory && stats?.size && !(await isDatabaseFile(files, path))) {
+      const readers = 'only `diff` and `import` read settings or the output of `get -w json`'
+      throw new SourceError(`${path} is text, but not the output of \`export\`; ${readers}`)
+    }
     const message = isDirectory
       ? `${path} is not an etcd data directory, or it is damaged: ${error.message}; ` +
         '`doctor --from` prints the remedy'
