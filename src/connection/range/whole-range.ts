@@ -73,6 +73,11 @@ async function* streamRemainder(
         const lastPage = { message: lastMessage, ...summarizeRange(lastMessage) }
         remaining = rangeAfterPage(remaining, lastPage)
       }
+      if (isTooLarge(error)) {
+        // The server chooses the size of a chunk, whereas a page can be requested with fewer keys.
+        yield* readRangePages(connection, remaining, options)
+        return true
+      }
       if (pacer.wasArriving(error)) {
         const startMs = clock.now()
         const request = { key: remaining.key, count_only: true }
@@ -89,6 +94,9 @@ async function* streamRemainder(
     }
   }
 }
+
+const isTooLarge = (error: unknown): boolean =>
+  error instanceof RpcError && error.code === Status.resourceExhausted
 
 function rangeAfterPage(
   range: KeyRange,
@@ -230,8 +238,7 @@ class PageReader {
     try {
       return await pacer.read(keyCount, { send, sendSmall })
     } catch (error) {
-      const isTooLarge = error instanceof RpcError && error.code === Status.resourceExhausted
-      if (!isTooLarge || keyCount === 1) throw error
+      if (!isTooLarge(error) || keyCount === 1) throw error
       this.#maxKeys = Math.ceil(keyCount / 8)
       await pacer.drain(sendSmall)
       return undefined

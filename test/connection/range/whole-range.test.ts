@@ -98,3 +98,13 @@ test('falls back to pages when an older member takes over', async () => {
   expect(await read(connection)).toEqual(keys.map(String))
   expect(connection.calls.slice(2, 4)).toEqual(['stream from 024\0', 'page from 024\0'])
 })
+
+test.each([
+  [0, 'page from 004\0'],
+  [2, 'page from 024\0'],
+])('continues with pages if a chunk is too large, after %i chunks', async (chunks, nextCall) => {
+  const failure = new RpcError(Status.resourceExhausted, 'received message larger than max')
+  const connection = fakeConnection([{ chunks, failure }])
+  expect(await read(connection)).toEqual(keys.map(String))
+  expect(connection.calls[2]).toBe(nextCall)
+})
