@@ -5,8 +5,11 @@
 //       size: 64              cache/size
 //     db: primary             db, which is also a directory
 //     db/host: db1            db/host
+//     zones:
+//       - north               zones, with the value ["north"]
 
 import { isUtf8 } from 'node:buffer'
+import { InputError } from '../../../data/documents/file-text.js'
 import { nestedCharactersMax } from '../../../data/documents/parse-document.js'
 import {
   groupFields,
@@ -17,10 +20,11 @@ import {
 } from '../../../data/keyspace/export/nested.js'
 import type { KeyDirectory } from '../../../data/keyspace/key-directory.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
+import { JsonText } from '../../../data/values/json-text.js'
 import type { CommandContext } from '../../framework/command.js'
 import { checkHasKeys } from '../../framework/mistakes/empty-sources.js'
 import { formatJson } from '../../output/columns/value.js'
-import { formatScalar, formatString } from '../../output/formats/yaml.js'
+import { formatFieldValue, formatScalar, formatString } from '../../output/formats/yaml.js'
 import { displayText } from '../../output/text/display-text.js'
 
 /** YAML allows 1024 characters for a name, unless `?` introduces it. */
@@ -43,7 +47,7 @@ export async function exportNested(
   if (entries.length === 0) await checkHasKeys(ctx, [{ source, directory }])
   requirePrunable(entries, directory)
   let fileText = ''
-  for (const { key, text } of formatNested(entries, `${directory.separator}`)) {
+  for await (const { key, text } of formatNested(entries, `${directory.separator}`)) {
     fileText += text
     if (fileText.length > nestedCharactersMax) throw tooLargeError(key)
   }
@@ -51,20 +55,25 @@ export async function exportNested(
 }
 
 /** Yields the text of the file in chunks, each with the key that it is written for. */
-function* formatNested(
+async function* formatNested(
   entries: readonly NestedEntry[],
   separator: string,
   level = 0,
-): Generator<{ key: Buffer; text: string }, void, undefined> {
+): AsyncGenerator<{ key: Buffer; text: string }, void, undefined> {
   const indent = indentStep.repeat(level)
-  for (const [name, field] of groupFields(entries, separator, level)) {
+  const fields = groupFields(entries, separator, level)
+  for (const [name, field] of fields) {
     let heading = formatName(name, indent)
     if (!Array.isArray(field)) {
-      yield { key: field.key, text: `${heading} ${formatValue(field.value, indent)}\n` }
+      // With these fields, a list named `keys` could make the file look like an export.
+      const isMisleading = name === 'keys' && (fields.has('end') || fields.has('tsctlExport'))
+      const list = isMisleading ? undefined : await formatList(name, field.value, indent)
+      const text = list ?? ` ${formatValue(field.value, indent)}\n`
+      yield { key: field.key, text: heading + text }
       continue
     }
     heading += '\n'
-    for (const { key, text } of formatNested(field, separator, level + 1)) {
+    for await (const { key, text } of formatNested(field, separator, level + 1)) {
       yield { key, text: heading + text }
       heading = ''
     }
@@ -82,6 +91,27 @@ function formatName(name: string, indent: string): string {
   return text.length > simpleNameCharactersMax
     ? `${indent}? ${text}\n${indent}:`
     : `${indent}${text}:`
+}
+
+/** Returns the text after the name, unless importing a list would not give the same bytes. */
+async function formatList(name: string, value: Buffer, indent: string) {
+  const json = value.toString('latin1', 0, 1) === '[' ? JsonText.parse(`${value}`) : undefined
+  if (json === undefined) return undefined
+  const text = formatFieldValue(json, indent + indentStep)
+  const { parseEntries } = await import('../../../data/keyspace/import/entries.js')
+  try {
+    const { entries, origin } = await parseEntries(formatName(name, indent) + text, {
+      file: 'list.yaml',
+      separator: '/',
+      onMistake(mistake) {
+        throw mistake
+      },
+    })
+    return origin === 'settings' && entries[0]?.value.equals(value) ? text : undefined
+  } catch (error) {
+    if (error instanceof InputError) return undefined
+    throw error
+  }
 }
 
 function formatValue(value: Buffer, indent: string): string {

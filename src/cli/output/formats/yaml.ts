@@ -42,7 +42,8 @@ function formatField(name: string, value: Value, indent: string): string {
   return `${formatString(encodedName)}:${formatFieldValue(encoded, indent)}`
 }
 
-function formatFieldValue(value: Value, indent: string): string {
+/** Formats what follows the colon of a field, up to and including the last line feed. */
+export function formatFieldValue(value: Value, indent: string): string {
   if (isScalar(value)) return ` ${formatScalar(value, indent + indentStep)}\n`
   const items = itemsOf(value)
   if (items) return items.length === 0 ? ' []\n' : `\n${indent}${formatItem(items, indent)}`

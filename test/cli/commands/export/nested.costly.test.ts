@@ -4,6 +4,7 @@ import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { parse } from 'yaml'
 import { displayText } from '../../../../src/cli/output/text/display-text.js'
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import { run } from '../../../support/cli/run.js'
@@ -44,15 +45,46 @@ test('the file nests the keys, and quotes only where a YAML tool might change a 
     ['/app/cache/size', '64'],
     ['/app/cache/version', '1.10'],
     ['/app/db', 'primary'],
-    ['/app/db/hosts', '["a","b"]'],
+    ['/app/db/hosts', '["a", "b"]'],
     ['/app/icon', Buffer.of(0xff)],
     ['/app/motd', 'one\ntwo\n'],
     ['/apple', 'other'],
   ])
   expect((await exportApp()).stdout.split('\n')).toEqual([
-    ...['cache:', '  size: 64', '  version: "1.10"', 'db: primary', `db/hosts: '["a","b"]'`],
+    ...['cache:', '  size: 64', '  version: "1.10"', 'db: primary', `db/hosts: '["a", "b"]'`],
     ...['icon: !!binary /w==', 'motd: |', '  one', '  two', ''],
   ])
+})
+
+test.each<[string, string, boolean]>([
+  ['hosts', '["db1","db2"]', true],
+  ['a/b/hosts', '[]', true],
+  ['a/rules', '[{"port":80,"to":["no","1",1.10,null,{}]},[true],"one\\n\\ntwo\\n\\n"]', true],
+  ['keys', '[{"key":"a"}]', true],
+  ['spaced', '[1, 2]', false],
+  ['escaped', '["\\u0061"]', false],
+  ['repeated', '[{"a":1,"a":2}]', false],
+  ['surrogate', '["\\ud800"]', false],
+  ['broken', '[1,', false],
+  ['kvs', '[{"key":"L2E=","value":"MQ==","mod_revision":2}]', false],
+])('%s with the value %s is a list only if import restores it', async (name, value, isList) => {
+  await setKeys([
+    [`/app/${name}`, value],
+    ['/app/z', 'last'],
+  ])
+  const { stdout } = await exportApp()
+  const field = name.split('/').reduce((mapping, it) => mapping[it], parse(stdout))
+  expect(field).toEqual(isList ? JSON.parse(value) : value)
+  expect(await tsctl(['import', '-', '--to-prefix=/app', ...driftFlags], stdout)).toEqual(noDrift)
+})
+
+test('a list does not make the file look like an export', async () => {
+  await setKeys([
+    ['/app/end', '1'],
+    ['/app/keys', '[{"key":"a"}]'],
+  ])
+  const { stdout } = await exportApp()
+  expect(await tsctl(['import', '-', '--to-prefix=/app', ...driftFlags], stdout)).toEqual(noDrift)
 })
 
 test('a key with a lease is left out with a note, and is no drift', async () => {
@@ -105,6 +137,9 @@ const awkwardText = fc.oneof(
 )
 const bytes = fc.uint8Array({ maxLength: 4 }).map((array) => Buffer.from(array))
 const textBytes = awkwardText.map((text) => Buffer.from(text))
+const lists = fc
+  .array(fc.oneof(awkwardText, fc.dictionary(awkwardText, awkwardText), fc.jsonValue()))
+  .map((list) => Buffer.from(JSON.stringify(list)))
 const segments = fc.oneof(
   { weight: 40, arbitrary: fc.constantFrom('a', 'b').map((text) => Buffer.from(text)) },
   { weight: 60, arbitrary: textBytes },
@@ -113,7 +148,7 @@ const segments = fc.oneof(
 const keySets = fc.array(
   fc.tuple(
     fc.array(segments, { minLength: 1, maxLength: 3 }),
-    fc.oneof(textBytes, textBytes, bytes),
+    fc.oneof(textBytes, textBytes, bytes, lists),
   ),
   { minLength: 1, maxLength: 10 },
 )
