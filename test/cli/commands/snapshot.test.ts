@@ -95,8 +95,10 @@ test.each([[[]], [['a', 'b']]])('rejects snapshot save %j', async (args) => {
   expect(lastLine(result)).toBe('Error: snapshot save expects one argument <filename>')
 })
 
-test('save rejects more than one endpoint', async () => {
-  const result = await run(['snapshot', 'save', file, '--endpoints=a:1,b:2'])
+test('under the name etcdctl, save rejects more than one endpoint', async () => {
+  const result = await run(['snapshot', 'save', file, '--endpoints=a:1,b:2'], {
+    program: 'etcdctl',
+  })
   expect(result).toMatchObject({ code: 5, dialled: [] })
   expect(lastLine(result)).toBe(
     'Error: snapshot must be requested to one selected node, not multiple [a:1 b:2]',

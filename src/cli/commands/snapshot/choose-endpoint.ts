@@ -1,5 +1,4 @@
-// This module chooses the member whose database `snapshot save` stores. As in etcdctl, a user who
-// lists endpoints must list exactly one, except with --keep. A context names all members.
+// This module chooses the member whose database `snapshot save` stores, among several endpoints.
 
 import { diagnose } from '../../../connection/diagnosis/diagnosis.js'
 import { type EndpointView, queryEndpoint } from '../../../connection/diagnosis/endpoint-query.js'
@@ -23,8 +22,8 @@ export async function chooseHealthyEndpoint(
   // A long --command-timeout is meant for the download, not for a member that hangs.
   const timeoutMs = Math.min(ctx.globals.commandTimeoutMs, statusTimeoutMs)
   const deps = createQueryDeps(ctx, { timeoutMs, ignoresCommandTimeout: true })
-  // --keep reads the cluster's revision from the member.
-  if (isRotating) Object.assign(deps, { readCheck: 'full' })
+  // A member that is cut off can still report a leader, but serves no linearizable read.
+  Object.assign(deps, { readCheck: 'full' })
   const views = await Promise.all(endpoints.map((endpoint) => queryEndpoint(endpoint, deps)))
   const mismatch = detectMixedClusters(views)
   if (mismatch !== undefined) throw new CommandError(diagnose(mismatch).cause, notSaved)

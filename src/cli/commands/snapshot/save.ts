@@ -26,8 +26,6 @@ import {
   UsageError,
 } from '../../framework/command.js'
 import { originOf } from '../../framework/flags/settings.js'
-import { commandArgs } from '../../framework/hints/command-args.js'
-import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
 import { reportOutages } from '../../framework/hints/waiting-notice.js'
 import { resolveStoredLocation } from '../../framework/sources/location.js'
 import { parseSourceFlag, printNotices } from '../../framework/sources/sources.js'
@@ -101,20 +99,11 @@ async function saveIntoFolder(ctx: CommandContext, location: string, keep: numbe
   await saveAndRotate(ctx, { location, keep, openSender: () => openSender(ctx) })
 }
 
-function suggestOneEndpoint(ctx: CommandContext, { file, ifAbsent }: SaveOptions): void {
-  const args = commandArgs(['snapshot', 'save', ...(ifAbsent ? ['--if-absent'] : [])], [file])
-  ctx.hint(
-    'with a folder and --keep N, tsctl chooses among several members; for a file, name one',
-    formatSuggestedCommand(args, ctx, { endpoints: ctx.globals.endpoints.slice(0, 1) }),
-  )
-}
-
-async function saveFromServer(ctx: CommandContext, options: SaveOptions): Promise<void> {
-  const { file } = options
+async function saveFromServer(ctx: CommandContext, { file }: SaveOptions): Promise<void> {
   const { endpoints } = ctx.globals
   const isFromContext = originOf('endpoints', ctx.settings) === 'context'
-  if (endpoints.length !== 1 && !isFromContext) {
-    if (ctx.audience.gets('remedy') && endpoints.length > 1) suggestOneEndpoint(ctx, options)
+  const mayChoose = isFromContext || (ctx.program === 'tsctl' && endpoints.length > 1)
+  if (endpoints.length !== 1 && !mayChoose) {
     const detail = `not multiple [${endpoints.join(' ')}]`
     throw saveError(`snapshot must be requested to one selected node, ${detail}`)
   }

@@ -1,7 +1,7 @@
 // Tests the command line of `snapshot save --keep`, and how it treats members.
 // test/simulation/rotation/ checks which files it removes.
 
-import { mkdir, readdir, rm, writeFile } from 'node:fs/promises'
+import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
 import { ContextError } from '../../../../src/platform/abort/context-error.js'
@@ -101,7 +101,7 @@ test("names the cluster's revision after a deletion was compacted", async () => 
   expect(await tsctl('snapshot', 'save', dir, '--keep', '1')).toMatch(/^0 .*-r3\.db\nRemoved .*db$/)
 })
 
-test('picks a healthy member among several endpoints', async () => {
+test.each(['with', 'without'])('picks a healthy member among several, %s --keep', async (kind) => {
   const timeout = failing(new ContextError('deadlineExceeded'))
   const members: Record<string, ConnectionStub> = {
     'a:1': member({ leader: '0', raftAppliedIndex: '9' }),
@@ -109,7 +109,12 @@ test('picks a healthy member among several endpoints', async () => {
     'c:1': member(),
   }
   const env = { ETCDCTL_ENDPOINTS: 'a:1,b:1,c:1' }
-  const result = await save({}, { env, connection: (it) => members[`${it.endpoints}`] ?? {} })
+  const options: RunOptions = { env, connection: (it) => members[`${it.endpoints}`] ?? {} }
+  const file = path.join(dir, newName)
+  const result = await (kind === 'with'
+    ? save({}, options)
+    : run(['snapshot', 'save', file], { clock: createManualClock(), ...options }))
+  expect(await readFile(file)).toEqual(content)
   expect(result).toMatchObject({ code: 0, stderr: '' })
   expect(result.dialled.at(-1)?.endpoints).toEqual(['c:1'])
 })

@@ -78,7 +78,7 @@ async function prepareRuns(
       port: ports[at] ?? 0,
       target: endpoint,
     }))
-    // A snapshot is taken from exactly one endpoint.
+    // etcdctl takes a snapshot from exactly one endpoint.
     if (command.name === 'snapshot save') relays.length = 1
     const execute = prepareProcess([
       ...(tool === 'tsctl' ? programArgv() : ['etcdctl']),
