@@ -64,8 +64,8 @@ TF_VAR_region, that spelling is set too. An empty key for a folder, such as \`ap
 
 The command is not started if two keys map to the same variable, or if a value is not text. It is
 also not started if a key maps to PATH, NODE_OPTIONS, BASH_ENV, LD_… or DYLD_…, because these
-variables control which code runs. Other risky variables, such as HOME, JAVA_OPTS or HTTPS_PROXY, are
-refused unless --allow or --only names them. tsctl cannot know every dangerous variable, so use
+variables control which code runs. Other risky variables, such as HOME, JAVA_OPTS or HTTPS_PROXY,
+are refused unless --allow or --only names them. tsctl cannot know every dangerous variable, so use
 --only if other people can write under PREFIX.
 - run a program that is configured through its environment
 < tsctl put app/db/host db1

@@ -24,8 +24,8 @@ const variablesMax = 10_000
 const reservedNames = /^(PATH|NODE_OPTIONS|BASH_ENV|LD_.*|DYLD_.*)$/
 
 /**
- * These variables control which code some programs run, or where they send their requests. A key may
- * set them on purpose: see `EnvOptions.allowed`. No such list is complete; `EnvOptions.only` is.
+ * These variables control which code some programs run, or where they send their requests.
+ * `EnvOptions.allowed` accepts them. No such list is complete; `EnvOptions.only` is.
  */
 const riskyNames = new RegExp(
   `^(${[

@@ -182,9 +182,9 @@ export function parseConsulExport({ items, line }: ListNode): KeyEntry[] {
 }
 
 const otherListMessage =
-  'a top-level list can be imported only in the format of `consul kv export`, with plain keys and ' +
-  'base64 values. If it has that format, add "flags":0 to an item; if the values are plain text, ' +
-  'write one {"key":…,"value":…} line per key instead'
+  'a top-level list can be imported only in the format of `consul kv export`, with plain keys ' +
+  'and base64 values. If it has that format, add "flags":0 to an item; if the values are plain ' +
+  'text, write one {"key":…,"value":…} line per key instead'
 
 /**
  * Recognizes Consul's format without its optional field `flags`. A word such as `live` is valid
