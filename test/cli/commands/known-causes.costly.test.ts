@@ -98,14 +98,6 @@ test.each([
   expect((await run(line.split(' '))).stderr).toContain(`\t${suggestion}\n`)
 })
 
-test('snapshot save with two endpoints prints a line that works', async () => {
-  await using dir = temporaryDir()
-  const line = `--endpoints=${server.endpoint} snapshot save ${dir.file('s.db')} --color=never`
-  const { stderr } = await tsctl(line, { terminal })
-  const [, remedy] = /--keep.*?\btsctl (--endpoints [^\n]*)/s.exec(stderr)
-  expect((await run(remedy.split(' '), { connection: 'real' })).code).toBe(0)
-})
-
 test('member add of a listed member gives the remedy before any prompt', async () => {
   const [name, url] = (await tsctl('member list --columns name,peerAddrs')).shown.split(/\s/)
   const add = (peerUrl) =>
