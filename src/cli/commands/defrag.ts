@@ -51,7 +51,7 @@ export const defragCommand = defineCommand({
         )
         .option(
           '--yes',
-          "with --compact: do not ask if the context's backup lacks revisions",
+          "with --compact: compact even if the context's backup lacks revisions",
           false,
         )
         .option('--disarm', 'with --cluster: afterwards disarm the alarm NOSPACE', false),

@@ -112,7 +112,7 @@ export const memberCommand = defineGroup({
         .argument('<memberID>', 'member')
         .option(
           '--yes',
-          'do not prompt if the member is healthy or the quorum would be lost',
+          'replace the member even if it is healthy or the quorum would be lost',
           false,
         )
         .option(
@@ -149,8 +149,8 @@ export const memberCommand = defineGroup({
       if (name !== undefined && (await repeatNextSteps(ctx, { ...options, name, directory })))
         return
       const { memberId } = await resolveTargetMember(ctx, options)
-      await confirmChange(ctx, { removeId: memberId, isReplacement: true }, options)
-      await replaceMember(ctx, { ...options, memberId, directory })
+      const confirm = () => confirmChange(ctx, { removeId: memberId, isReplacement: true }, options)
+      await replaceMember(ctx, { ...options, memberId, directory }, confirm)
     },
   }),
   remove: subcommand('Removes a member from the cluster', {
@@ -222,7 +222,8 @@ async function confirmChange(
   change: MembershipChange,
   { skipConfirmation }: { skipConfirmation: boolean },
 ) {
-  const prompts = mayAsk(ctx, { yes: skipConfirmation })
+  // Only `member replace` needs a confirmation in a script, because etcdctl has the other changes.
+  const prompts = 'isReplacement' in change || mayAsk(ctx, { yes: skipConfirmation })
   if (skipConfirmation || !(prompts || ctx.isStrict)) return
   const { confirmMembershipChange } = await import('./member/quorum-impact.js')
   if (!(await confirmMembershipChange(ctx, change)))

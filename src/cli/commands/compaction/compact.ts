@@ -46,7 +46,13 @@ export async function compact(
 }
 
 async function checkBackup(ctx: CommandContext, revision: bigint, { mayAsk }: { mayAsk: boolean }) {
-  if (!(await warnOfBackupGap(ctx, revision)) || !mayAsk || !ctx.isInteractive) return
+  if (!(await warnOfBackupGap(ctx, revision)) || !mayAsk) return
+  if (!ctx.isInteractive) {
+    const advice = 'let `backup follow` catch up, or add --yes to compact anyway'
+    throw new CommandError(`nothing compacted: the backup could get a gap; ${advice}`, {
+      code: 'conditionNotMet',
+    })
+  }
   if (!(await ctx.input.confirm('Compact anyway?')))
     throw new CommandError('nothing compacted', { code: 'conditionNotMet' })
 }

@@ -10,7 +10,7 @@ import { formatCount } from '../../../platform/plural.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { quorumSize } from '../../../protocol/etcd/quorum-size.js'
 import { surveyHealth } from '../../framework/cluster/member-survey.js'
-import type { CommandContext } from '../../framework/command.js'
+import { type CommandContext, CommandError } from '../../framework/command.js'
 import { commandArgs } from '../../framework/hints/command-args.js'
 import { describeListedMember } from '../../framework/hints/remedies/member-remedies.js'
 import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
@@ -29,6 +29,7 @@ const statusTimeoutMs = 2000
 /**
  * Warns if `change` puts the quorum at risk, and prompts if the quorum would be lost or a member
  * that has not failed would be replaced. Returns false if the user declines.
+ * @throws CommandError if there is no terminal to prompt on
  */
 export async function confirmMembershipChange(
   ctx: CommandContext,
@@ -56,8 +57,12 @@ export async function confirmMembershipChange(
       ? describeWorkingMember(change.removeId, health)
       : undefined
   if (doubt !== undefined)
-    report(`${doubt}, but replacing it removes it from the cluster permanently`)
+    ctx.warning(`${doubt}, but replacing it removes it from the cluster permanently`)
   if (!risk?.losesQuorum && doubt === undefined) return true
+  if (!ctx.isInteractive)
+    throw new CommandError('nothing changed: add --yes to change the cluster anyway', {
+      code: 'conditionNotMet',
+    })
   const endpointList = (await ctx.endpoints()).join(', ')
   return ctx.input.confirm(`Change the cluster at ${endpointList} anyway?`)
 }

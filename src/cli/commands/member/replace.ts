@@ -47,8 +47,15 @@ export interface ReplaceOptions {
 /** The time that each member has to respond to the status request. */
 const statusTimeoutMs = 2000
 
-/** Replaces the member, then prints the commands that start and promote the new one. */
-export async function replaceMember(ctx: CommandContext, options: ReplaceOptions): Promise<void> {
+/**
+ * Replaces the member, then prints the commands that start and promote the new one. `confirm` is
+ * called after the checks, so that the user does not confirm a replacement that then fails.
+ */
+export async function replaceMember(
+  ctx: CommandContext,
+  options: ReplaceOptions,
+  confirm: () => Promise<void>,
+): Promise<void> {
   const { memberId, directory } = options
   const views = await surveyMembers(ctx, { timeoutMs: statusTimeoutMs })
   await (await ctx.connect()).abilities.require('administration', ctx.commandTimeout())
@@ -75,6 +82,7 @@ export async function replaceMember(ctx: CommandContext, options: ReplaceOptions
     const reason = unreached && `no other member was reached: ${unreached.problem}`
     throw nothingChangedError(reason ?? 'no other member responds')
   }
+  await confirm()
   const { connection } = await connectToMember(ctx, targetOf(chosen, views))
   // With --endpoints, a command would not get the user and the TLS settings of the context.
   const cluster = ctx.settings.context === undefined ? { endpoints } : undefined

@@ -91,9 +91,9 @@ only resembles a member, for example because it is the member's ID in decimal or
 a name that it cannot find. Give an ID, a peer URL or an IP address instead.
 
 # member replace
-Removes a member, whether it has failed or not, and adds a learner with the same name. It then
-prints the commands that start and promote the new member. On a terminal, the command asks before it
-removes a member that has not failed.
+Removes a member, and adds a learner with the same name. It then prints the commands that start and
+promote the new member. If the member has not failed, or if the quorum would be lost, the command
+needs --yes or a confirmation on a terminal. Without either, it exits with 7.
 
 To reuse the member's machine, run the command there with --data-dir, which also empties the data
 directory. The old files move to a dated folder. With --data-dir, you can also give the ID of a

@@ -155,8 +155,8 @@ reused for new data; run \`defrag\` to return it to the file system.
 
 If the context names a continuous backup, the command first checks that the backup has the revisions
 that will be discarded. It gives the backup a few seconds to catch up, and warns if revisions are
-still missing or the backup cannot be read. With --keep on a terminal, the command then asks for
-confirmation. Otherwise it compacts despite the warning.
+still missing or the backup cannot be read. With --keep, the command then needs --yes or a
+confirmation on a terminal. With a revision, it compacts despite the warning.
 - keep only the latest value of each key
 < tsctl put a 1
 < tsctl put a 2
@@ -164,7 +164,8 @@ $ tsctl compaction 3
 - older revisions can no longer be read
 $ tsctl get a --rev 2
 * A revision that is already compacted or in the future is an error, with exit code 1.
-* With --keep, the command succeeds even if the old revisions are already compacted.
+* With --keep, the command succeeds even if the old revisions are already compacted. The exit code
+is 7 if it lacks the confirmation to compact past the backup.
 
 # watch
 Prints changes to a key, a range or, with --prefix, all keys that begin with KEY, until it is

@@ -212,7 +212,7 @@ test.each([
 ])('sends both changes for %s to %s', async (name, _, expected) => {
   const { connection, calls } = fakeCluster()
   const clock = skippingClock()
-  await run(['member', 'replace', name, '--endpoints', 'a:2379'], { connection, clock })
+  await run(['member', 'replace', name, '--yes', '--endpoints', 'a:2379'], { connection, clock })
   expect(calls).toEqual(expected)
 })
 
@@ -234,9 +234,23 @@ test.each([
   expect([result.code, calls.length]).toEqual([code, code === 0 ? 2 : 0])
 })
 
+test.each([
+  { name: 'refuses a healthy member', code: 7 },
+  { name: 'refuses a healthy member under --strict', flags: ['--strict'], code: 7 },
+  { name: 'refuses to lose the quorum', down: 'l', code: 7 },
+  { name: 'replaces a healthy member with --yes', flags: ['--yes', '--strict'], code: 0 },
+  { name: 'replaces a failed member', down: 'p', code: 0 },
+])('without a terminal, $name', async ({ flags = [], down = '', code }) => {
+  const { connection, calls } = fakeCluster({ down })
+  const args = ['member', 'replace', 'p', '--endpoints', 'a:2379', ...flags]
+  const result = await run(args, { connection, clock: skippingClock(), stdin: 'y\n' })
+  expect([result.code, calls.length]).toEqual([code, code === 0 ? 2 : 0])
+  expect(result.stderr.includes('add --yes')).toBe(code === 7)
+})
+
 test('completes the replacement and prints the remaining steps even if stdout is closed', async () => {
   const { connection, calls } = fakeCluster()
-  const { stderr } = await run(['member', 'replace', 'p', '--endpoints', 'a:2379'], {
+  const { stderr } = await run(['member', 'replace', 'p', '--yes', '--endpoints', 'a:2379'], {
     stdout: new Writable({
       write: (_chunk, _encoding, callback) =>
         callback(Object.assign(new Error(), { code: 'EPIPE' })),
@@ -251,7 +265,7 @@ test('completes the replacement and prints the remaining steps even if stdout is
 test('the printed promotion names the context, which has the user and the TLS settings', async () => {
   using contexts = await withContexts()
   await contexts.run(['context', 'set', 'prod', '--endpoints=a:2379'])
-  const args = ['--context=prod', 'member', 'replace', 'p']
+  const args = ['--context=prod', 'member', 'replace', 'p', '--yes']
   const { stderr } = await contexts.run(args, { connection: fakeCluster().connection })
   expect(stderr).toContain('tsctl --context prod member promote 2')
 })

@@ -74,6 +74,18 @@ test('defrag --compact asks about a stopped backup, unless it has --yes', async 
   })
 })
 
+test.each(['compaction --keep 0', 'defrag --compact 0'])(
+  'without a terminal, `%s` needs --yes to pass the backup',
+  async (line) => {
+    await fallBehind({ ageMs: 3_600_000 })
+    const refusal = { code: 7, stdout: '', stderr: expect.stringContaining('add --yes') }
+    expect(await tsctl(line)).toEqual(refusal)
+    expect((await tsctl('get a --rev 3 --raw')).stdout).toBe('2')
+    expect(await tsctl(line.replace('0', '4'))).toMatchObject({ code: 0, stderr: '' })
+    expect((await tsctl(`${line} --yes --strict`)).stdout).toMatch(/^compacted revision 6\n/)
+  },
+)
+
 test('only a compaction that removes what a stopped backup lacks warns, and only --keep asks', async () => {
   await fallBehind({ ageMs: 3_600_000 })
   const warned = (revisions: string) => ({
@@ -83,7 +95,7 @@ test('only a compaction that removes what a stopped backup lacks warns, and only
   expect(await tsctl('compaction --keep 4', typing('n'))).toMatchObject({ code: 0, stderr: '' })
   expect(await tsctl('compaction --keep 0', typing('n'))).toMatchObject({ code: 7, stdout: '' })
   expect(await tsctl('compaction 3', typing('n'))).toMatchObject(warned('revision 3'))
-  expect(await tsctl('compaction --keep 2')).toMatchObject(warned('revisions 3 to 4'))
+  expect(await tsctl('compaction 4')).toMatchObject(warned('revisions 3 to 4'))
   expect(await tsctl('compaction --keep 1 --yes', typing('n'))).toMatchObject(
     warned('revisions 3 to 5'),
   )
@@ -103,10 +115,10 @@ test('the compaction of `check` warns too', async () => {
   expect(live.stderr()).toMatch(/the\s+backup\s+in/)
 })
 
-test('a backup that seems current causes a warning if it does not catch up', async () => {
+test('a backup that seems current stops the compaction if it does not catch up', async () => {
   await fallBehind({ ageMs: 0 })
   const result = await tsctl('compaction --keep 0', { clock: pollingClock(async () => {}) })
-  expect(result).toMatchObject({ code: 0, stderr: expect.stringContaining('revisions 3 to 6') })
+  expect(result).toMatchObject({ code: 7, stderr: expect.stringContaining('revisions 3 to 6') })
 })
 
 test('an agent that is a moment behind causes no warning', async () => {
@@ -123,10 +135,11 @@ test('an agent that is a moment behind causes no warning', async () => {
   })
 })
 
-test('a backup that is missing, or does not respond, does not prevent a compaction', async () => {
+test('a backup that is missing, or does not respond, needs --yes', async () => {
   await rm(folder, { recursive: true })
   const warned = (cause: string) => ({ code: 0, stderr: expect.stringContaining(cause) })
-  expect(await tsctl('compaction --keep 0')).toMatchObject(warned('cannot be read'))
+  expect((await tsctl('compaction --keep 0')).code).toBe(7)
+  expect(await tsctl('compaction --keep 0 --yes')).toMatchObject(warned('cannot be read'))
 
   await tsctl('put a 2')
   // The timeout expires when the read begins to hang.
@@ -141,6 +154,6 @@ test('a backup that is missing, or does not respond, does not prevent a compacti
     return new Promise(() => {})
   }
   const files = { ...systemFiles, stat: hang }
-  const result = await tsctl('compaction --keep 0', { files, clock: { ...clock, after } })
+  const result = await tsctl('compaction --keep 0 --yes', { files, clock: { ...clock, after } })
   expect(result).toMatchObject(warned('could not be read in time'))
 })

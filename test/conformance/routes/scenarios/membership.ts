@@ -108,7 +108,7 @@ export const membershipScenarios: readonly Scenario[] = [
     name: 'replacing a member',
     commands: ['member replace'],
     async run(trial) {
-      await trial.tsctl('member replace m3', { varying: memberOrderPattern })
+      await trial.tsctl('member replace m3 --yes', { varying: memberOrderPattern })
       expect((await trial.state()).members).toEqual([' (learner)', 'm1', 'm2'])
     },
     refusal: {
