@@ -33,6 +33,8 @@ export const ownNameExitCodes: Readonly<Record<string, number>> = {
   'txn/failure/table': 0,
   'user/add/table': 0,
   'user/grant-role/table': 0,
+  // tsctl chooses one of several endpoints.
+  'snapshot/save-two-endpoints': 0,
   // Any field is a sort target.
   'get/bad-sort-by': 0,
   // The deletion of a range or of every key needs a flag.

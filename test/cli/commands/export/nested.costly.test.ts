@@ -185,6 +185,7 @@ test('import finds no drift in the export of any keys, or the export refuses and
       }
       await writeFile(file, exported.stdout)
       const flags = ['--to-prefix', prefix, '--separator', separator, ...driftFlags]
+      if (prefix.endsWith(separator)) flags.push('--force')
       const imported = await tsctl(['import', input, ...flags], exported.stdout)
       expect(imported, exported.stdout).toEqual(noDrift)
     },
