@@ -24,7 +24,13 @@ interface BrokenExample {
 }
 
 /** The examples that this build breaks on purpose. An entry whose command does not break fails. */
-const brokenExamples: readonly BrokenExample[] = []
+const brokenExamples: readonly BrokenExample[] = [
+  {
+    command: String.raw`printf '\nput greeting hello world\n\n\n' | tsctl txn`,
+    row: '`txn` input of which a part would be ignored',
+    replacement: String.raw`printf '\nput greeting "hello world"\n\n\n' | tsctl txn`,
+  },
+]
 
 const root = path.join(import.meta.dirname, '../..')
 

@@ -33,9 +33,9 @@ export async function recordTranscripts(
     HOME: dir,
     // The contexts of the user who runs the tests are neither used nor changed.
     XDG_CONFIG_HOME: path.join(dir, '.config'),
-    TSCTL_CONTEXT: '',
     ETCDCTL_ENDPOINTS: `127.0.0.1:${server.port}`,
   }
+  delete env.TSCTL_CONTEXT
   const printed: string[] = []
   for (const example of examples) {
     let text = ''

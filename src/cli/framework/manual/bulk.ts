@@ -159,9 +159,8 @@ that would be skipped because of its lease. docs/reference/exit-codes.md lists a
 Copies a key and everything under it to another prefix or, with --to, to another cluster. With
 --prune, it also deletes destination keys that are not in the source.
 
---prune refuses to delete keys if the new prefix looks like the result of an unset shell variable.
-Examples are an empty prefix, and \`/prod/\` where \`/prod/$APP\` was meant. To use such a prefix
-anyway, add --force.
+--prune refuses a new prefix that is empty or ends with the separator, as \`/prod/$APP\` does if the
+variable is unset. It accepts one that ends with the same name as the source, and any with --force.
 
 With --move, the command renames the keys within one cluster. One transaction writes the new key and
 deletes the old key. If a key is skipped, it keeps its old name, and the command exits with 7.

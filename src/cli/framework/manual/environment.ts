@@ -18,7 +18,8 @@ export const flagVariables: VariableGroup = {
   introduction:
     'Each global flag has a variable. The flag overrides the variable, and an empty variable ' +
     'counts as unset. If you name a context with `--context` or `TSCTL_CONTEXT`, the settings ' +
-    'of that context override the variables too.',
+    'of that context override the variables too. tsctl refuses an empty `TSCTL_CONTEXT`, ' +
+    '`ETCDCTL_ENDPOINTS` or `ETCDCTL_USER` if the default context would take its place.',
   variables: globalFlags
     .map(({ name, description }): Variables => [[envVariableName(name)], description])
     .sort(([a], [b]) => (`${a}` < `${b}` ? -1 : 1)),

@@ -39,7 +39,7 @@ export const exitCodeDescriptions: Readonly<
       'The input of `txn` or `watch -i` is invalid, although an unknown flag in a line of ' +
       '`watch -i` gives 128. `check` uses this code if the prefix for its test keys is not empty.',
   },
-  4: { meaning: '`-w`, `--where`, `--sort-by` or `get --order` has an unsupported value.' },
+  4: { meaning: '`-w`, `--columns`, `--where`, `--sort-by` or `get --order` has an unsupported value.' },
   5: {
     meaning: 'The command [did not finish](../reference/exit-codes.md#code-5).',
     cases: [
@@ -81,12 +81,13 @@ export const exitCodeDescriptions: Readonly<
   },
   128: {
     meaning:
-      'The number of arguments is wrong, flags conflict, or a TLS file is unusable. Most invalid ' +
-      'arguments give this code too, but some give 1, as in etcdctl.',
+      'The number of arguments is wrong, flags conflict, the line ' +
+      '[would give a wrong result](../reference/strict-mode.md#refused-lines), or a TLS file is ' +
+      'unusable. Most invalid arguments give this code too, but some give 1, as in etcdctl.',
   },
 }
 
-const introduction = "etcdctl's commands keep their exit codes, and tsctl adds code 7."
+const introduction = "tsctl uses etcdctl's exit codes, and adds code 7."
 
 const notes = [
   'A write that timed out may still have been applied.',
@@ -104,8 +105,8 @@ export function formatExitCodesHelp(): string {
     codes.join(''),
     `For scripts:\n${notes.map((note) => formatLabeled('  - ', note)).join('')}`,
     formatLines(
-      'docs/guides/scripting.md explains strict mode, and docs/reference/exit-codes.md has the ' +
-        'details of the codes.',
+      'docs/reference/exit-codes.md has the details of the codes, and ' +
+        'docs/reference/strict-mode.md lists the lines that tsctl refuses.',
     ),
   ].join('\n')
 }

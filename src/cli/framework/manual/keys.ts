@@ -93,8 +93,8 @@ that time.
 the user or the client certificate for that write, tsctl terminates your command and exits with 1.
 
 # del
-Deletes a single key, the range from KEY up to RANGE_END, or, with --prefix, all keys that begin
-with KEY. Prints the number of deleted keys.
+Deletes a single key, with --range all keys from KEY up to RANGE_END, or, with --prefix, all keys
+that begin with KEY. Prints the number of deleted keys.
 - delete one key
 < tsctl put a 1
 $ tsctl del a
@@ -109,6 +109,8 @@ $ tsctl del tmp/ --prefix --prev-kv
 < tsctl put /jobs/2 '{"state":"running"}'
 $ tsctl del /jobs/ --prefix --where value.state=done
 * Deleting a missing key prints 0, and the exit code is 0.
+* Two arguments need --range. If KEY is empty or /, --prefix and --from-key need --yes. Without that
+flag, a terminal asks, and a script gets exit code 7.
 + If the context protects one of the keys, --dry-run warns that the deletion would be refused. The
 exit code is still 0, even with --strict.
 + With --where, --name or --regex, tsctl first reads the keys, and then deletes them in batches. The
@@ -144,10 +146,14 @@ $ END
 $ tsctl txn --if 'create("leader") = "0"' --then 'put leader host-2'
 * The first line of the output is SUCCESS or FAILURE. After FAILURE, the exit code is 7 if you used
 --if without --else, and 0 otherwise.
-* Invalid input exits with code 3 and changes nothing.
+* Invalid input changes nothing. On standard input, it gives exit code 3.
 * Each --then or --else takes one request. A value with spaces needs its own quotes, as in --then
 'put a "b c"'.
 * A request cannot span lines. Inside double quotes, write a line break as \\n and a quote as \\".
++ A request that deletes a range needs --range, and one that deletes all keys needs --yes, as in
+--then 'del "" --prefix --yes'.
++ If standard input is a pipe that stays open, the command waits up to one second after the third
+section, because it refuses any further text.
 
 # compaction
 Discards the history of all keys before a revision. Current values are kept. The freed space is
@@ -197,6 +203,8 @@ gives up after that time. The exit code is then 2, or 7 if you pass --count and 
 * The exit code is 5 if the revision in --rev has been compacted, or if the member that serves the
 watch loses its leader.
 + The value of a DELETE event is an empty line.
++ If KEY begins with /, and RANGE_END does not or names a file, RANGE_END is probably a command that
+lacks its \`--\`. Such a range needs --range.
 + On Linux, the watch exits with 0 when the program that reads its output exits, as in
 \`tsctl watch KEY | grep -m1 done\`. On other systems, or with flags such as --count, -i or
 --strict, the watch may keep running until it prints the next event. To wait for one event on any
@@ -235,7 +243,8 @@ your command.
 \`--where value.state!=done\` includes them. A condition with <, <=, > or >=, such as
 \`--where 'value.n<3'\`, also omits deletions.
 + With -i, each line of standard input is \`progress\` or \`watch KEY\`. Such a line accepts only
---prefix, --rev, --prev-kv and --progress-notify. Put --decode and --where on the command line.
+--prefix, --range, --rev, --prev-kv and --progress-notify. Put --decode and --where on the command
+line.
 
 # edit
 Opens the value of a key in the editor set by VISUAL or EDITOR, and stores the result when the

@@ -118,8 +118,8 @@ $ tsctl user list --columns user,roles
 Adds a user. Give the password as name:password, or enter it at the prompt. A user created with
 --no-password can log in only with a client certificate whose common name is the user name.
 
-With --interactive=false, it reads the password from standard input. As in etcdctl, that password
-ends at its first space.
+With --interactive=false, it reads the password from standard input. The password is the whole line,
+without the white space at its ends.
 - add a user with a password
 $ tsctl user add ann:secret
 - add a user for a client certificate
@@ -150,7 +150,7 @@ $ tsctl user list --columns user,roles -w jsonl
 
 # user passwd
 Changes a user's password. It prompts for the password or, with --interactive=false, reads it from
-standard input. As in etcdctl, that password ends at its first space.
+standard input as \`user add\` does.
 
 With --data-dir, it changes the password in the data directory of a stopped member, which lets you
 reset a lost root password. It prints the steps that set the password on the other members. If the
@@ -218,6 +218,8 @@ terminal, the command warns about that.
 - allow reading and writing everything under /app/
 < tsctl role add editor
 $ tsctl role grant-permission editor readwrite /app/ --prefix
+- allow reading every key
+$ tsctl role grant-permission editor read "" --from-key
 
 # role revoke-permission
 Revokes a permission from a role. The key or range must match the one that was granted.
