@@ -39,7 +39,9 @@ export const exitCodeDescriptions: Readonly<
       'The input of `txn` or `watch -i` is invalid, although an unknown flag in a line of ' +
       '`watch -i` gives 128. `check` uses this code if the prefix for its test keys is not empty.',
   },
-  4: { meaning: '`-w`, `--columns`, `--where`, `--sort-by` or `get --order` has an unsupported value.' },
+  4: {
+    meaning: '`-w`, `--columns`, `--where`, `--sort-by` or `get --order` has an unsupported value.',
+  },
   5: {
     meaning: 'The command [did not finish](../reference/exit-codes.md#code-5).',
     cases: [
