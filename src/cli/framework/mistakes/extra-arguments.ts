@@ -31,7 +31,7 @@ export function findExtraArgs(line: DeclaredLine): string | undefined {
   const [detached] = findDetachedValues(argv, path)
   if (detached !== undefined) return describeDetachedValue(detached)
   const names = declared.map((it) => (it.required ? `<${it.name()}>` : `[${it.name()}]`))
-  const usage = names.length === 0 ? 'none' : `only ${names.join(' ')}`
+  const usage = names.length === 0 ? 'no arguments' : `only ${names.join(' ')}`
   const count = formatCount(extra.length, 'argument')
   const problem = `there ${extra.length === 1 ? 'is' : 'are'} ${count} too many`
   const advice = adviseOnExtraArgs(line, extra)
