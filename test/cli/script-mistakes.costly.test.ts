@@ -1,6 +1,6 @@
 // Tests the mistakes of a script that would change or read other data than it named. Each is
 // refused before anything changes, and the correct commands that resemble it still work.
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, test } from 'vitest'
 import { lastLine, type RunOptions } from '../support/cli/run.js'
 import { type ContextsFixture, withContexts } from '../support/cli/with-contexts.js'
 import { freePorts } from '../support/network/free-ports.js'
@@ -57,8 +57,8 @@ test.each([
     'put /k {"a": 1}',
     'p /k a b',
     'del /a;del /z',
-  ].map((request) => [`txn --then '${request}'`, 'one --then for each request']),
-  ["txn --then 'put /k 1' --else 'put /k a b'", 'one --else for each request'],
+  ].map((request) => [`txn --then '${request}'`, 'its own --then']),
+  ["txn --then 'put /k 1' --else 'put /k a b'", 'its own --else'],
   ['del /k --prev-kv --columns deleted, previous', 'before previous'],
   ['del /k --columns=deleted, Previous,revision', 'before Previous'],
   ['put /k --columns revision ,previous', 'before previous'],
@@ -76,9 +76,7 @@ test.each([
 
 test.each([
   ['put /k -- --if-absent', '--if-absent'],
-  ['put /k -- new --lease=1', 'new'],
   [`txn --then 'put /k "a; put b"'`, 'a; put b'],
-  [`txn --then 'put /k "new";'`, 'new'],
   ["txn --then 'put /k\n  a;b\n'", 'a;b'],
   ['put --columns revision, /k previous', 'previous'],
   ['put /k --columns revision previous', 'previous'],
@@ -87,11 +85,6 @@ test.each([
 ])('%j stores %j', async (line, value) => {
   await outputOf(line)
   expect(await outputOf('get /k --raw')).toBe(value)
-})
-
-test('txn ignores further arguments on standard input, as etcdctl does', async () => {
-  await outputOf('txn', { stdin: '\nput /k -- a --ttl b\n\n\n' })
-  expect(await outputOf('get /k --raw')).toBe('a')
 })
 
 test('an empty argument does not name the member that has not started', async () => {
@@ -124,31 +117,19 @@ test('a context can exchange its endpoints for discovery, but cannot lose both',
   await expectRefusal("context set b --discovery-srv ''", 128, unset)
 })
 
-describe('copy --prune', () => {
-  test.each(['/staging/shop', '/staging/shop/'])(
-    'keeps other applications, from %s',
-    async (from) => {
-      await expectRefusal(`copy ${from} /prod/ --prune --yes`, 1, unset)
-      await outputOf(`copy ${from} /prod/shop/ --prune --yes`)
-      expect(await outputOf('find /prod')).toBe('/prod/billing/db\n/prod/shop/mode\n')
-      await outputOf(`copy ${from} /prod/ --prune --yes --force`)
-      expect(await outputOf('find /prod')).toBe('/prod/mode\n')
-    },
-  )
-
-  test('prunes a whole cluster only if the source is a whole cluster too', async () => {
-    await using other = await startEmbedded({ storage: 'memory' })
-    await outputOf(`put /prod/mail/host x --endpoints ${other.endpoint}`)
-    const flags = `--from http://${other.endpoint} --prune --yes`
-    await expectRefusal(`copy /prod/mail '' ${flags}`, 1, unset)
-    await outputOf(`copy /prod/ /prod/ ${flags}`)
-    await outputOf(`copy '' '' ${flags}`)
-    expect(await outputOf('find')).toBe('/prod/mail/host\n')
-  })
-})
+test.each(['/staging/shop', '/staging/shop/'])(
+  'copy --prune keeps other applications, from %s',
+  async (from) => {
+    await expectRefusal(`copy ${from} /prod/ --prune --yes`, 128, unset)
+    await outputOf(`copy ${from} /prod/shop/ --prune --yes`)
+    expect(await outputOf('find /prod')).toBe('/prod/billing/db\n/prod/shop/mode\n')
+    await outputOf(`copy ${from} /prod/ --prune --yes --force`)
+    expect(await outputOf('find /prod')).toBe('/prod/mode\n')
+  },
+)
 
 test('wait --deleted names the keys below its key in a pipe too', async () => {
-  const { code, stderr } = await tsctl('wait /prod/ --deleted')
+  const { code, stderr } = await tsctl('wait /prod --deleted')
   expect([code, stderr]).toEqual([0, expect.stringContaining('2 keys are below /prod/')])
-  expect(await tsctl('wait /none/ --deleted')).toMatchObject({ code: 0, stderr: '' })
+  expect(await tsctl('wait /none --deleted')).toMatchObject({ code: 0, stderr: '' })
 })

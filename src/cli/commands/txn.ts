@@ -65,7 +65,7 @@ export const txnCommand = defineCommand({
     if (fromFlags !== undefined) return runFromFlags(ctx, fromFlags)
     const { kv } = await ctx.connect()
     const input = new TxnInput(ctx, interactive ? undefined : notice)
-    const report = createReporter(ctx, () => `txn, line ${input.lineNumber}`, 'invalidInput')
+    const report = createReporter(ctx, input)
     const promptAndReadSection = async <T>(
       title: string,
       parseLine: (line: string) => T | Promise<T>,
@@ -114,7 +114,7 @@ async function runFromFlags(
   ctx: CommandContext,
   { compares, success, failure }: NonNullable<TxnOptions['fromFlags']>,
 ): Promise<void> {
-  const reporterFor = (flag: string) => createReporter(ctx, () => `txn ${flag}`, 'invalidArguments')
+  const reporterFor = (flag: string) => createReporter(ctx, { flag })
   const parseOperations = async (lines: readonly string[], flag: string) => {
     const parsed = []
     for (const line of lines) parsed.push(await parseOperation(ctx, line, reporterFor(flag)))

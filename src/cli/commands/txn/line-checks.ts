@@ -3,28 +3,34 @@
 
 import { stripTokens } from '../../framework/arguments/input-lines.js'
 import { type CommandContext, UsageError } from '../../framework/command.js'
-import type { FailureCode } from '../../framework/errors.js'
 
 export interface LineReporter {
+  /** What holds one comparison or request: `line`, or a flag such as `--then`. */
+  readonly unit: string
   /** Refuses the transaction, because a part of its input would be ignored. */
   ignored(problem: string): void
   /** Reports a likely mistake. */
   mistake(problem: string): void
 }
 
-/** `locate` names the line or the flag that is being read. */
-export const createReporter = (
-  ctx: Pick<CommandContext, 'isDropIn' | 'mistake'>,
-  locate: () => string,
-  code: FailureCode,
-): LineReporter => ({
-  ignored(problem) {
-    if (!ctx.isDropIn) throw new UsageError(`${locate()}: ${problem}; nothing was sent`, code)
-  },
-  mistake(problem) {
-    if (!ctx.isDropIn) ctx.mistake(`${locate()}: ${problem}`)
-  },
-})
+/** The text comes from a flag, or from the line of standard input that was read last. */
+export function createReporter(
+  { isDropIn, mistake }: Pick<CommandContext, 'isDropIn' | 'mistake'>,
+  origin: { flag: string } | { lineNumber: number },
+): LineReporter {
+  const isFlag = 'flag' in origin
+  const locate = (): string => (isFlag ? `txn ${origin.flag}` : `txn, line ${origin.lineNumber}`)
+  return {
+    unit: isFlag ? origin.flag : 'line',
+    ignored(problem) {
+      const code = isFlag ? 'invalidArguments' : 'invalidInput'
+      if (!isDropIn) throw new UsageError(`${locate()}: ${problem}; nothing was sent`, code)
+    },
+    mistake(problem) {
+      if (!isDropIn) mistake(`${locate()}: ${problem}`)
+    },
+  }
+}
 
 /** Matches the quotes that word processors and chat programs substitute for ASCII quotes. */
 const typographicQuotePattern = /[\u2018-\u201f\u00ab\u00bb\u2039\u203a]/u
@@ -41,7 +47,7 @@ export function checkCompare(line: string, report: LineReporter): void {
   if (value === undefined) {
     if (typographicQuotePattern.test(line)) report.mistake(typographicQuotesProblem)
   } else if (line.slice(value.index + value[0].length).trim() !== '')
-    report.ignored('text follows the comparison; give each comparison its own line or --if')
+    report.ignored(`text follows the comparison; give each comparison its own ${report.unit}`)
 }
 
 /** `args` are the positional arguments of the request. */
@@ -51,7 +57,7 @@ export function checkOperation(line: string, args: readonly string[], report: Li
   if (exceedsOneRequest(line, args)) {
     const advice = hasTypographicQuotes
       ? typographicQuotesProblem
-      : 'quote a value that has spaces, and give each request its own line or flag'
+      : `quote a value that has spaces, and give each request its own ${report.unit}`
     report.ignored(`the request has too many arguments; ${advice}`)
   }
   if (hasTypographicQuotes) report.mistake(typographicQuotesProblem)

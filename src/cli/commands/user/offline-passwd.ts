@@ -7,7 +7,7 @@
 import { withoutPeerUrls } from '../../../connection/reach-member.js'
 import { setPassword } from '../../../data/snapshot/member/set-password.js'
 import type { Secret } from '../../../platform/secret.js'
-import { type CommandContext, UsageError } from '../../framework/command.js'
+import type { CommandContext } from '../../framework/command.js'
 import { formatSuggestedCommand, settingsAsUser } from '../../framework/hints/suggested-command.js'
 import { withStoppedMember } from '../defrag/offline.js'
 
@@ -24,8 +24,6 @@ export async function changePasswordOffline(
   change: OfflinePasswordChange,
 ): Promise<void> {
   const { user, password, dataDir } = change
-  // Clients do not log in with an empty password, so it would lock the user out again.
-  if (password.isEmpty) throw new UsageError('empty password')
   const { memberCount, localMember } = await withStoppedMember(ctx, { dataDir }, (deps) =>
     setPassword(
       dataDir,

@@ -79,7 +79,7 @@ describe.each(['jsonl', 'yaml', 'folder', 'wide'])('an export as %s', (kind) => 
   test('can be rolled back to, and --prune deletes only within its prefix', async () => {
     const args = ['rollback', '', ...from()]
     expect(await tsctl(...args)).toMatch(/^0 \| 2 written, 0 deleted \| 1 key is not in/)
-    expect(await tsctl(...args, '--prune', '--yes')).toBe('0 | 0 written, 1 deleted')
+    expect(await tsctl(...args, '--prune', '--yes', '--force')).toBe('0 | 0 written, 1 deleted')
     expect(await allKeys()).toEqual({ ...exportedKeys, other: 'x' })
   })
 

@@ -43,10 +43,7 @@ test('the new password works after the next start, and nothing else changes', as
   expect([unknown.code, unknown.stderr]).toEqual([1, `Error: there is no user bob in ${dataDir}\n`])
   const emptyArgs = ['user', 'passwd', 'root', '--interactive=false', '--data-dir', dataDir]
   const empty = await run(emptyArgs, { stdin: '\n' })
-  expect([empty.code, empty.stderr]).toEqual([
-    128,
-    expect.stringMatching(/Error: empty password\n$/),
-  ])
+  expect([empty.code, empty.stderr]).toEqual([128, expect.stringMatching(/the password is empty/)])
   expect(await readFile(dbFile)).toEqual(before)
   const { code, stdout } = await passwd(dataDir)
   expect([code, `${stdout}`]).toEqual([

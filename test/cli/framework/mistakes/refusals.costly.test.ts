@@ -141,7 +141,7 @@ const refusals: [Call, number, string, Call][] = [
   [
     `txn --if 'ver("/k") = "0" && ver("/l") = "s3cret"' --then 'put /k 1'`,
     128,
-    'its own line or --if',
+    'its own --if',
     `txn --if 'ver("/k") = "0"' --if 'ver("/l") = "0"' --then 'put /k 1'`,
   ],
 
