@@ -28,7 +28,7 @@ describe('command lookup', () => {
     [['ver']],
     [['--endpoints', 'x', 'version']],
     [['-w', 'json', '--hex', 'version']],
-    [['--endpoints=x', 'vers', 'ignored']],
+    [['--endpoints=x', 'vers']],
   ])('%j runs the version command', async (args) => {
     const { code, stdout } = await run(args)
     expect(code).toBe(0)

@@ -164,7 +164,7 @@ describe('protected keys', () => {
     ['del /registry/ --prefix'],
     ['del / --prefix --yes'],
     ['del --from-key /other'],
-    ['del /a /z'],
+    ['del /a /z --range'],
     ['del /one'],
     ['txn', '\ndel /registry/pods/a\n\n\n'],
     ['txn', '\n\ndel /registry/pods/a\n\n'],

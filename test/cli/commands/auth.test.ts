@@ -183,9 +183,9 @@ describe('password input', () => {
     ['pw rest\nmore\n', 'pw'],
     ['  pw', 'pw'],
     ['', ''],
-  ])('--interactive=false uses the first word of the input %j', async (stdin, password) => {
+  ])('as etcdctl, --interactive=false uses the first word of %j', async (stdin, password) => {
     const argv = ['user', 'passwd', 'ann', '--interactive=false']
-    const { got: result, calls } = await runWithFakeAuth(argv, { stdin })
+    const { got: result, calls } = await runWithFakeAuth(argv, { stdin, program: 'etcdctl' })
     expect(calls).toEqual([['userChangePassword', { name: 'ann', password }]])
     expect(result.stdout.toString()).toBe('Password updated\n')
   })
@@ -290,7 +290,7 @@ test('user get --detail fetches each role of the user', async () => {
 test.each([
   ['validate', ['3.6'], { action: 0, version: '3.6' }],
   ['enable', ['3.6.1'], { action: 1, version: '3.6.1' }],
-  ['cancel', ['ignored'], { action: 2, version: '' }],
+  ['cancel', [], { action: 2, version: '' }],
 ])('downgrade %s sends the matching action and version', async (arg, args, request) => {
   const requests: unknown[] = []
   const maintenance = {

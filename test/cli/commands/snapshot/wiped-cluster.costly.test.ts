@@ -32,7 +32,7 @@ test('rollback and copy need a history after a wipe, but not after a restore', a
     run(['--endpoints', target.endpoint, ...args], { connection: 'real' })
   const values = async () => `${(await tsctl('get', '/', '--prefix', '--print-value-only')).stdout}`
   const fromBackup = ['--from', backup, '--prune', '--yes']
-  for (const command of ['rollback /none/', 'copy /a/ /b/'])
+  for (const command of ['rollback /none/', 'copy /a/ /b'])
     expect((await tsctl(...command.split(' '), ...fromBackup)).code, command).toBe(7)
   const { code, stderr } = await tsctl('rollback', '/a/', ...fromBackup)
   expect([code, await values()]).toEqual([7, ''])

@@ -143,7 +143,7 @@ const terminal = { isTerminal: true, hasScreen: true, hasKeyboard: true }
 test('txn only warns after it has read its requests from the terminal', async () => {
   await protect('/data/*')
   const txn = liveRun(['txn'], contexts.env, terminal)
-  txn.type('\ndel /data/a/web\n\n\nn\n')
+  txn.type('\ndel /data/a/web\n\n\n')
   expect([await txn.code, await hasKey()]).toEqual([0, false])
   expect(txn.stderr()).toContain(warning)
 })

@@ -121,12 +121,11 @@ describe('commands read the field of a titled column', () => {
     expect(String((await runWith('get /s/web -w csv', { env })).stdout)).toBe('K,N\n"/s/web",3\n')
   })
 
-  test.each(['Seconds:ttl', 'A:id,A:ttl', ':ttl,A:'])(
-    'a write with --columns %s prints all columns under their names',
-    async (columns) => {
-      expect(await tsctl('lease grant 1000 -w csv --columns', columns)).toMatch('0 | id,ttl\n')
-    },
-  )
+  test('a write prints all columns under their names, but refuses wrong titles', async () => {
+    const grant = (columns: string) => tsctl('lease grant 1000 -w csv --columns', columns)
+    expect(await grant('Seconds:ttl')).toMatch('0 | id,ttl\n')
+    for (const columns of ['A:id,A:ttl', ':ttl,A:']) expect(await grant(columns)).toMatch(/^4 /)
+  })
 })
 
 describe('rules', () => {

@@ -315,7 +315,6 @@ test('a field that the source does not record can be printed, but not compared',
 })
 
 test.each([
-  ['get /j/', 'add --prefix|use --prefix'],
   ['get /j', 'use --prefix'],
   ['get /j --strict=all', 'use --prefix'],
   ['get /none', '^$'],
