@@ -44,6 +44,8 @@ export interface ParsedArgs {
 export interface UnknownFlag {
   /** The name or letter, without dashes. */
   readonly name: string
+  /** If more letters follow an unknown letter, as in `-field=x`, all of them. It may be a secret. */
+  readonly word?: string | undefined
   /** The text that would be its value, if it took one. It may be a secret. */
   readonly value: string | undefined
   /** The number of positional arguments that precede it. */
@@ -194,12 +196,18 @@ function unknownShorthandError(
   const [letter = ''] = letters
   const attached = letters.slice(letter.length)
   // If the letters spell a long flag, as in `-prefix`, that flag is suggested.
-  const longFlag = flags.find(({ name }) => name === letters.split('=')[0])
+  const [word] = letters.split('=')
+  const longFlag = flags.find(({ name }) => name === word)
   const isHarmless = longFlag !== undefined || /^([\d.]+|[^pu][a-z]{0,2}|.)$/i.test(letters)
   const shown = isHarmless ? letters : `${letter}***`
   const value = attached.replace(/^=/, '') || remainingArgs.at(-1)
   return new ParseError(`unknown shorthand flag: '${letter}' in -${shown}`, {
-    unknownFlag: { name: longFlag?.name ?? letter, value, positionalsBefore: positionals.length },
+    unknownFlag: {
+      name: longFlag?.name ?? letter,
+      word,
+      value,
+      positionalsBefore: positionals.length,
+    },
     isText: !/[a-z]/i.test(letter),
   })
 }

@@ -246,12 +246,17 @@ const formatSuggestions = (suggestions: readonly string[]): string =>
     ? ''
     : `\nDid you mean this?\n${suggestions.map((suggestion) => `\t${suggestion}\n`).join('')}\n`
 
+/** The letters that other tools follow with a value, as in `-ojson` or `-pSECRET`. */
+const lettersWithValue = ['C', 'o', 'p', 'u']
+
 /** Returns the flags or commands to suggest for an unknown flag. */
 async function flagSuggestions(
-  { name, value = '' }: UnknownFlag,
+  { name: parsedName, word = parsedName, value = '' }: UnknownFlag,
   { path, flags }: ResolvedCommand,
   program: Program,
 ): Promise<readonly string[]> {
+  // `-field=x` is a long flag with one dash, and says nothing about `-f`.
+  const name = lettersWithValue.includes(parsedName) ? parsedName : word
   const counterpart = ownValue(counterparts[path.join(' ')] ?? {}, name.toLowerCase())
   if (counterpart !== undefined) return counterpart === '' ? [] : [counterpart]
   const names = flags.map((flag) => flag.name)

@@ -21,11 +21,18 @@ export async function describeColumnError(
   }
   const { typedName, use } = error
   const lists = await listFields(resolved, use)
-  const flags = formatFlags(lists.filter(({ columns }) => hasColumn(columns, typedName)))
+  const listsWith = (field: string) => lists.filter(({ columns }) => hasColumn(columns, field))
+  // `previous.value` is about the column `previous`, and not a path within the column `value`.
+  const firstStep = /^[\w-]+(?=\.)/.exec(typedName)?.[0] ?? ''
+  const lacksPaths = listsWith(typedName).length === 0 && listsWith(firstStep).length > 0
+  const flags = formatFlags(listsWith(lacksPaths ? firstStep : typedName))
   // The error for `--sort-by=-FIELD` is about the minus sign, which `isSameName` ignores.
-  const needsFlags = flags !== undefined && !typedName.startsWith('-')
+  const isOffered = lacksPaths && hasColumn(error.columns, firstStep)
+  const needsFlags = flags !== undefined && !typedName.startsWith('-') && !isOffered
+  const pathRule = lacksPaths ? `the column ${firstStep} has no paths; ` : ''
   const condition = needsFlags ? `it exists only with ${flags}; otherwise ` : ''
-  return new UnknownColumnError(typedName, condition + adviseOnName(error)).message
+  const advice = lacksPaths ? error.advice : adviseOnName(error)
+  return new UnknownColumnError(typedName, pathRule + condition + advice).message
 }
 
 function adviseOnName({ typedName, advice, columns }: UnknownColumnError): string {

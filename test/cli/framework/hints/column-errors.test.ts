@@ -24,6 +24,16 @@ test.each([
 })
 
 test.each([
+  ['watch k --columns previous.value', 'no paths; it exists only with --interactive or --prev-kv'],
+  ['watch k --prev-kv --where previous.value=x', 'the column previous has no paths; use one of'],
+])('`%s` advises no path within the value', async (line, text) => {
+  const { stderr } = await run(line.split(' '))
+  expect(stderr).toContain(text)
+  expect(stderr).not.toContain('value.previous')
+})
+
+test.each([
+  ['watch k --columns spec.port', 'for a path, write value.spec.port'],
   ['copy a b --columns change', 'no rows are printed without --dry-run\n'],
   ['compaction 5 --columns key', 'no rows are printed\n'],
   ['ls --sort-by=-keys', '"-keys"; remove the minus sign'],
