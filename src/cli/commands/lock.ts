@@ -167,7 +167,8 @@ async function acquire(
   { name, command, waitMs = 0, limit }: LockOptions & { limit: WaitLimit | undefined },
 ): Promise<string> {
   const { connection, session, mutex, interrupts } = lockState
-  const onKeyGone = command.length > 0 ? () => void handleMissingKey(ctx, lockState) : undefined
+  const survivesDeletion = command.length > 0 && allowsEarlyRelease(ctx)
+  const onKeyGone = survivesDeletion ? () => void handleMissingKey(ctx, lockState) : undefined
   const cancelNotice = scheduleWaitingNotice(ctx, `waiting for the lock ${goQuote(name)}`)
   const lock = async (): Promise<string> => {
     const header = await mutex.lock(interrupts.signal, { onKeyGone, limit }).finally(cancelNotice)
@@ -210,9 +211,12 @@ async function unlockOnFailure<T>(
   }
 }
 
+/** In etcdctl, a command may delete $ETCD_LOCK_KEY to release the lock early. */
+const allowsEarlyRelease = ({ program }: CommandContext): boolean => program === 'etcdctl'
+
 /**
- * A command may delete $ETCD_LOCK_KEY to release the lock early, so a missing key ends the command
- * only if the lease is gone too. If that cannot be determined, the next renewal decides.
+ * Ends the command only if the lease is gone too. If that cannot be determined, the next renewal
+ * decides.
  */
 async function handleMissingKey(
   ctx: CommandContext,
@@ -266,12 +270,15 @@ async function runLocked(
   const unlockPromise = mutex.unlock(ctx.commandTimeout())
   const failure = describeChildFailure(exitStatus)
   if (failure === undefined) {
-    return unlockPromise.catch((error: unknown) => {
+    const { wasMissing } = await unlockPromise.catch((error: unknown) => {
       ctx.warning(
         'the command has succeeded, but the lock may stay held until its --ttl has passed',
       )
       throw error
     })
+    // The command may have ended before the watch could report the deletion of the key.
+    if (wasMissing && !allowsEarlyRelease(ctx)) throw sessionExpiredError()
+    return
   }
   await unlockPromise.catch(() => undefined)
   throw new CommandExit(exitCodeOf(exitStatus), { message: failure })

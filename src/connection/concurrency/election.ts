@@ -48,9 +48,9 @@ export function createCandidacy(
       leading = new AbortController()
       void monitorHolderKey(connection, { entry, session, label: 'election' }, leading.signal)
     },
-    resign(options) {
+    async resign(options) {
       leading?.abort()
-      return leaveQueue(connection, key, options)
+      await leaveQueue(connection, key, options)
     },
   }
 }

@@ -106,14 +106,21 @@ export async function joinAndWait(
   return (await session.confirm(signal)) ? first : undefined
 }
 
-/** Leaves the queue. Does nothing if the key does not exist. */
+/** Leaves the queue. `wasMissing` is true if the key had certainly been deleted before. */
 export async function leaveQueue(
   { kv }: Pick<Connection, 'kv'>,
   key: Buffer,
   options?: CallOptions,
-): Promise<void> {
+): Promise<{ wasMissing: boolean }> {
+  let isRepeated = false
+  const onUnknownOutcome = (): void => {
+    isRepeated = true
+    options?.onUnknownOutcome?.()
+  }
   // Repeating this is safe: the key contains the lease ID, so it cannot belong to another client.
-  await kv.deleteRange({ key }, { ...options, isRepeatable: true })
+  const call = { ...options, isRepeatable: true, onUnknownOutcome }
+  const { deleted } = await kv.deleteRange({ key }, call)
+  return { wasMissing: deleted === '0' && !isRepeated }
 }
 
 /**
@@ -283,7 +290,7 @@ export interface Mutex {
    * session is lost.
    */
   lock(signal: AbortSignal, options?: MutexLockOptions): Promise<ResponseHeader | undefined>
-  unlock(options?: CallOptions): Promise<void>
+  unlock(options?: CallOptions): Promise<{ wasMissing: boolean }>
 }
 
 export function createMutex(connection: HolderConnection, session: Session, name: Buffer): Mutex {

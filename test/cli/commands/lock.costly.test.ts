@@ -62,7 +62,9 @@ function freeLock(kv: Record<string, () => Promise<unknown>>) {
     watch: silentStream,
     kv: {
       txn: async () => ({ header: { revision: '5' }, succeeded: true, responses }),
-      deleteRange: async ({ key }: { key: Buffer }) => void deleted.push(key.toString()),
+      deleteRange: async ({ key }: { key: Buffer }) => ({
+        deleted: String(deleted.push(key.toString())),
+      }),
       ...kv,
     },
   })
@@ -100,6 +102,19 @@ test.each([
     expect(await run(['lock', 'n', command], { connection, env })).toMatchObject({ code, stderr })
   },
 )
+
+test.each([
+  ['was deleted before the command ended', false, 1],
+  ['may have been deleted by an earlier attempt to release it', true, 0],
+])('the key %s', async (_name, isRepeated, code) => {
+  async function deleteRange(_request?: unknown, call?: { onUnknownOutcome(): void }) {
+    if (isRepeated) call?.onUnknownOutcome()
+    return { deleted: '0' }
+  }
+  const { connection } = freeLock({ deleteRange })
+  const env = { PATH: process.env.PATH ?? '' }
+  expect((await run(['lock', 'n', 'true'], { connection, env })).code).toBe(code)
+})
 
 test('--wait 0 does not exit with 7 if the cluster is unreachable', async () => {
   const argv = ['lock', 'n', '--wait=0', '--endpoints=unix:missing.sock', '--command-timeout=100ms']
@@ -366,10 +381,22 @@ function lockTests(
     expect(running?.some((other) => other.pid === pid)).toBe(false)
   })
 
-  test('a command continues with a warning when the key is deleted', async () => {
+  test('terminates the command when the key is deleted', async () => {
+    const lock = liveRun(['lock', name, '--ttl=600', ...sh(`touch ${dir}/${name}; sleep 600`)], env)
+    await eventually('the command runs', () => readFile(`${dir}/${name}`))
+    await tsctl('del', '--prefix', `${name}/`)
+    expect([await lock.code, lock.stderr()]).toEqual([
+      1,
+      'the lock was lost, so the command was terminated\nError: session expired\n',
+    ])
+  })
+
+  test('as etcdctl, a command continues with a warning when the key is deleted', async () => {
     const flag = path.join(testDir(), 'finish')
     const script = 'until [ -e "$0" ]; do sleep 0.05; done; rm -r "$(dirname "$0")"'
-    const lock = liveRun(['lock', name, '--ttl=600', '--', 'sh', '-c', script, flag], env)
+    const lock = liveRun(['lock', name, '--ttl=600', '--', 'sh', '-c', script, flag], env, {
+      program: 'etcdctl',
+    })
     await waitForKeyCount(1)
     await tsctl('del', '--prefix', `${name}/`)
     await eventually('the warning', async () => lock.stderr() || undefined)

@@ -38,6 +38,7 @@ interface LiveRunOptions {
   readonly columns?: number
   readonly clock?: Clock
   readonly connect?: Io['connect']
+  readonly program?: Io['program']
 }
 
 /** Starts the command. */
@@ -51,6 +52,7 @@ export function liveRun(
     columns = 80,
     clock = systemClock,
     connect,
+    program = 'tsctl',
   }: LiveRunOptions = {},
 ): LiveRun {
   const output = { stdout: '', stderr: '' }
@@ -72,6 +74,7 @@ export function liveRun(
     stdout: hasScreen ? asTerminal(sink('stdout'), columns) : sink('stdout'),
     stderr: isTerminal ? asTerminal(sink('stderr'), columns) : sink('stderr'),
     env: { ...longTimeoutEnv, ...env },
+    program,
     clock,
     random: systemRandom,
     files: systemFiles,

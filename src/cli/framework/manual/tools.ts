@@ -204,10 +204,9 @@ to --command-timeout for that response.
 * The command gets no standard input, as in etcdctl. With --stdin, it inherits the standard input of
 tsctl.
 * The lock is released when the command exits, even if its background processes keep running.
-* If the lease is lost, the command and the processes that it started receive SIGTERM, and then
-SIGKILL. docs/reference/exit-codes.md describes the delays, and how tsctl forwards signals.
-* If another client deletes the lock's key but the lease still exists, tsctl prints a warning, and
-the command continues without the lock.
+* If the lease is lost or the lock's key is deleted, tsctl exits with 1. The command and the
+processes that it started first receive SIGTERM, and then SIGKILL. docs/reference/exit-codes.md
+describes the delays, and how tsctl forwards signals.
 
 # elect
 Campaigns to become the leader in the election NAME. The proposal is the value that the leader
