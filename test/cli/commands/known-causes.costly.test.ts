@@ -26,14 +26,11 @@ const tsctl = (line, options) => clientOf(server)(line, options)
 const unconfirmed = /no server has confirmed its end: .*127\.0\.0\.1/
 
 describe.concurrent('the end of a lease', () => {
-  test.each([
-    ['--strict=false', 0],
-    ['--strict', 2],
-  ])('without a server and with %s, it is not confirmed', async (strict, code) => {
+  test('without a server, it is not confirmed', async () => {
     const [port] = await freePorts(1)
-    const args = [`--endpoints=127.0.0.1:${port}`, strict, 'lease', 'keep-alive', '1']
+    const args = [`--endpoints=127.0.0.1:${port}`, 'lease', 'keep-alive', '1']
     const result = await run(args, { connection: 'real', env: { ETCDCTL_DIAL_TIMEOUT: '1s' } })
-    expect(result).toMatchObject({ code, stderr: expect.stringMatching(unconfirmed) })
+    expect(result).toMatchObject({ code: 2, stderr: expect.stringMatching(unconfirmed) })
     expect(`${result.stdout}`).toBe('lease 0000000000000001 expired or revoked.\n')
   })
 
@@ -42,7 +39,7 @@ describe.concurrent('the end of a lease', () => {
   })
 
   test.each([
-    ['lease keep-alive ID', 0],
+    ['lease keep-alive ID', 2],
     ['lock job --ttl=600', 1],
   ])('%s names an outage, and keeps its exit code under --strict', async (line, code) => {
     const proxy = await startCuttingProxy({ target: { host: '127.0.0.1', port: server.port } })

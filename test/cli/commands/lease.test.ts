@@ -123,6 +123,22 @@ test('keep-alive prints each renewal and exits with 0 when the lease ends', asyn
   )
 })
 
+test.each([
+  ['tsctl', 2],
+  ['etcdctl', 0],
+] as const)(
+  'keep-alive of %s exits with %i if no server confirms the end',
+  async (program, code) => {
+    async function* keepAlive(_id: string, options: { onUnconfirmedEnd(): void }) {
+      yield* renewals('60')
+      options.onUnconfirmedEnd()
+    }
+    const connection = () => ({ keepAlive })
+    const result = await run(['lease', 'keep-alive', '1'], { connection, program })
+    expect([result.code, result.stderr]).toEqual([code, expect.stringContaining('has confirmed')])
+  },
+)
+
 test('keep-alive --once prints one renewal, and exits with 2 if the lease does not exist', async () => {
   const args = ['lease', 'keep-alive', '--once', '123456789abcdef0']
   const connection = () => ({ keepAlive: () => renewals('60') })

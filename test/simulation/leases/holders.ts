@@ -51,6 +51,8 @@ const command =
       await runCommandLine(argv, { clock, random, connect, print, onInterrupt: () => () => {} })
       finished()
     } catch (error) {
+      // `lease keep-alive` has printed the end of its lease before this error.
+      if (/the lease may still exist/.test(`${error}`)) return finished()
       if (!/session (is )?expired|lost on init|lease not found/.test(`${error}`)) throw error
       lost(`${error}`)
     }

@@ -1,6 +1,5 @@
 // This module implements `lease keep-alive` without --once.
 
-import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import {
   createSessionErrorReporter,
@@ -20,7 +19,6 @@ export async function renewUntilEnd(ctx: CommandContext, leaseId: string): Promi
   const reportError = createSessionErrorReporter(ctx)
   /** The last failure since the last successful renewal. */
   let renewalError: unknown
-  let hasResponse = false
   let isEndConfirmed = true
   const renewals = connection.keepAlive(leaseId, {
     signal: ctx.signal,
@@ -29,7 +27,6 @@ export async function renewUntilEnd(ctx: CommandContext, leaseId: string): Promi
     confirmationTimeoutMs: Number.POSITIVE_INFINITY,
     onError(error) {
       renewalError = error
-      hasResponse ||= error instanceof EtcdError
       reportError(error, 'renewal')
     },
     onUnconfirmedEnd() {
@@ -38,7 +35,6 @@ export async function renewUntilEnd(ctx: CommandContext, leaseId: string): Promi
   })
   let pendingCount = 0
   for await (const response of renewals) {
-    hasResponse = true
     renewalError = undefined
     // Renewal must not wait for a slow reader of standard output, so lines are dropped while the
     // queue is full. Write errors are ignored here: if the output is closed, `ctx.signal` ends the
@@ -55,6 +51,7 @@ export async function renewUntilEnd(ctx: CommandContext, leaseId: string): Promi
   if (isEndConfirmed) return
   const cause = connection.lastConnectError ?? renewalError
   warnOfUnconfirmedEnd(ctx, cause)
-  if (!hasResponse && ctx.isStrict)
-    throw new CommandError('no server was reached', { code: 'noConnection', cause })
+  // etcdctl exits with 0.
+  if (ctx.program === 'tsctl' || ctx.isStrict)
+    throw new CommandError('the lease may still exist', { code: 'noConnection', cause })
 }
