@@ -82,3 +82,10 @@ export function hasStartedEmpty({
  */
 export const hasStartedFromSnapshot = ({ header, raftIndex }: StatusResponse): boolean =>
   BigInt(header?.revision ?? '0') > BigInt(raftIndex) + BigInt(emptyRevision)
+
+/**
+ * Returns whether the log is too short for the revisions after `earlier`, so that a restore must
+ * have raised the revision since then. kine has no log.
+ */
+export const hasSkippedRevisions = ({ header, raftIndex }: StatusResponse, earlier: bigint) =>
+  raftIndex !== '0' && BigInt(header?.revision ?? '0') > BigInt(raftIndex) + earlier

@@ -62,7 +62,6 @@ beforeAll(async () => {
   await outputOf('export /app --to-dir DIR/released')
   rmSync(inFolder('released/.tsctl-files'))
   writeFileSync(inFolder('released/README'), 'text')
-  await outputOf('watch /app/db/host --initial --count 1 --state DIR/state')
 })
 afterAll(async () => {
   contexts[Symbol.dispose]()
@@ -108,7 +107,6 @@ test.each([
   ['snapshot save DIR/link', 'is a link'],
   ['snapshot save DIR/snapshot.gz', 'is not compressed'],
   ['export /app --to-dir DIR/released', 'has no list of its exported files'],
-  ['watch /old/a --state DIR/state -- JOB', 'a watch of other keys'],
   ['context show typo', 'readOnyl'],
   ['diff /none /nothing --exit-code', 'has no keys below "/none", and'],
   ['diff /site --from DIR/site --files --exit-code', 'are not compared'],

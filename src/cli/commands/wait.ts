@@ -1,15 +1,10 @@
 // `tsctl wait <key>` waits until a key exists, is deleted, or has a given value, or until a prefix
 // has a number of such keys. It is meant for scripts that start services in order.
 
-import { waitForLogin } from '../../connection/auth/login.js'
-import type { Connection } from '../../connection/connection.js'
-import { ConnectionError } from '../../connection/errors.js'
+import type { Connection, WatchCreate } from '../../connection/connection.js'
 import { followRange, type KeyReader } from '../../connection/watch/live/follow-range.js'
 import { startOfListing } from '../../connection/watch/live/watch-checkpoint.js'
 import type { ListedKey } from '../../connection/watch/restore/baseline.js'
-import { ContextError } from '../../platform/abort/context-error.js'
-import { LinkedAbortController } from '../../platform/abort/linked-abort.js'
-import type { Timer } from '../../platform/time/clock.js'
 import { Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { RangeResponse, WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import { prefixRange } from '../../protocol/etcd/key-range.js'
@@ -23,7 +18,6 @@ import {
   type CommandContext,
   CommandError,
   defineCommand,
-  goQuote,
   requireOneArg,
   UsageError,
 } from '../framework/command.js'
@@ -32,6 +26,7 @@ import { reportOutages, scheduleNoKeysHint } from '../framework/hints/waiting-no
 import { keyValueColumns, toKeyValueRow } from '../output/columns/key-value-columns.js'
 import { describeTimeout, describeValue, isReached, type WaitGoal } from './wait/goal.js'
 import { type DescribeMismatch, KeyTally } from './wait/key-tally.js'
+import { WatchTimeout } from './watch/timeout.js'
 
 export interface WaitOptions extends WaitGoal {
   /** The maximum time to wait, or 0 for no limit. */
@@ -78,33 +73,19 @@ export const waitCommand = defineCommand({
   countFlags: [],
   sorting: 'none',
   async run(ctx, options) {
-    const { key, timeoutMs } = options
+    const { timeoutMs } = options
     const tally = new KeyTally(await loadConditions(ctx, options))
-    const timeoutController = new AbortController()
-    // Connecting can take longer than a short --timeout. If no response has arrived when the
-    // timeout expires, the abort is therefore postponed until the dial timeout has passed too.
-    const progress = { hasResponse: false, isTimedOut: false }
-    let timer: Timer | undefined
-    if (timeoutMs > 0) {
-      timer = ctx.clock.after(timeoutMs, () => {
-        progress.isTimedOut = true
-        const extraMs = progress.hasResponse
-          ? 0
-          : Math.max(0, ctx.globals.dialTimeoutMs - timeoutMs)
-        timer = ctx.clock.after(extraMs, () => timeoutController.abort())
-      })
-    }
-    const signal = new LinkedAbortController(ctx.signal, timeoutController.signal).signal
     const connection = await ctx.connect({ logsInLazily: true })
     using _outages = reportOutages(ctx, connection)
+    using timeout = new WatchTimeout(ctx, connection, requestOf(options))
+    const progress = { hasResponse: false }
     const hintOptions = { ...options.keyArgs, command: 'wait' } as const
     let isDone = false
     const isSilent = (): boolean => !isDone && progress.hasResponse && !tally.hadKeys
     await using hint = scheduleNoKeysHint(ctx, hintOptions, isSilent)
     try {
-      const waitMs = timeoutMs > 0 ? timeoutMs : Number.POSITIVE_INFINITY
-      await waitForLogin(connection, { waitMs, dialTimeoutMs: ctx.globals.dialTimeoutMs })
-      const state = { tally, signal, progress, ctx, onWaiting: hint.checkDirectoryNow }
+      await timeout.start(timeoutMs > 0 ? timeoutMs : undefined)
+      const state = { tally, timeout, progress, ctx, onWaiting: hint.checkDirectoryNow }
       if (await waitForGoal(connection, options, state)) {
         isDone = true
         if (tally.hadKeys) return
@@ -113,19 +94,10 @@ export const waitCommand = defineCommand({
         return await explainNoKeys(ctx, { ...hintOptions, isShown: ctx.program === 'tsctl' })
       }
     } catch (error) {
-      if (!timeoutController.signal.aborted || error instanceof ConnectionError) throw error
-    } finally {
-      timer?.cancel()
+      if (!timeout.hasExpired) throw error
     }
     if (ctx.signal.aborted) return
-    if (!progress.hasResponse) {
-      const cause = connection.lastConnectError ?? new ContextError('deadlineExceeded')
-      const timeout = `${timeoutMs / 1000}s`
-      const problem =
-        `no server responded within ${timeout}, ` +
-        `so it is unknown whether ${goQuote(key)} exists`
-      throw new CommandError(problem, { code: 'noConnection', cause })
-    }
+    timeout.throwIfUnconfirmed()
     ctx.out.refuseMistypedConditions({ isFinal: true })
     const problem = describeTimeout(options, tally, `after ${timeoutMs / 1000}s`)
     throw new CommandError(problem, { code: 'conditionNotMet' })
@@ -144,8 +116,8 @@ async function loadConditions(ctx: CommandContext, goal: WaitGoal): Promise<Desc
 interface WaitState {
   readonly ctx: Pick<CommandContext, 'out'>
   readonly tally: KeyTally
-  readonly signal: AbortSignal
-  readonly progress: { hasResponse: boolean; isTimedOut: boolean }
+  readonly timeout: WatchTimeout
+  readonly progress: { hasResponse: boolean }
   /** Is called when the keys have been read and do not meet the goal. */
   onWaiting(): void
 }
@@ -154,7 +126,7 @@ interface WaitState {
 async function waitForGoal(
   connection: Connection,
   goal: WaitGoal,
-  { ctx, tally, signal, progress, onWaiting }: WaitState,
+  { ctx, tally, timeout, progress, onWaiting }: WaitState,
 ): Promise<boolean> {
   function isDone(): boolean {
     const isFinal = isReached(goal, tally)
@@ -162,30 +134,37 @@ async function waitForGoal(
     if (!isFinal) ctx.out.reportUnjudgedRows()
     return isFinal
   }
-  const key = argToBytes(goal.key)
-  const request = goal.isPrefix ? prefixRange(key) : { key }
+  const { signal, onInterrupt, onResume } = timeout
+  const request = requestOf(goal)
+  const watchOptions = { signal, onInterrupt, onResume, waitsForLeader: true }
   const keys_only = goal.isPrefix && goal.value === undefined && !goal.hasConditions
   const openReader = () =>
     createReader(connection.kv.range({ ...request, keys_only }, { signal }), { keys_only })
   // After a compaction or a restore, events may have been missed, so the keys are read again.
   for (let isLost = true; isLost; ) {
     let listed: readonly KeyValue[] = []
-    const params = { request, checkpoint: startOfListing(), openReader, signal }
+    const params = { request, checkpoint: startOfListing(), openReader, ...watchOptions }
+    let startRevision = 0n
     isLost = false
     for await (const update of followRange(connection, params)) {
+      timeout.recordArrival(update)
       if (update.kind === 'keys') listed = update.keys
       else if (update.kind === 'lost') isLost = true
       else if (update.kind === 'listed') {
         progress.hasResponse = true
         tally.reset(listed)
         if (isDone()) return true
-        if (progress.isTimedOut) return false
+        startRevision = update.checkpoint.revision + 1n
         onWaiting()
       } else if (applyResponse(tally, update.response, isDone)) return true
+      timeout.recordHandled(update, startRevision)
     }
   }
   return false
 }
+
+const requestOf = ({ key, isPrefix }: WaitGoal): Pick<WatchCreate, 'key' | 'range_end'> =>
+  isPrefix ? prefixRange(argToBytes(key)) : { key: argToBytes(key) }
 
 /** One response has all keys, so a goal that is already reached takes one round trip. */
 const createReader = (

@@ -4,7 +4,6 @@
 //
 //   watch [flags] <key> [range_end] [-- command args…]
 
-import { waitForLogin } from '../../connection/auth/login.js'
 import { causeChain, hasErrorCode } from '../../platform/operating-error.js'
 import {
   type ArgsDeclaration,
@@ -149,12 +148,7 @@ async function watchResumable(ctx: CommandContext, options: FollowOptions & Resu
   const waits = timeoutMs !== undefined || !(initial || stateFile !== undefined)
   const connection = await ctx.connect(waits ? { logsInLazily: true } : undefined)
   using _outages = reportOutages(ctx, connection)
-  const remainingMs = await waitForLogin(connection, {
-    waitMs: timeoutMs ?? Number.POSITIVE_INFINITY,
-    dialTimeoutMs: ctx.globals.dialTimeoutMs,
-  })
-  const remaining = { ...options, timeoutMs: timeoutMs && remainingMs }
-  const runWatch: RunWatch = (print) => runResumableWatch(ctx, { connection, print }, remaining)
+  const runWatch: RunWatch = (print) => runResumableWatch(ctx, { connection, print }, options)
   const { cancellation } = await followWithHints(ctx, runWatch, options)
   if (cancellation && !ctx.signal.aborted) throw canceledError(options, cancellation)
 }

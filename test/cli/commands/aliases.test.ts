@@ -25,7 +25,10 @@ test.each([
   ['lease grant 1.5', /^128 Error: bad TTL \(strconv.ParseInt: parsing "1.5": invalid syntax/],
   ['lock --ttl 30s', /^128 Error: lock takes a lock name/],
   ['lock name --ttl 30x', /^1 Error: invalid argument "30x"/],
-  ['watch /none --for 50ms --endpoints 127.0.0.1:1', /^2 .*before any server accepted/s],
+  [
+    'watch /none --for 50ms --command-timeout 50ms --endpoints 127.0.0.1:1',
+    /^2 .*before any server/s,
+  ],
   ['watch /none --for 1s --timeout 1s', /^128 .*use only one/],
   ['diff --from 2 --to-prefix a --file-prefix b', /^128 .*use only one/],
   ['del /none -y', /^0 0\n$/],

@@ -36,11 +36,11 @@ test('wait exits when the key meets the condition, or with 7 on timeout', async 
   expect(await Promise.all(waiting)).toEqual(['0', '0', '0'])
 })
 
-test('wait exits with 2 and reports that the state of the key is unknown if no server responds', async () => {
-  const flags = ['--endpoints=127.0.0.1:1', '--dial-timeout=50ms']
+test('wait exits with 2 if no server responds', async () => {
+  const flags = ['--endpoints=127.0.0.1:1', '--command-timeout=50ms']
   const result = await run(['wait', 'k', '--timeout=50ms', ...flags], { connection: 'real' })
   expect([result.code, lastLine(result)]).toEqual([
     2,
-    expect.stringContaining('so it is unknown whether'),
+    expect.stringContaining('before any server responded'),
   ])
 })

@@ -104,7 +104,10 @@ export const watchCommand =
       ...(only ? [`--only=${only}`] : []),
       ...(flags.initial ? ['--initial'] : []),
     ]
-    const check = () => ledger.checkComplete()
+    function check(): void {
+      ledger.checkComplete()
+      if (flags.initial && only === undefined) ledger.checkKeys()
+    }
     if (!flags.state) {
       if (only === 'put' && random(2) > 0) args.push('--prev-kv')
       startProcess(deps, args, { ledger, onSuccess: () => deps.fail('it has exited with 0') })

@@ -4,6 +4,7 @@
 // - The consumer has every event once and in order, or has been told that it may have missed some.
 //   `exceptions.ts` has the restores that it may miss.
 // - That includes the deletion of every key that it has listed, even in a listing that was stopped.
+// - After --initial, a consumer that has caught up has the cluster's keys. A message excuses nothing.
 // - No restore or compaction is reported that did not happen.
 import { WatchCreateRequest_FilterType } from '../../../src/protocol/etcd/gen/rpc.js'
 import { keyAfter } from '../../../src/protocol/etcd/key-order.js'
@@ -58,6 +59,8 @@ export class Ledger implements Traffic {
   readonly #puts = new Map<string, ModelEvent>()
   /** The keys that the consumer has listed since its last loss, and not reported as deleted. */
   readonly #listedKeys = new Set<string>()
+  /** The value of each key, as a consumer has it that applies all reports and reads no messages. */
+  readonly #values = new Map<string, string | undefined>()
   /** The keys of the current listing: those that were sent, and those that were reported. */
   #listing: { sent: ModelEvent[]; reported: string[] } = { sent: [], reported: [] }
   readonly #sent: { history: History; event: ModelEvent }[] = []
@@ -101,13 +104,16 @@ export class Ledger implements Traffic {
       this.#listedKeys.clear()
       this.#resume(history, revision, this.#range)
     }
+    // A consumer that lists again without a message keeps its keys, even those of a lost history.
+    const keepsKeys = isNew && start !== undefined && this.#values.size > 0
+    if (keepsKeys && history !== start.history) this.#resume(history, start.revision, this.#range)
     const resumption = this.#resumption
     if (isNew && !(this.#listing.reported.length > 0 && revision === start?.revision))
       this.startAt({ history, revision, hasListed: true })
     else if (history !== start?.history && lastKey !== undefined)
       this.#resume(history, revision, { ...this.#range, range_end: keyAfter(Buffer.from(lastKey)) })
     // The keys that it had saved are still those of the lost history.
-    if (isRepeated) this.#resumption = resumption
+    if (isRepeated || keepsKeys) this.#resumption = resumption
     this.#listing.sent.push(...puts)
   }
 
@@ -133,7 +139,9 @@ export class Ledger implements Traffic {
   /** Only the start of the watch shows that the listing of a single key was renewed without it. */
   #recordEmptyRenewal(revision: number): void {
     const read = this.#keysOnlyReads.find((it) => it.revision === revision)
-    if (!read || this.#last || !this.#start || revision <= this.#start.revision) return
+    if (!read || !this.#start || revision <= this.#start.revision) return
+    // After an event, only a compaction allows a new listing.
+    if (this.#last && read.history.compactRevision <= this.#last.event.revision) return
     if (this.#range.range_end.length > 0) return
     if (read.history.keysAt(this.#range, revision).length === 0)
       this.startAt({ ...read, hasListed: true })
@@ -188,6 +196,7 @@ export class Ledger implements Traffic {
       if (report.key <= reported.at(-1)) this.#fail(`it listed ${report.key} twice or out of order`)
       reported.push(report.key)
       this.#listedKeys.add(report.key)
+      this.#values.set(report.key, report.value)
     }
   }
 
@@ -214,6 +223,8 @@ export class Ledger implements Traffic {
     const repeatable = this.#wasKilled ? this.#unsaved : []
     this.#unsaved = [...repeatable]
     for (const report of reports) {
+      if (report.value === undefined) this.#values.delete(report.key)
+      else this.#values.set(report.key, report.value)
       if (repeatable.some((event) => matches(event, report))) continue
       const next = this.#findSent(report)
       if (next === undefined) {
@@ -271,6 +282,18 @@ export class Ledger implements Traffic {
     const deleted = [...this.#listedKeys].find((key) => !existing.includes(key))
     if (deleted !== undefined && this.#only !== 'put')
       this.reportMismatch(`it listed ${deleted}, but never reported its deletion`)
+  }
+
+  /** Checks, once the cluster is quiet, that the consumer has exactly the cluster's keys. */
+  checkKeys(): void {
+    const { history } = this.#deps.cluster
+    const format = (pairs: [string, string | undefined][]) =>
+      pairs.map((pair) => pair.join('=')).sort()
+    const puts = history.keysAt(this.#range, history.revision)
+    const expected = format(puts.map(({ key, value }) => [key, value]))
+    const actual = format([...this.#values])
+    if (`${actual}` !== `${expected}`) this.reportMismatch(`it has ${actual}, and not ${expected}`)
+    if (!this.isClosed) this.#deps.count('copies compared')
   }
 
   /** Fails unless the consumer may have missed the restore. In both cases, its checks end. */

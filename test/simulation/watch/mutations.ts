@@ -50,7 +50,7 @@ const mutations: readonly SourceMutation[] = [
   {
     name: 'nothing is saved before the first batch of a listing',
     file: `${command}/resumable.ts`,
-    original: 'if (listingStart) await state?.save(listingStart)',
+    original: 'if (listingStart) await state?.save(listingStart, watch.keyCount)',
     replacement: '',
   },
   {
@@ -58,6 +58,12 @@ const mutations: readonly SourceMutation[] = [
     file: `${command}/stopped-listing.ts`,
     original: 'deletedKeys.length === 0 || !needsDeletions',
     replacement: 'true',
+  },
+  {
+    name: 'a compaction hides a deletion',
+    file: `${command}/resumable.ts`,
+    original: 'knownCount !== known.count',
+    replacement: 'false',
   },
   {
     name: 'a restore between the listing and the watch is not checked',

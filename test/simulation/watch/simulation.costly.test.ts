@@ -15,7 +15,7 @@ test('no consumer of a watch misses a change silently, or reports a false loss',
     for (const name of Object.keys(statistics)) outcomes.add(name)
   }
   expect([...outcomes]).toEqual(
-    expect.arrayContaining(['restores reported', 'compactions reported']),
+    expect.arrayContaining(['restores reported', 'compactions reported', 'copies compared']),
   )
 })
 

@@ -1,4 +1,4 @@
-// This module decides whether the end of a watch by --timeout is a failure. It does no I/O.
+// This module declares what --only, --where and --count ask of a watch. It does no I/O.
 
 import { CommandError } from '../../framework/command.js'
 import type { EventFilter } from './rows.js'
@@ -14,31 +14,17 @@ export interface WatchLimits {
 export interface WatchProgress {
   /** The number of events that --count still waits for. */
   remainingCount: number
-  hasResponse: boolean
-  /** The error of a member without a leader, unless the watch has had a response since. */
-  noLeaderError: unknown
 }
 
 const eventNouns = { put: 'puts', delete: 'deletions', any: 'changes' }
 
-/** Returns the error for a watch that --timeout has ended, or undefined if that is a success. */
-export function timeoutError(
-  { remainingCount, hasResponse, noLeaderError }: WatchProgress,
+/** Throws if --timeout has ended a watch before --count. */
+export function throwIfTooFewEvents(
+  { remainingCount }: WatchProgress,
   { eventCount, only, matches }: WatchLimits,
-  connectError: Error | undefined,
-): CommandError | undefined {
-  // The other members may have committed events, so this ends as a watch without --state does.
-  if (noLeaderError !== undefined) {
-    const problem = 'timed out while waiting for a leader'
-    return new CommandError(problem, { code: 'interrupted', cause: noLeaderError })
-  }
-  if (eventCount !== undefined) {
-    const events = `${matches ? 'matching ' : ''}${eventNouns[only ?? 'any']}`
-    const problem = `only ${eventCount - remainingCount} of ${eventCount} ${events} arrived`
-    return new CommandError(problem, { code: 'conditionNotMet' })
-  }
-  if (hasResponse) return undefined
-  // Without a response, the absence of events does not show that nothing has changed.
-  const problem = 'timed out before any server accepted the watch'
-  return new CommandError(problem, { code: 'noConnection', cause: connectError })
+): void {
+  if (eventCount === undefined) return
+  const events = `${matches ? 'matching ' : ''}${eventNouns[only ?? 'any']}`
+  const problem = `only ${eventCount - remainingCount} of ${eventCount} ${events} arrived`
+  throw new CommandError(problem, { code: 'conditionNotMet' })
 }

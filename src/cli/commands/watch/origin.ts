@@ -16,6 +16,7 @@ import {
 } from '../../../connection/watch/restore/restore-check.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import { toRevisionNumber } from '../../../protocol/etcd/revision-number.js'
+import type { KeyCount } from './key-count.js'
 
 /** Persisted format: the origin file. */
 interface StoredOrigin {
@@ -32,6 +33,8 @@ interface StoredOrigin {
   readonly lastPut?: StoredEvent | undefined
   /** The fields of the baseline that hold only for exactly this text of the state file. */
   readonly complete?: { checkpoint: string; after: string; keyCount?: number | undefined }
+  /** The `KeyCount` for each of `stateRevisions`, or null if there is none. */
+  readonly keyCounts?: readonly ({ count: number; revision: string } | null)[]
 }
 
 /** Persisted format. `key` and the SHA-256 of the value are in base64. A deletion has no digest. */
@@ -65,21 +68,30 @@ interface Origin {
   readonly counters: KnownPosition
 }
 
+/** A revision that the state file may have, and the count that belongs to it. */
+export interface SavedState {
+  readonly revision: bigint
+  readonly keyCount: KeyCount | undefined
+}
+
 export function formatOrigin(
   { checkpoint, counters }: Origin,
   request: WatchCreate,
-  stateRevisions: readonly bigint[],
+  states: readonly SavedState[],
 ): string {
   const { newestKey, lastDeletion, completeAfter, keyCount } = checkpoint.baseline ?? {}
   const put = newestKey && formatEvent(newestKey, 'put')
   const complete = { checkpoint: formatCheckpoint(checkpoint), after: `${completeAfter}`, keyCount }
   const stored: StoredOrigin = {
-    stateRevisions: stateRevisions.map(String),
+    stateRevisions: states.map(({ revision }) => String(revision)),
     clusterId: counters.clusterId,
     revision: String(counters.revision),
     raftTerm: String(counters.raftTerm ?? 0n),
     appliedIndexOffset: counters.appliedIndexOffset,
     range: formatRange(request),
+    keyCounts: states.map(({ keyCount: it }) =>
+      it ? { count: it.count, revision: String(it.revision) } : null,
+    ),
     lastEvent: lastDeletion ? formatEvent(lastDeletion, 'delete') : put,
     lastPut: lastDeletion && put,
     ...(completeAfter !== undefined && !request.filters?.length && { complete }),
@@ -92,10 +104,11 @@ export function parseOrigin(
   text: string,
   checkpoint: Checkpoint,
   request: WatchCreate,
-): (Origin & { isSameRange: boolean }) | undefined {
+): (Origin & { isSameRange: boolean; keyCount: KeyCount | undefined }) | undefined {
   try {
     const stored: StoredOrigin = JSON.parse(text)
-    if (!stored.stateRevisions.includes(String(checkpoint.revision))) return undefined
+    const index = stored.stateRevisions.lastIndexOf(String(checkpoint.revision))
+    if (index < 0) return undefined
     const { clusterId, appliedIndexOffset, lastEvent, lastPut } = stored
     const numbers = { revision: BigInt(stored.revision), raftTerm: BigInt(stored.raftTerm) }
     const isDeletion = lastEvent?.digest === undefined
@@ -109,7 +122,9 @@ export function parseOrigin(
     const counters = { clusterId, ...numbers, appliedIndexOffset }
     // Some versions of kine, which has no ID, report a key as missing at a compacted revision.
     const resumed = clusterId === undefined ? checkpoint : { ...checkpoint, baseline }
-    return { checkpoint: resumed, counters, isSameRange }
+    const saved = stored.keyCounts?.[index]
+    const savedCount = saved ? { count: saved.count, revision: BigInt(saved.revision) } : undefined
+    return { checkpoint: resumed, counters, isSameRange, keyCount: savedCount }
   } catch {
     return undefined
   }

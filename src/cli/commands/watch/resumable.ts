@@ -4,19 +4,22 @@
 // `loss-decision.ts` decides what follows a compaction or a restore. docs/internals/watch.md
 // defines the terms.
 
-import { hasStartedFromSnapshot } from '../../../connection/cluster-position.js'
+import {
+  hasSkippedRevisions,
+  hasStartedFromSnapshot,
+} from '../../../connection/cluster-position.js'
 import type { Connection, WatchCreate } from '../../../connection/connect.js'
-import { classifyFailure, isTransientFailure } from '../../../connection/failure-rules.js'
+import { isTransientFailure } from '../../../connection/failure-rules.js'
 import {
   type FollowParams,
   followRange,
   type KeyReader,
   type Loss,
+  type RangeUpdate,
 } from '../../../connection/watch/live/follow-range.js'
 import { type Checkpoint, startOfListing } from '../../../connection/watch/live/watch-checkpoint.js'
 import { unlessRejected } from '../../../connection/watch/restore/restore-check.js'
 import { ContextError } from '../../../platform/abort/context-error.js'
-import { LinkedAbortController } from '../../../platform/abort/linked-abort.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { pause } from '../../../platform/time/pause.js'
 import { WatchCreateRequest_FilterType } from '../../../protocol/etcd/gen/rpc.js'
@@ -25,12 +28,14 @@ import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { toRevisionNumber } from '../../../protocol/etcd/revision-number.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { explainSilentWatch } from './hints.js'
-import { timeoutError, type WatchLimits, type WatchProgress } from './limits.js'
-import { decideAfterLoss } from './loss-decision.js'
+import { type KeyCount, withCreations, withDeletions } from './key-count.js'
+import { throwIfTooFewEvents, type WatchLimits, type WatchProgress } from './limits.js'
+import { decideAfterLoss, describeLoss, lossError } from './loss-decision.js'
 import { ReaderCheck } from './reader.js'
 import { selectEvents, takeAll } from './selection.js'
 import type { PrintResponse } from './single-watch.js'
 import type { StateFile } from './state-file.js'
+import { WatchTimeout } from './timeout.js'
 
 export interface ResumableWatchOptions extends WatchLimits {
   readonly createRequest: WatchCreate
@@ -38,8 +43,6 @@ export interface ResumableWatchOptions extends WatchLimits {
   readonly initial: boolean
   readonly stateFile: string | undefined
   readonly timeoutMs: number | undefined
-  /** The command to run for each event, or empty for none. */
-  readonly command: readonly string[]
 }
 
 interface RunningWatch {
@@ -51,10 +54,20 @@ interface RunningWatch {
   readonly state: StateFile | undefined
   readonly progress: WatchProgress
   readonly reader: ReaderCheck
+  readonly timeout: WatchTimeout
   /** It is undefined until a watch that starts now, or at --rev, has been created. */
   checkpoint: Checkpoint | undefined
+  /** It is undefined until the keys have been counted, and if the watch receives no puts. */
+  keyCount: KeyCount | undefined
+  /** It is set from the search for deletions until the listing that follows it has begun. */
+  fallback?: Fallback | undefined
   /** Unless the cluster has responded in this run, its address may be wrong. */
   cluster: 'notReached' | 'available' | 'unavailable'
+}
+
+/** The state of a watch before it has searched for deletions. */
+interface Fallback extends Pick<RunningWatch, 'checkpoint' | 'keyCount'> {
+  readonly disconnectCount: number
 }
 
 const retryDelayMs = 500
@@ -65,16 +78,14 @@ export async function runResumableWatch(
   options: ResumableWatchOptions,
 ): Promise<void> {
   const { eventCount: remainingCount = Number.POSITIVE_INFINITY, timeoutMs } = options
-  const timeout = new AbortController()
-  const timer =
-    timeoutMs === undefined ? undefined : ctx.clock.after(timeoutMs, () => timeout.abort())
-  const { signal } = new LinkedAbortController(ctx.signal, timeout.signal)
-  const call = { deadlineMs: ctx.globals.commandTimeoutMs, signal }
-  const progress: WatchProgress = { remainingCount, hasResponse: false, noLeaderError: undefined }
+  using timeout = new WatchTimeout(ctx, deps.connection, requestOf(options))
+  await timeout.start(timeoutMs)
+  const call = { deadlineMs: ctx.globals.commandTimeoutMs, signal: timeout.signal }
+  const progress: WatchProgress = { remainingCount }
   try {
     using reader = new ReaderCheck(ctx)
     await using state = await openState(ctx, options)
-    const checkpoint = (await state?.load(ctx)) ?? (options.initial ? startOfListing() : undefined)
+    const saved = await state?.load()
     await follow({
       ctx,
       ...deps,
@@ -83,21 +94,21 @@ export async function runResumableWatch(
       state,
       progress,
       reader,
-      checkpoint,
+      timeout,
+      checkpoint: saved?.checkpoint ?? (options.initial ? startOfListing() : undefined),
+      keyCount: options.only === 'delete' ? undefined : saved?.keyCount,
       cluster: 'notReached',
     })
-    if (progress.hasResponse && progress.remainingCount <= 0) return
   } catch (error) {
     // The timeout has canceled a read with which --initial and --state begin.
-    if (!(timeout.signal.aborted && error instanceof ContextError)) throw error
-    if (progress.hasResponse)
-      throw new CommandError('timed out while reading the keys', { cause: error })
-  } finally {
-    timer?.cancel()
+    if (!(timeout.hasExpired && error instanceof ContextError)) throw error
+    timeout.throwIfUnconfirmed()
+    throw new CommandError('timed out while reading the keys', { cause: error })
   }
-  if (!timeout.signal.aborted) return
-  const error = timeoutError(progress, options, deps.connection.lastConnectError)
-  if (error !== undefined) throw error
+  const hasReachedCount = remainingCount > 0 && progress.remainingCount <= 0
+  if (hasReachedCount || !timeout.hasExpired) return
+  timeout.throwIfUnconfirmed()
+  throwIfTooFewEvents(progress, options)
 }
 
 async function follow(watch: RunningWatch): Promise<void> {
@@ -116,33 +127,58 @@ async function follow(watch: RunningWatch): Promise<void> {
   }
 }
 
-/** Prints and saves each update. Returns the loss or the newer listing that has ended them. */
+/** Prints and saves each update. Returns the loss or the other checkpoint that has ended them. */
 async function printUpdates(watch: RunningWatch): Promise<Loss | Checkpoint | undefined> {
-  const { ctx, connection, print, options, state, progress, reader } = watch
+  const { ctx, connection, print, options, state, progress, reader, timeout } = watch
   for await (const update of followRange(connection, await followParamsOf(watch))) {
     reader.suspend()
     const startRevision = watch.checkpoint
       ? watch.checkpoint.revision + 1n
       : BigInt(options.createRequest.start_revision ?? 0)
-    progress.hasResponse = true
+    timeout.recordArrival(update)
     if (update.kind === 'lost') return update
+    const previous = takeFallback(watch)
+    if (previous) return previous
     if (update.kind === 'response') explainSilentWatch(ctx, options.createRequest, update.response)
     const newer = update.kind === 'keys' ? await renewListing(watch, update.checkpoint) : undefined
     if (newer) return newer
+    await countKeys(watch, update)
     const { response, listingStart, checkpoint, mayEndListing } = selectEvents(update, watch)
-    if (listingStart) await state?.save(listingStart)
+    if (listingStart) await state?.save(listingStart, watch.keyCount)
     if (response) await print(response)
     if (options.eventCount === 0) break
     const isFirst = watch.checkpoint === undefined
     watch.checkpoint = checkpoint ?? watch.checkpoint
-    if (checkpoint) await state?.save(checkpoint)
+    if (checkpoint && watch.keyCount && update.kind === 'response')
+      watch.keyCount = withDeletions(watch.keyCount, update.response.events, checkpoint.revision)
+    if (checkpoint) await state?.save(checkpoint, watch.keyCount)
     if (checkpoint && isFirst) await state?.addCounters(watch, checkpoint)
     if (response) reader.recordEvents(response)
     if (update.kind === 'response') reader.resume(update.response, startRevision)
+    timeout.recordHandled(update, startRevision)
     // Only the next update shows whether these were the last keys, which the state file must say.
     if (progress.remainingCount <= 0 && !(state && mayEndListing)) break
   }
   return undefined
+}
+
+/** Counts the keys that the consumer may have once `update` is printed. */
+async function countKeys(watch: RunningWatch, update: Exclude<RangeUpdate<unknown>, Loss>) {
+  const { connection, call, options, state } = watch
+  const checkpoint = update.kind === 'response' ? watch.checkpoint : update.checkpoint
+  if (checkpoint === undefined || options.only === 'delete') return
+  const { revision, baseline } = checkpoint
+  if (update.kind === 'listed') watch.keyCount = { count: baseline?.keyCount ?? 0, revision }
+  // A run may end within its listing, and a state file may lack the count.
+  else if (state && options.initial && watch.keyCount === undefined && revision > 0n) {
+    const request = { ...rangeOf(options), count_only: true, revision: String(revision) }
+    const response = await unlessRejected(connection.kv.range(request, call))
+    if (response) watch.keyCount = { count: Number(response.count), revision }
+  }
+  if (update.kind !== 'response' || watch.keyCount === undefined) return
+  const known = watch.keyCount
+  watch.keyCount = withCreations(known, update.response.events)
+  if (watch.keyCount !== known) await state?.saveKeyCount(checkpoint, watch.keyCount)
 }
 
 /**
@@ -157,6 +193,7 @@ async function renewListing(
   if (watch.checkpoint?.list?.after === undefined || list?.after !== undefined) return undefined
   const { ctx, connection, call, options, progress, reader } = watch
   if (progress.remainingCount <= 0) return undefined
+  const fallback = fallbackOf(watch)
   const { findRenewal } = await import('./stopped-listing.js')
   const openSource = await loadSourceOpener(watch)
   const sources = { listed: openSource(toRevisionNumber(revision)), current: openSource(undefined) }
@@ -168,16 +205,14 @@ async function renewListing(
   const renewal = await unlessRejected(findRenewal(deps, options.createRequest, { needsDeletions }))
   if (renewal === undefined || call.signal.aborted) return undefined
   const { deletions } = renewal
-  // No checkpoint lies between two of these deletions, so --count must allow all of them.
-  if (typeof deletions === 'object' && takeAll(deletions.events, watch)) {
+  if (deletions !== undefined) {
+    // No checkpoint lies between two of these deletions, so --count must allow all of them.
+    if (!takeAll(deletions.events, watch)) return undefined
     await watch.print(deletions)
     reader.recordEvents(deletions)
-  } else if (deletions !== undefined) {
-    // The saved listing loses no deletion, but a command could fail on its values in every run.
-    if (options.command.length === 0) return undefined
-    const reason = deletions === 'unread' ? 'could not be read in time' : 'exceed --count'
-    ctx.warning(`the deletions since the last run ${reason}, and are not reported`)
   }
+  watch.fallback = fallback
+  watch.keyCount = undefined
   return startOfListing(list?.since, renewal.revision)
 }
 
@@ -194,36 +229,74 @@ async function handleLoss(
   loss: Loss,
   { beganAtCheckpoint }: { beganAtCheckpoint: boolean },
 ): Promise<Checkpoint | undefined> {
-  const { ctx, connection, call, options, checkpoint, state } = watch
-  const decision = decideAfterLoss(loss, {
-    initial: options.initial,
-    beganAtCheckpoint,
-    checkpoint,
-    hasOrigin: state?.hasOrigin === true,
-  })
+  const { ctx, connection, call, options, checkpoint, keyCount } = watch
+  const decision = decideAfterLoss(loss, { ...options, beganAtCheckpoint, checkpoint, keyCount })
+  const reason = describeLoss(loss, checkpoint)
   switch (decision.action) {
     case 'cancel':
       await watch.print(decision.response)
       return undefined
     case 'fail':
-      throw new CommandError(decision.message)
+      throw lossError(reason, options)
     case 'listAll':
-      ctx.warning(decision.warning)
+      ctx.warning(`${reason}; all keys are listed again`)
+      watch.keyCount = undefined
       return startOfListing()
     case 'listChanged': {
+      const { since, requiredKeys } = decision
+      const fallback = fallbackOf(watch)
+      const current = requiredKeys && (await recountKeys(watch, requiredKeys))
       // A restore with --bump-revision looks like a compaction, but keys may have older values.
       const status = await unlessRejected(connection.maintenance.status(call))
-      ctx.warning(decision.warning)
-      return startOfListing(status && !hasStartedFromSnapshot(status) ? decision.since : 0n)
+      if (current && status && hasSkippedRevisions(status, checkpoint?.revision ?? 0n))
+        throw lossError(describeLoss({ cause: 'restore' }, checkpoint), options)
+      if (current?.lacksKeys) throw lossError(reason, options)
+      watch.fallback = current && fallback
+      watch.keyCount = current?.keyCount
+      const listsAll = status === undefined || hasStartedFromSnapshot(status)
+      return startOfListing(listsAll ? 0n : since, current?.keyCount.revision)
     }
   }
 }
 
-/** A stream resumes by itself, but the reads before it time out. Only --state repeats them. */
+/** Counts the current keys, and finds out whether any of the `known` ones was deleted. */
+async function recountKeys(watch: RunningWatch, known: KeyCount) {
+  const source = (await loadSourceOpener(watch))(undefined)
+  let count = 0
+  let knownCount = 0
+  // etcd's own count ignores a filter by revision, so the keys are read, without their values.
+  for await (const keys of source.keyValues(rangeOf(watch.options))) {
+    count += keys.length
+    knownCount += keys.filter((key) => key.exactCreateRevision <= known.revision).length
+  }
+  const keyCount = { count, revision: BigInt(await source.revision()) }
+  return { keyCount, lacksKeys: knownCount !== known.count }
+}
+
+const fallbackOf = ({ checkpoint, keyCount, connection }: RunningWatch): Fallback => ({
+  checkpoint,
+  keyCount,
+  disconnectCount: connection.disconnectCount,
+})
+
+/**
+ * Returns the checkpoint before the search for deletions if the connection has broken since. A
+ * restore ends all connections, so the listing may then be of another history than that search.
+ */
+function takeFallback(watch: RunningWatch): Checkpoint | undefined {
+  const { fallback, connection } = watch
+  watch.fallback = undefined
+  if (!fallback || fallback.disconnectCount === connection.disconnectCount) return undefined
+  watch.keyCount = fallback.keyCount
+  return fallback.checkpoint
+}
+
+/** A stream resumes by itself, but the reads before it time out. This repeats them. */
 async function waitForCluster(watch: RunningWatch, error: unknown): Promise<void> {
   const { ctx, connection, options, state, call, cluster } = watch
-  const waits = state !== undefined && (cluster !== 'notReached' || options.timeoutMs !== undefined)
+  const waits = options.timeoutMs !== undefined || (state !== undefined && cluster !== 'notReached')
   if (!waits || !isTransientFailure(error)) throw error
+  watch.timeout.onInterrupt()
   // `reportOutages` reports the failures to connect.
   if (cluster !== 'unavailable' && connection.lastConnectError === undefined)
     ctx.warning(`the cluster is unavailable, retrying: ${errorMessage(error)}`)
@@ -232,25 +305,23 @@ async function waitForCluster(watch: RunningWatch, error: unknown): Promise<void
 }
 
 async function followParamsOf(watch: RunningWatch): Promise<FollowParams<KeyValueView>> {
-  const { options, call, state, progress, checkpoint } = watch
+  const { options, call, state, timeout, checkpoint } = watch
   const params: FollowParams<KeyValueView> = {
     ...call,
     request: requestOf(options),
     checkpoint,
     decodesLate: true,
-    waitsForLeader: state !== undefined,
+    waitsForLeader: state !== undefined || options.timeoutMs !== undefined,
     async findEvidence(start) {
       const evidence = await state?.updateCounters(watch, start)
       watch.cluster = 'available'
       return evidence
     },
-    onInterrupt(cause) {
+    onInterrupt() {
       watch.reader.suspend()
-      if (classifyFailure(cause) === 'noLeader') progress.noLeaderError = cause
+      timeout.onInterrupt()
     },
-    onResponse() {
-      progress.noLeaderError = undefined
-    },
+    onResume: timeout.onResume,
   }
   if (checkpoint?.list === undefined) return params
   const openSource = await loadSourceOpener(watch)
@@ -265,6 +336,11 @@ async function followParamsOf(watch: RunningWatch): Promise<FollowParams<KeyValu
   }
   return { ...params, openReader }
 }
+
+const rangeOf = ({ createRequest: { key, range_end } }: ResumableWatchOptions): KeyRange => ({
+  key,
+  range_end: range_end ?? Buffer.alloc(0),
+})
 
 const requestOf = ({ createRequest, stateFile, only }: ResumableWatchOptions): WatchCreate => ({
   ...createRequest,

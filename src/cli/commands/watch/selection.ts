@@ -96,7 +96,9 @@ function selectChanges(response: WatchResponse, state: SelectionState): Selectio
     transactionEnd++
   const handled = all.slice(0, end).filter(isWanted)
   // Deletions that `--only put` drops must advance it too, because etcd then reports no progress.
-  const revision = revisionOf(handled.at(-1) ?? all[end - 1])
+  // If --count has ended the run, they remain for the next one, which may lack that flag.
+  const lastPrinted = state.progress.remainingCount <= 0 ? handled.at(-1) : undefined
+  const revision = revisionOf(lastPrinted ?? all[end - 1])
   const isPartial = revisionOf(all[end]) === revision
   const checkpoint = {
     revision: isPartial ? revision - 1n : revision,

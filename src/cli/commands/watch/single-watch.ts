@@ -112,6 +112,7 @@ const environmentKeys = ({ key, rangeEnd }: WatchEnvironment): string[] =>
 
 export interface FollowOptions extends WatchOptions {
   matches?: EventFilter | undefined
+  stateFile?: string | undefined
   onResponse?: (watchResponse: WatchResponse) => void
   /**
    * Whether the watch requested the previous key and value (--prev-kv). `watch -i` leaves it
@@ -142,6 +143,8 @@ export async function followWatch(
   const { toResult, printDiff } = await loadPresentation(ctx, options)
   using eventCommand =
     command.length > 0 ? new (await import('./exec.js')).EventCommand(ctx, command) : undefined
+  // --state records a response only if all of it was written.
+  const writeOptions = { keepsResponsesWhole: options.stateFile !== undefined }
   let cancellation: Error | undefined
 
   /** Reports a response, and returns what is to be printed of it. */
@@ -170,7 +173,8 @@ export async function followWatch(
     if (result === undefined) return
     if (result.response.events.length === 0) return ctx.out.printEvents([result])
     if (printDiff) await printDiff(result.response, result.time?.text)
-    else await ctx.out.printEvents(eventCommand ? [result] : withReceived(result, watch))
+    else
+      await ctx.out.printEvents(eventCommand ? [result] : withReceived(result, watch), writeOptions)
     if (eventCommand) await eventCommand.runForEvents(result.response)
   })
   return { cancellation }

@@ -4,7 +4,7 @@
 // therefore overwrites it in place. A power failure may then leave an earlier checkpoint, which
 // only repeats events, but never an empty or a partial one.
 //
-// Scripts read and edit the file, so the baseline of the checkpoint is in the origin file.
+// Scripts read and edit the file, so the baseline and the key count are in the origin file.
 
 import path from 'node:path'
 import type { KnownPosition } from '../../../connection/cluster-position.js'
@@ -20,8 +20,9 @@ import { FileClaim } from '../../../data/claim/file-claim.js'
 import type { FileHandle, Files } from '../../../platform/files/files.js'
 import { hasErrorCode, OperatingError } from '../../../platform/operating-error.js'
 import { systemErrorText } from '../../../platform/system-error.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
-import { fetchCounters, formatOrigin, parseOrigin } from './origin.js'
+import { CommandError } from '../../framework/command.js'
+import type { KeyCount } from './key-count.js'
+import { fetchCounters, formatOrigin, parseOrigin, type SavedState } from './origin.js'
 
 /** A disk writes one sector completely or not at all. */
 const sectorBytes = 512
@@ -34,7 +35,7 @@ export class StateFile implements AsyncDisposable {
   readonly #originPath: string
   /** The size of the file, once this process has written a checkpoint. */
   #sizeBytes: number | undefined
-  #savedRevision = 0n
+  #saved: SavedState = { revision: 0n, keyCount: undefined }
   #counters: KnownPosition | undefined
   /** Whether the origin file has yet to get `#counters`. */
   #areCountersNew = false
@@ -57,9 +58,9 @@ export class StateFile implements AsyncDisposable {
 
   /**
    * Reads where the last run ended: no checkpoint if the file is missing or empty, and no baseline
-   * if it was edited. Throws if the next checkpoint could not be saved.
+   * and no count if it was edited. Throws if the file is that of other keys, or cannot be saved.
    */
-  async load(ctx: Pick<CommandContext, 'mistake'>): Promise<Checkpoint | undefined> {
+  async load(): Promise<{ checkpoint: Checkpoint | undefined; keyCount: KeyCount | undefined }> {
     const text = (await this.#readText(this.#claim.path)).trim()
     const checkpoint = parseCheckpoint(text)
     if (checkpoint === undefined && text !== '')
@@ -71,17 +72,13 @@ export class StateFile implements AsyncDisposable {
     })
     const origin = checkpoint && parseOrigin(originText, checkpoint, this.#request)
     if (origin?.isSameRange === false) {
-      const problem = `${this.#name} was saved by a watch of other keys, so changes may be skipped`
-      ctx.mistake(`${problem}; give each watch its own file`)
+      const hint = `give each watch its own --state file, or delete ${this.#name} to start again`
+      throw new CommandError(`${this.#name} was saved by a watch of other keys`, { hint })
     }
     await this.#checkReplaceable()
-    this.#savedRevision = checkpoint?.revision ?? 0n
+    this.#saved = { revision: checkpoint?.revision ?? 0n, keyCount: origin?.keyCount }
     this.#counters = origin?.counters
-    return origin?.checkpoint ?? checkpoint
-  }
-
-  get hasOrigin(): boolean {
-    return this.#counters !== undefined
+    return { checkpoint: origin?.checkpoint ?? checkpoint, keyCount: origin?.keyCount }
   }
 
   /** Reads the cluster's counters. Returns the evidence if it was restored since `checkpoint`. */
@@ -104,7 +101,7 @@ export class StateFile implements AsyncDisposable {
   /** Completes a first checkpoint. Its watch is already running, so a failure does not end it. */
   async addCounters(deps: RestoreCheckDeps, checkpoint: Checkpoint): Promise<void> {
     await this.updateCounters(deps, checkpoint).catch(() => undefined)
-    if (this.#areCountersNew) await this.save(checkpoint)
+    if (this.#areCountersNew) await this.save(checkpoint, undefined)
   }
 
   /** Replaces the file with its own content, because only that fails for a single mounted file. */
@@ -114,18 +111,26 @@ export class StateFile implements AsyncDisposable {
     await this.#claim.replace(await this.#files.readFile(file)).catch(rethrowUnwritable(this.#name))
   }
 
-  async save(checkpoint: Checkpoint): Promise<void> {
-    const { revision } = checkpoint
+  /** Saves another count for the checkpoint that was saved last. */
+  async saveKeyCount(checkpoint: Checkpoint, keyCount: KeyCount): Promise<void> {
+    const counters = this.#counters
+    if (counters === undefined || this.#areCountersNew) return this.save(checkpoint, keyCount)
+    this.#saved = { revision: checkpoint.revision, keyCount }
+    await this.#updateOrigin(formatOrigin({ checkpoint, counters }, this.#request, [this.#saved]))
+  }
+
+  async save(checkpoint: Checkpoint, keyCount: KeyCount | undefined): Promise<void> {
+    const next = { revision: checkpoint.revision, keyCount }
     const isNew = this.#areCountersNew
     const counters = this.#counters
     // The origin accepts both revisions, because the process may be killed between the two writes.
-    const revisions = isNew ? [revision] : [this.#savedRevision, revision]
-    const origin = counters && formatOrigin({ checkpoint, counters }, this.#request, revisions)
+    const states = isNew ? [next] : [this.#saved, next]
+    const origin = counters && formatOrigin({ checkpoint, counters }, this.#request, states)
     if (origin && !isNew) await this.#updateOrigin(origin)
     await this.#writeCheckpoint(Buffer.from(`${formatCheckpoint(checkpoint)}\n`))
     // New counters come second, or a kill could pair them with a checkpoint of another history.
     if (origin && isNew) await this.#replaceOrigin(origin)
-    this.#savedRevision = revision
+    this.#saved = next
     this.#areCountersNew = false
   }
 

@@ -28,10 +28,13 @@ interface Renewal {
   /** The revision of the new listing. */
   readonly revision: bigint
   /** The first deletion of each key of the stopped listing, if there are any. */
-  readonly deletions?: WatchResponse | 'unread'
+  readonly deletions?: WatchResponse
 }
 
-/** Returns undefined if the stopped listing is current, or after a disconnection. */
+/**
+ * Returns undefined if the stopped listing is current, if the deletions cannot be read in time, or
+ * after a disconnection.
+ */
 export async function findRenewal(
   deps: RenewalDeps,
   request: WatchCreate,
@@ -45,7 +48,7 @@ export async function findRenewal(
   const deletions = await readDeletions(deps, request, deletedKeys)
   // A restore ends all connections, and the deletions may then belong to another history.
   const isSameHistory = disconnectCount === deps.connection.disconnectCount
-  return isSameHistory ? { revision, deletions } : undefined
+  return deletions && isSameHistory ? { revision, deletions } : undefined
 }
 
 /** Returns the listed keys that were deleted since then. They may exist again. */
@@ -66,7 +69,7 @@ async function readDeletions(
   { connection, clock, signal, waitMs, listed }: RenewalDeps,
   request: WatchCreate,
   keys: readonly Buffer[],
-): Promise<WatchResponse | 'unread'> {
+): Promise<WatchResponse | undefined> {
   const start_revision = String(BigInt(await listed.revision()) + 1n)
   // A single key is watched alone, because etcd replays only about 10,000 revisions of a range per
   // second, even if the filter drops them.
@@ -84,7 +87,7 @@ async function readDeletions(
         if (event.kv && pendingKeys.delete(event.kv.key.toString('latin1'))) events.push(event)
       if (pendingKeys.size === 0) return { ...response, events }
     }
-    return 'unread'
+    return undefined
   } finally {
     timer.cancel()
     controller.abort()

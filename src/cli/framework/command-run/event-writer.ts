@@ -32,6 +32,11 @@ interface EventWriterDeps {
   printNotices(): void
 }
 
+export interface WriteOptions {
+  /** Omits the additional writes, whose failure would hide that earlier events were delivered. */
+  readonly keepsResponsesWhole?: boolean | undefined
+}
+
 export class EventWriter {
   readonly #deps: EventWriterDeps
   readonly #combined = new OutputBuffer({ hex: false })
@@ -44,7 +49,7 @@ export class EventWriter {
   }
 
   /** Resolves when all results have been written. Only one call may be pending. */
-  async write(results: Iterable<ResultOf<'watch'>>): Promise<void> {
+  async write(results: Iterable<ResultOf<'watch'>>, options: WriteOptions = {}): Promise<void> {
     const { writer, clock, format, hasNotices, printNotices } = this.#deps
     const combined = this.#combined
     const nowMs = clock.now()
@@ -53,7 +58,7 @@ export class EventWriter {
     try {
       for (const result of results) {
         if (++this.#responseCount <= busyAfterResponses) {
-          await this.#writeAlone(result)
+          await this.#writeAlone(result, options)
           continue
         }
         for (const chunk of format(result)) {
@@ -72,9 +77,12 @@ export class EventWriter {
     printNotices()
   }
 
-  async #writeAlone(result: ResultOf<'watch'>): Promise<void> {
+  async #writeAlone(
+    result: ResultOf<'watch'>,
+    { keepsResponsesWhole }: WriteOptions,
+  ): Promise<void> {
     const { writer, format, hasLines, printNotices } = this.#deps
-    const isSplit = hasLines && this.#responseCount <= splitResponsesMax
+    const isSplit = hasLines && !keepsResponsesWhole && this.#responseCount <= splitResponsesMax
     let write = isSplit ? writer.writeLines : writer.writeThrough
     for (const chunk of format(result)) {
       // More rows will follow, so the hint about a growing table goes above its header.

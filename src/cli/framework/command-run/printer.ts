@@ -18,6 +18,7 @@ import { noPaint, renderSpans, type StyledText } from '../../output/text/colors.
 import { escapeForTerminal } from '../../output/text/display-text.js'
 import { CommandError } from '../errors.js'
 import { checkExpectedCount } from '../flags/expected-count.js'
+import type { WriteOptions } from './event-writer.js'
 import { once } from './once.js'
 import { PlannedOutput } from './planned-output.js'
 
@@ -68,8 +69,8 @@ export class Printer extends PlannedOutput {
    * Like `print()`, for responses of a watch, but resolves when they have been written. It streams
    * a large response and combines small ones; see `EventWriter`. Concurrent calls print in turn.
    */
-  printEvents(results: Iterable<ResultOf<'watch'>>): Promise<void> {
-    const write = async (): Promise<void> => (await this.#eventWriter()).write(results)
+  printEvents(results: Iterable<ResultOf<'watch'>>, options?: WriteOptions): Promise<void> {
+    const write = async (): Promise<void> => (await this.#eventWriter()).write(results, options)
     this.#eventsWritten = this.#eventsWritten.then(write)
     return this.#eventsWritten
   }

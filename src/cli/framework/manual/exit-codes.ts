@@ -27,8 +27,8 @@ export const exitCodeDescriptions: Readonly<
     cases: [
       'The server rejected the login, or no server responded to the login. `doctor` and ' +
         '`endpoint health` exit with 1 instead, and `snapshot save` exits with 5.',
-      '`wait --timeout`, `watch --timeout` or `lease keep-alive --strict` reached no server. ' +
-        'With `--count` and without a login, `watch` exits with 7 instead.',
+      '`wait` or `watch` timed out during an outage, so it may have missed a change.',
+      'No server confirmed the end of the lease of `lease keep-alive`.',
       '`--endpoints` is empty.',
       '`lease list`, `lease timetolive` or `lease keep-alive --once` failed.',
       '`tsctl server` could not parse a flag.',
@@ -46,6 +46,8 @@ export const exitCodeDescriptions: Readonly<
     meaning: 'The command [did not finish](../reference/exit-codes.md#code-5).',
     cases: [
       'The server canceled a watch, for example because its revision was compacted.',
+      '`watch --initial` or `watch --state` [may have missed a deletion]' +
+        '(file-formats.md#state-file-of-a-watch).',
       '`snapshot save` saved nothing.',
       'You interrupted a prompt, a restore, or a bulk change such as `import`.',
     ],

@@ -198,8 +198,8 @@ $ tsctl watch jobs/ --prefix --initial --state jobs.rev -w jsonl -- ./work
 * A command after \`--\` gets the event in ETCD_WATCH_EVENT_TYPE, ETCD_WATCH_KEY, ETCD_WATCH_VALUE
 and ETCD_WATCH_REVISION. The first three are in double quotes, with escapes such as \\n. If the
 command fails, the watch exits with 1.
-* If no server is reachable at the start, the watch keeps trying by default. With --timeout, it
-gives up after that time. The exit code is then 2, or 7 if you pass --count and need no login.
+* If no server is reachable, the watch keeps trying. If --timeout expires during an outage, the
+exit code is 2.
 * The exit code is 5 if the revision in --rev has been compacted, or if the member that serves the
 watch loses its leader.
 + The value of a DELETE event is an empty line.
@@ -211,18 +211,20 @@ lacks its \`--\`. Such a range needs --range.
 system, use \`tsctl watch KEY --count 1 --where value=done\`.
 + The watch resumes after a lost connection, and after a quick restart of its member.
 + As in etcdctl, the watch exits with 5 once its member has had no leader for some seconds. With
---state, the watch reports the outage and waits instead. If --timeout expires during the outage, the
-exit code is 5.
+--state or --timeout, the watch reports the outage and waits instead.
++ When --timeout expires, the watch checks that the cluster responds. During an outage or just after
+one, it takes up to --command-timeout more to reach a server and to report the changes that it has
+missed.
 + With --user, the watch exits with 2 if no server is reachable at the start. To make it wait for a
 server, add --timeout.
 + With --initial, the watch begins by reading the existing keys. If no server responds to that read
-within --command-timeout, the exit code is 1.
+within --command-timeout, the exit code is 1. With --timeout, the watch repeats the read.
 + For the existing keys that --initial reports, ETCD_WATCH_REVISION is the revision at which tsctl
 read the keys.
 + With \`-w jsonl\`, your command also gets the event on standard input, as one line of JSON. Read
 large values from there, because tsctl then omits any ETCD_WATCH_ variable that exceeds the system's
 size limit (128 KiB on Linux).
-+ With --state, the watch resumes where its previous run stopped. Give each watch its own file. A
++ With --state, the watch resumes where its previous run stopped. The file of other keys is refused. A
 missing or empty file means that this is the first run.
 + The state file is saved after each batch of events or keys. If the watch is stopped or your
 command fails within a batch, the next run repeats that batch. It repeats the values of that time,
@@ -232,11 +234,10 @@ earlier deletions.
 + If a run has ended in the first batch of --initial, the next one reports the keys that were
 deleted since then, and lists the current values. Your command must accept the deletion of a key
 that it has not received. If those deletions exceed --count, or cannot be read in time, the run
-repeats the old values and then reports each change. With a command, it omits the deletions instead,
-and warns.
-+ A watch with --state fails if the cluster was restored, or if changes were compacted before the
-watch received them. The exit code is 5 in the first run, and 1 in a run that resumed from the state
-file. With --initial, the watch continues instead, and warns that it may have missed deletions.
+repeats the old values and then reports each change.
++ The watch exits with 5 if the cluster was restored, or if changes were compacted before the watch
+received them. With --initial, it continues after a compaction unless one of its keys was deleted,
+and reports the keys that have changed. With --initial --only put, it always continues.
 + An event that does not match --where is not printed, does not count for --count, and does not run
 your command.
 + A deletion has no value. \`--where value.state=done\` therefore omits deletions, and
@@ -283,7 +284,8 @@ $ tsctl wait jobs/42 --where value.state=done
 $ tsctl wait jobs/finished --where 'value>=10'
 - wait until no job is running
 $ tsctl wait jobs/ --prefix --deleted --where value.state=running
-* The exit code is 7 if the timeout expires.
+* The exit code is 7 if the timeout expires, or 2 if it expires during an outage. The command first
+takes up to --command-timeout more to reach a server and to check the changes that it has missed.
 
 # lease
 A lease is a timer on the server. When it expires, its keys are deleted. A program renews its lease
@@ -336,4 +338,5 @@ Renews a lease until the command is interrupted or the lease expires.
 $ tsctl lease keep-alive --once 32695410dcc0ca06
 * If the lease has expired or does not exist, the command prints "expired or revoked", and exits
 with 0. With --once, it exits with 2 instead.
+* The exit code is 2 if no server has responded for a whole TTL, because the lease may still exist.
 `

@@ -8,7 +8,7 @@ import { temporaryDir } from '../../../support/disks/temporary-dir.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 
 test.each([
-  ['a watched key', 'w/a', /^1 .*it has other keys at revision 4/s],
+  ['a watched key', 'w/a', /^5 .*it has other keys at revision 4/s],
   ['another key', 'other', /^0 \| PUT\nw\/next\n/],
 ])('a resumed watch, if the copy has changed %s', async (_name, changedKey, expected) => {
   await using dir = temporaryDir()

@@ -1,5 +1,5 @@
 // Tests the run of `watch --initial --state` that follows one which has ended in the first batch of
-// its listing. That batch may be repeated, but no deletion may be missed without a warning.
+// its listing. That batch may be repeated, but no deletion may be missed.
 import { existsSync } from 'node:fs'
 import { readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
@@ -146,14 +146,13 @@ test('the saved revision is listed if --count is below the number of deletions',
 
 const succeeding = ['--', process.execPath, '-e', '']
 
-test('a command gets the current keys and a warning if the deletions exceed --count', async () => {
+test('a command gets the saved listing too if the deletions exceed --count', async () => {
   await failInFirstBatch(prefix)
   await etcd.deletePrefix('a/')
   await etcd.put('a/3', '1')
   expect(await watch([...prefix, '--count=0', ...succeeding])).toBe('0')
-  expect(await watch([...prefix, '--count=1', ...succeeding])).toMatch(
-    /^0 a\/3 .*deletions since the last run exceed --count, and are not reported$/,
-  )
+  expect(await watch([...prefix, '--count=1', ...succeeding])).toBe('0 a/1')
+  expect(await watch([...prefix, '--count=4', ...succeeding])).toBe('0 a/2 -a/1 -a/2 a/3')
 })
 
 test('a command gets all deletions that --count allows', async () => {
@@ -163,9 +162,9 @@ test('a command gets all deletions that --count allows', async () => {
 })
 
 test.each([
-  ['--count=3', [], /^0 a\/1 a\/2 -a\/1$/],
-  ['--count=1', succeeding, /^0 a\/2 .*could not be read in time, and are not reported$/],
-])('the deletions take at most half of --timeout, with %s', async (count, command, expected) => {
+  ['without a command', []],
+  ['with a command', succeeding],
+])('the deletions take at most half of --timeout, %s', async (_name, command) => {
   await failInFirstBatch(prefix)
   await etcd.delete('a/1')
   // Only the timer for that half expires, and it does so at once.
@@ -174,8 +173,8 @@ test.each([
     if (ms > 400_000 && ms <= 500_000) callback()
     return systemClock.after(ms, callback)
   }
-  const limits = ['--timeout=1000s', '--command-timeout=1h', count]
-  expect(await watch([...prefix, ...limits, ...command], { clock })).toMatch(expected)
+  const limits = ['--timeout=1000s', '--command-timeout=1h', '--count=3']
+  expect(await watch([...prefix, ...limits, ...command], { clock })).toBe('0 a/1 a/2 -a/1')
 })
 
 test('a key of the newer listing is reported as deleted too', async () => {
@@ -238,13 +237,11 @@ test('nothing is printed until both files are saved', async () => {
   expect(await watch([...prefix, '--count=2'])).toBe('0 a/1 a/2')
 })
 
-test('the next run warns of a compaction, and saves the start of its own listing', async () => {
+test('the next run lists again after a compaction, and saves the start of that listing', async () => {
   await failInFirstBatch(prefix)
-  await etcd.delete('a/1')
+  await etcd.put('a/1', '2')
   await compact()
-  expect(await watch([...prefix, '--', `${state}.missing`])).toMatch(
-    /^1 a\/2 .*revision 3 was compacted.*deleted in the meantime may not be reported/,
-  )
+  await failInFirstBatch(prefix)
   await etcd.delete('a/2')
   expect(await watch([...prefix, '--count=1'])).toBe('0 -a/2')
 })
@@ -260,7 +257,7 @@ test('a listing of the changed keys still omits the others in the next run', asy
   expect(await watch([...prefix, '--count=2'])).toBe('0 -a/2 a/3')
 })
 
-test('the next run warns of a restore, and saves the start of its own listing', async () => {
+test('the next run notices a restore by the newest key of the batch', async () => {
   await etcd.put('b', '1')
   await failInFirstBatch(prefix)
   await stopCluster()
@@ -271,9 +268,5 @@ test('the next run warns of a restore, and saves the start of its own listing', 
   const [, id] = /"ClusterID" : (\d+)/.exec(`${(await tsctl(['get', 'k', '-w=fields'])).stdout}`)
   const stored = JSON.parse(await readFile(origin, 'utf8'))
   await writeFile(origin, JSON.stringify({ ...stored, clusterId: hexId(id) }))
-  expect(await watch([...prefix, '--', `${state}.missing`])).toMatch(
-    /^1 a\/1 .*restored or replaced: it no longer has the event of revision 3/,
-  )
-  await etcd.delete('a/1')
-  expect(await watch([...prefix, '--count=1'])).toBe('0 -a/1')
+  expect(await watch(prefix)).toMatch(/^5 .*or replaced: it no longer has the event of revision 3/s)
 })

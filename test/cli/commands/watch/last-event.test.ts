@@ -101,7 +101,7 @@ async function check(start: StartServer, { before, after, ...expected }: Case): 
     ...(expected.laterFlags ?? []),
   )
   expect(`${code} ${shown}`).toMatch(
-    expected.isRefused ? /^1 Error: .*no longer has the event/ : /^0 PUT\nnext\n1\n$/,
+    expected.isRefused ? /^5 .*no longer has the event/s : /^0 PUT\nnext\n1\n$/,
   )
 }
 
@@ -131,7 +131,7 @@ describe('the bundled server', () => {
     await watch.waitForOutput(/lost/)
     target.port = copy.port
     proxy.cut()
-    expect([await watch.code, watch.stdout()]).toEqual([1, 'PUT\na\nlost\n'])
+    expect([await watch.code, watch.stdout()]).toEqual([5, 'PUT\na\nlost\n'])
     expect(watch.stderr()).toContain('the cluster was restored')
   })
 

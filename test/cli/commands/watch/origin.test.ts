@@ -49,16 +49,22 @@ test('the same watch resumes without a warning, and the file has only the revisi
   expect(await readFile(files.state, 'utf8')).toBe('3\n')
 })
 
-test('a file that was saved for other keys gets a warning', async () => {
+test('a file that was saved for other keys is refused, and both remedies work', async () => {
   await using files = await createState()
-  expect(await watchOnce('b/', files.state)).toMatch(/^0 b\/1 .*saved by a watch of other keys/)
+  expect(await watchOnce('b/', files.state)).toMatch(/^1 {2}give each.*a watch of other keys$/s)
+  expect(await watchOnce('a/', files.state)).toBe('0 a/2')
+  expect(await watchOnce('b/', files.file('other'))).toBe('0 b/1')
+  await rm(files.state)
+  expect(await watchOnce('b/', files.state)).toBe('0 b/1')
 })
 
-test('a file that was saved for another cluster leads to a new listing', async () => {
+test('a file that was saved for another cluster ends every run until it is deleted', async () => {
   await using files = await createState()
   await files.changeCluster()
-  expect(await watchOnce('a/', files.state)).toMatch(/^0 a\/1 .*restored or replaced: its ID is/)
-  expect(await watchOnce('a/', files.state)).toBe('0 a/2')
+  for (let run = 0; run < 2; run++)
+    expect(await watchOnce('a/', files.state)).toMatch(/^5 {2}.*restored or replaced: its ID is/s)
+  await rm(files.state)
+  expect(await watchOnce('a/', files.state)).toBe('0 a/1')
 })
 
 test('without --initial, a listing that was saved for another cluster fails', async () => {
@@ -69,19 +75,19 @@ test('without --initial, a listing that was saved for another cluster fails', as
   expect(saved).toContain('/')
   await files.changeCluster()
   expect(await tsctl('watch', 'a/', '--prefix', '--count=1', '--state', files.state)).toMatch(
-    /^1 .*restored or replaced.*use --initial/s,
+    /^5 .*restored or replaced/s,
   )
   expect(await readFile(files.state, 'utf8')).toBe(saved)
 })
 
-test('without an origin, a listing at a revision that no longer exists starts again', async () => {
+test('without an origin, a listing at a revision that no longer exists fails', async () => {
   await using files = temporaryDir()
   const state = files.file('state')
   await writeFile(state, `999/0/${btoa('a/2')}\n`)
   const args = ['watch', 'a/', '--prefix', '--count=1', '--state', state]
   const env = { ...longTimeoutEnv, ETCDCTL_ENDPOINTS: server.endpoint }
   const { code, stdout, stderr } = await run(args, { env, connection: 'real' })
-  expect([code, `${stdout}`, stderr]).toEqual([0, 'PUT\na/1\nv\n', expect.stringContaining('999')])
+  expect([code, `${stdout}`, stderr]).toEqual([5, '', expect.stringContaining('999')])
 })
 
 test.each<[string, (state: string) => Promise<void>, string]>([
@@ -112,7 +118,7 @@ test('the counters show a restore again if the first comparison is repeated', as
   await files.changeCluster()
   await using connection = await connected(server.endpoint)
   await using state = await StateFile.open(files.state, systemFiles, prefixRange(Buffer.from('a/')))
-  const checkpoint = await state.load({ mistake: expect.unreachable })
+  const { checkpoint } = await state.load()
   const compare = (start = checkpoint) => state.updateCounters({ connection, call: {} }, start)
   expect(await compare()).toContain('its ID is')
   expect(await compare()).toContain('its ID is')
@@ -135,20 +141,21 @@ test('a timeout without a server exits with 2, which a restored cluster does not
   await using files = await createState()
   const [port] = await freePorts(1)
   const args = ['watch', 'a/', '--prefix', '--timeout', '1ms', '--state', files.state]
-  const result = await run([...args, `--endpoints=127.0.0.1:${port}`], { connection: 'real' })
+  const flags = [`--endpoints=127.0.0.1:${port}`, '--command-timeout=100ms']
+  const result = await run([...args, ...flags], { connection: 'real' })
   expect([result.code, result.stderr]).toEqual([2, expect.stringContaining('timed out before')])
   expect(await readFile(files.state, 'utf8')).toBe('2\n')
 })
 
 test('a resumed watch of keys that the user may not read exits with 1', async () => {
-  await using files = await createState()
+  await using files = temporaryDir()
   await using secured = await startEmbedded({ storage: 'memory' })
   const onSecured = liveTsctl(() => secured)
   const setUp = ['user add root:r', 'user grant-role root root', 'user add u:p', 'role add a']
   const grants = ['role grant-permission a read a/ --prefix', 'user grant-role u a', 'auth enable']
   for (const line of [...setUp, ...grants]) await onSecured(...line.split(' '))
-  await writeFile(files.state, '1\n')
-  expect(await onSecured('watch', 'a/', 'c', '--state', files.state, '--user=u:p')).toMatch(
+  await writeFile(files.file('state'), '1\n')
+  expect(await onSecured('watch', 'a/', 'c', '--state', files.file('state'), '--user=u:p')).toMatch(
     /^1 .*permission denied$/s,
   )
 })

@@ -38,7 +38,7 @@ test('a watch with --state reports the outage and resumes, and other watches end
   const firstRun = watch('--timeout=2s', '--state', dir.file('first'))
   await running.waitForOutput(/the cluster is unavailable, retrying: .*no leader/)
   await starting.waitForOutput(/the cluster is unavailable, retrying/)
-  expect([await expiring.code, await firstRun.code]).toEqual([2, 5])
+  expect([await expiring.code, await firstRun.code]).toEqual([2, 2])
 
   await first.stop('SIGKILL')
   await Promise.all([first.start(), second.start()])

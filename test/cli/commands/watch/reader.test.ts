@@ -51,7 +51,7 @@ test.each([
   ['idle --count 1 --timeout 100ms', 7],
   ['idle --rev 2', 5],
   ['idle --rev 2 --only put', 5],
-  ['idle --state DIR/compacted', 1],
+  ['idle --state DIR/compacted', 5],
   ['/app/ --strict', 1],
   ['/app/job --initial --where value.stat=done --timeout 1s --strict', 1],
 ])('watch %s still exits with %i', async (args, code) => {

@@ -62,22 +62,22 @@ async function startHistories(lost: readonly string[], restored: readonly string
   }
 }
 
-test.each([[[]], [['--only=put']]])(
-  '--initial %j lists again although it has seen only its listing',
-  async (flags) => {
-    await using cluster = await startHistories(['put a old', 'put a new'], ['put a old', 'put x 1'])
-    const watch = cluster.start('watch', 'a', 'c', '--initial', '--count=2', ...flags)
-    await watch.waitForOutput(/new/)
-    cluster.restore()
-    expect([await watch.code, watch.stdout()]).toEqual([0, 'PUT\na\nnew\nPUT\na\nold\n'])
-    expect(watch.stderr()).toContain('the cluster was restored')
-  },
-)
+test.each([
+  [[], 5, 'PUT\na\nnew\n'],
+  [['--only=put'], 0, 'PUT\na\nnew\nPUT\na\nold\n'],
+])('--initial %j notices the restore after only its listing', async (flags, ...expected) => {
+  await using cluster = await startHistories(['put a old', 'put a new'], ['put a old', 'put x 1'])
+  const watch = cluster.start('watch', 'a', 'c', '--initial', '--count=2', ...flags)
+  await watch.waitForOutput(/new/)
+  cluster.restore()
+  expect([await watch.code, watch.stdout()]).toEqual(expected)
+  expect(watch.stderr()).toContain('the cluster was restored')
+})
 
 test.each([
-  ['its first run', 5, ''],
-  ['a later run', 1, '2\n'],
-])('--state in %s exits with %i, and in the next run with 1', async (_name, code, saved) => {
+  ['its first run', ''],
+  ['a later run', '2\n'],
+])('--state in %s exits with 5, and so does the next run', async (_name, saved) => {
   await using cluster = await startHistories(['put a old'], ['put a old', 'put x 1'])
   await using dir = temporaryDir()
   await writeFile(dir.file('state'), saved)
@@ -86,9 +86,9 @@ test.each([
   await apply(cluster.first, ['put a new'])
   await watch.waitForOutput(/new/)
   cluster.restore()
-  expect([await watch.code, watch.stderr()]).toEqual([code, expect.stringContaining('restored')])
+  expect([await watch.code, watch.stderr()]).toEqual([5, expect.stringContaining('restored')])
   const next = cluster.start('watch', 'a', '--state', dir.file('state'))
-  expect([await next.code, next.stderr()]).toEqual([1, expect.stringContaining('restored')])
+  expect([await next.code, next.stderr()]).toEqual([5, expect.stringContaining('restored')])
 })
 
 test('make-mirror fails although it has seen only its listing', async () => {
@@ -104,11 +104,11 @@ test('make-mirror fails although it has seen only its listing', async () => {
 test.each([
   ['at its next revision', '4'],
   ['later', '5'],
-])('--initial lists an older value although the history was compacted %s', async (_name, at) => {
+])('--only put lists an older value although the history was compacted %s', async (_name, at) => {
   const restored = ['put a old', 'put x 1', 'put x 2', 'put x 3']
   await using cluster = await startHistories(['put a old', 'put a new'], restored)
   await run([`--endpoints=${cluster.second.endpoint}`, 'compaction', at], { connection: 'real' })
-  const watch = cluster.start('watch', 'a', 'c', '--initial', '--count=2')
+  const watch = cluster.start('watch', 'a', 'c', '--initial', '--only=put', '--count=2')
   await watch.waitForOutput(/new/)
   cluster.restore()
   expect([await watch.code, watch.stdout()]).toEqual([0, 'PUT\na\nnew\nPUT\na\nold\n'])
@@ -119,17 +119,17 @@ const move = 'put b done + del a'
 const undonePut = 'put b done + del b --from-key'
 
 test.each([
-  ['a lost move is a restore', move, ['put 0 1', 'put 0 2', 'put 0 3'], 1],
+  ['a lost move is a restore', move, ['put 0 1', 'put 0 2', 'put 0 3'], 5],
   ['a move that is still there is none', move, ['put a todo', move, 'put 0 3'], 0],
-  ['a lost undone put is a restore', undonePut, ['put a todo', 'put 0 2', 'put 0 3'], 1],
+  ['a lost undone put is a restore', undonePut, ['put a todo', 'put 0 2', 'put 0 3'], 5],
   ['an undone put that is still there is none', undonePut, ['put a todo', undonePut], 0],
-])('after a reconnect, %s', async (_name, transaction, restored, warningCount) => {
+])('after a reconnect, %s', async (_name, transaction, restored, code) => {
   await using cluster = await startHistories(['put a todo'], [...restored, 'put a later'])
   const watch = cluster.start('watch', 'a', 'c', '--initial', '--count=4')
   await watch.waitForOutput(/todo/)
   await apply(cluster.first, [transaction])
   await watch.waitForOutput(/DELETE/)
   cluster.restore()
-  expect([await watch.code, watch.stdout()]).toEqual([0, expect.stringMatching(/a\nlater\n$/)])
-  expect(watch.stderr().match(/was restored/g) ?? []).toHaveLength(warningCount)
+  expect(await watch.code).toBe(code)
+  expect(watch.shown()).toMatch(code === 0 ? /a\nlater\n$/ : /was restored/)
 })

@@ -1,6 +1,6 @@
-// Tests `watch --state --initial` after the cluster was restored from a snapshot. Keys that
-// returned to older values must be reported, whether or not the revision was bumped, on the bundled
-// server and on etcd.
+// Tests `watch --state --initial` after the cluster was restored from a snapshot. The watch must
+// fail, and with `--only put` report the keys that returned to older values, whether or not the
+// revision was bumped, on the bundled server and on etcd.
 import { copyFile, readFile, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { beforeAll, describe, expect, test } from 'vitest'
@@ -33,7 +33,8 @@ async function tsctl(endpoint: string, ...args: string[]): Promise<string> {
 
 async function runWatch(endpoint: string, file: string, count: string): Promise<string[]> {
   const args = ['--prefix', '--initial', '--state', path.join(dir, file), '--count', count]
-  const lines = (await tsctl(endpoint, 'watch', 'w/', ...args, '-w', 'jsonl')).trimEnd().split('\n')
+  const output = await tsctl(endpoint, 'watch', 'w/', ...args, '--only=put', '-w=jsonl')
+  const lines = output.trimEnd().split('\n')
   return lines.map((line) => JSON.parse(line)).map(({ key, value }) => `${key}=${value}`)
 }
 
@@ -48,7 +49,18 @@ async function restoreSnapshot(name: string, flags: readonly string[]): Promise<
   return dataDir
 }
 
+async function runFailing(endpoint: string, name: string): Promise<string> {
+  const state = path.join(dir, `${name}.state`)
+  const args = ['watch', 'w/', '--prefix', '--initial', '--state', state, '--count=1']
+  const { code, stderr } = await run(args, {
+    env: { ETCDCTL_ENDPOINTS: endpoint },
+    connection: 'real',
+  })
+  return `${code} ${stderr}`
+}
+
 async function expectRestoredValues(endpoint: string, name: string): Promise<void> {
+  expect(await runFailing(endpoint, name)).toMatch(/^5 .*cannot be reported/s)
   expect(await runWatch(endpoint, `${name}.state`, '2')).toEqual(['w/a=old', 'w/b=same'])
   await tsctl(endpoint, 'put', 'w/a', 'new')
   expect(await runWatch(endpoint, `${name}.state`, '1')).toEqual(['w/a=new'])
@@ -75,9 +87,7 @@ async function expectRestoreNoticed(endpoint: string, name: string): Promise<voi
     path.join(dir, `.${name}.state.tsctl-origin`),
   )
   for (const value of ['1', '2', '3', '4']) await tsctl(endpoint, 'put', 'w/c', value)
-  const args = ['watch', 'w/', '--prefix', '--state', path.join(dir, `${name}.state`), '--count=1']
-  const refused = await run(args, { env: { ETCDCTL_ENDPOINTS: endpoint }, connection: 'real' })
-  expect(`${refused.code} ${refused.stderr}`).toMatch(/^1 Error: the cluster was restored or repl/)
+  expect(await runFailing(endpoint, name)).toMatch(/^5 .*the cluster was restored or repl/s)
   expect(await runWatch(endpoint, `${name}.state`, '1')).toEqual(['w/a=old'])
   expect(await runWatch(endpoint, `${name}.state`, '2')).toEqual(['w/b=same', 'w/c=4'])
 }
@@ -93,6 +103,30 @@ describe('the bundled server', () => {
     await using server = await startEmbedded({ dataDir: await restoreSnapshot('same', []) })
     await giveOriginTheIdOf(server.endpoint)
     await expectRestoreNoticed(server.endpoint, 'same')
+  })
+
+  test('is noticed by its raised revision, although the number of keys is the same', async () => {
+    await using server = await startEmbedded({ dataDir: await restoreSnapshot('count', bumpFlags) })
+    await giveOriginTheIdOf(server.endpoint)
+    // A watch without --state knows no earlier length of the log, and its baseline may be silent.
+    const {
+      appliedIndexOffset: _offset,
+      lastEvent: _event,
+      ...origin
+    } = JSON.parse(await readFile(path.join(dir, '.before.tsctl-origin'), 'utf8'))
+    await writeFile(path.join(dir, '.count.state.tsctl-origin'), JSON.stringify(origin))
+    expect(await runFailing(server.endpoint, 'count')).toMatch(/^5 .*the cluster was restored;/s)
+  })
+
+  test('continues after a compaction if the restore has preceded the watch', async () => {
+    await using server = await startEmbedded({ dataDir: await restoreSnapshot('old', bumpFlags) })
+    const { endpoint } = server
+    const flags = ['--prefix', '--initial', '--state', path.join(dir, 'new'), '--columns=value']
+    await tsctl(endpoint, 'watch', 'w/', ...flags, '--count=2')
+    await tsctl(endpoint, 'put', 'w/a', 'missed')
+    const revision = await tsctl(endpoint, 'put', 'w/a', 'new', '--columns=revision')
+    await tsctl(endpoint, 'compaction', revision.trim())
+    expect(await tsctl(endpoint, 'watch', 'w/', ...flags, '--count=1')).toBe('new\n')
   })
 
   test.each(restoreModes)('reports restored values with revisions %s', async (name, flags) => {

@@ -161,9 +161,7 @@ describe('--initial with --count and --state', () => {
   const keys = ['l/a', 'l/b', 'l/c', 'l/d', 'l/e']
   const watch = async (state: string, more: readonly string[] = []): Promise<string[]> => {
     const args = ['watch', 'l/', '--prefix', '--initial', '--state', state, '-w', 'jsonl', ...more]
-    // Remove the warning about compacted changes, which is printed on standard error.
-    const output = (await tsctl(...args)).replace(/ \| .* compacted[,;] .*$/, '')
-    return parseRows(output).map(({ key, value }) => `${key}=${value}`)
+    return parseRows(await tsctl(...args)).map(({ key, value }) => `${key}=${value}`)
   }
   const countTwo = ['--count', '2']
   const compact = async (): Promise<void> => {
@@ -199,7 +197,7 @@ describe('--initial with --count and --state', () => {
   test.each([
     ['during', '2'],
     ['after', '5'],
-  ])('warns of compacted deletions if the last run ended %s the listing', async (name, count) => {
+  ])('fails for a compacted deletion if the last run ended %s the listing', async (name, count) => {
     const state = path.join(dir, `deleted-${name}`)
     await watch(state, ['--count', count])
     await etcd.delete('l/a')
@@ -207,7 +205,7 @@ describe('--initial with --count and --state', () => {
     await compact()
     expect(
       await tsctl('watch', 'l/', '--prefix', '--initial', '--state', state, '--count', '1'),
-    ).toMatch(/^0 .*l\/b.*keys that were deleted in the meantime may not be reported$/s)
+    ).toMatch(/^5 .*keys that were deleted in the meantime cannot be reported$/s)
   })
 
   test('resumes in the middle of the list of keys that changed before a compaction', async () => {

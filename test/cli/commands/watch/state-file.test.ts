@@ -22,7 +22,7 @@ async function openStateFile() {
   onTestFinished(() => state[Symbol.asyncDispose]())
   async function write(revision: bigint, list?: Checkpoint['list']): Promise<string> {
     method = 'in place'
-    await state.save({ revision, extraEvents: 0, list })
+    await state.save({ revision, extraEvents: 0, list }, undefined)
     return `${method}: ${await readFile(file, 'utf8')}`
   }
   return { file, write }

@@ -48,7 +48,7 @@ function createWriter() {
     await writer.write(texts.map(resultOf))
     return writes.splice(0)
   }
-  return { write, writes, time }
+  return { writer, write, writes, time }
 }
 
 async function createBusyWriter() {
@@ -56,6 +56,12 @@ async function createBusyWriter() {
   await created.write(...Array(busyAfterResponses).fill('a\n'))
   return created
 }
+
+test('keeps a response whole for a watch that saves its state', async () => {
+  const { writer, writes } = createWriter()
+  await writer.write([resultOf('a\nb\n')], { keepsResponsesWhole: true })
+  expect(writes).toEqual(['a\nb\n'])
+})
 
 test('splits each response of a quiet stream, to notice that the reader has gone', async () => {
   const { write } = createWriter()

@@ -1,0 +1,190 @@
+// `WatchTimeout` is the --timeout of `watch` and `wait`. A watch is as silent during an outage as
+// when nothing changes, so the end of its time is a result only if the cluster confirms it:
+//
+// 1. A linearizable read shows that the cluster is available, and returns its revision.
+// 2. After a recent outage, the watch continues until it has handled the events up to that revision.
+//
+// Both steps together may take --command-timeout.
+
+import { waitForLogin } from '../../../connection/auth/login.js'
+import type { Connection, WatchCreate } from '../../../connection/connect.js'
+import { CompactedError } from '../../../connection/errors.js'
+import type { RangeUpdate } from '../../../connection/watch/live/follow-range.js'
+import { latestOf, revisionOf } from '../../../connection/watch/restore/baseline.js'
+import { unlessRejected } from '../../../connection/watch/restore/restore-check.js'
+import { LinkedAbortController } from '../../../platform/abort/linked-abort.js'
+import type { Timer } from '../../../platform/time/clock.js'
+import { pause, waitAtMost } from '../../../platform/time/pause.js'
+import { WatchCreateRequest_FilterType } from '../../../protocol/etcd/gen/rpc_watch.js'
+import { toRevisionNumber } from '../../../protocol/etcd/revision-number.js'
+import { type CommandContext, CommandError } from '../../framework/command.js'
+
+/** A response that takes longer shows an outage that has not broken the connection. */
+const slowResponseMs = 1000
+
+const retryDelayMs = 100
+
+type TimeoutContext = Pick<CommandContext, 'clock' | 'globals' | 'signal'>
+
+export class WatchTimeout implements Disposable {
+  /** It is aborted when the watch must end, also by Ctrl-C. */
+  readonly signal: AbortSignal
+  readonly #ctx: TimeoutContext
+  readonly #connection: Connection
+  readonly #request: WatchCreate
+  readonly #controller: AbortController
+  #startMs = 0
+  #timer: Timer | undefined
+  #state: 'running' | 'confirming' | 'confirmed' | 'unconfirmed' = 'running'
+  #hasResponse = false
+  #isInterrupted = false
+  /** The time at which the last outage has ended. */
+  #recoveredAtMs = Number.NEGATIVE_INFINITY
+  /** All events up to it were handled. It is undefined during a listing and an interruption. */
+  #revision: bigint | undefined
+  #onProgress: (() => void) | undefined
+
+  constructor(ctx: TimeoutContext, connection: Connection, request: WatchCreate) {
+    this.#ctx = ctx
+    this.#connection = connection
+    this.#request = request
+    this.#controller = new LinkedAbortController(ctx.signal)
+    this.signal = this.#controller.signal
+  }
+
+  /** Waits for the login, and starts the time. Without `timeoutMs`, there is no limit. */
+  async start(timeoutMs = Number.POSITIVE_INFINITY): Promise<void> {
+    const { commandTimeoutMs, dialTimeoutMs } = this.#ctx.globals
+    this.#startMs = this.#ctx.clock.now()
+    const waitMs = timeoutMs + commandTimeoutMs
+    const remainingMs = await waitForLogin(this.#connection, { waitMs, dialTimeoutMs })
+    if (timeoutMs === Number.POSITIVE_INFINITY) return
+    const delayMs = Math.max(0, remainingMs - commandTimeoutMs)
+    this.#timer = this.#ctx.clock.after(delayMs, () => void this.#expire())
+  }
+
+  get hasExpired(): boolean {
+    return this.#state === 'confirmed' || this.#state === 'unconfirmed'
+  }
+
+  /** Throws if the time has ended without the cluster's confirmation. */
+  throwIfUnconfirmed(): void {
+    if (this.#state !== 'unconfirmed') return
+    const problem = this.#hasResponse
+      ? 'timed out during an outage, so changes may have been missed'
+      : 'timed out before any server responded'
+    const cause = this.#connection.lastConnectError
+    throw new CommandError(problem, { code: 'noConnection', cause })
+  }
+
+  readonly onInterrupt = (): void => {
+    this.#isInterrupted = true
+    this.#revision = undefined
+  }
+
+  readonly onResume = (revision: bigint): void => this.#advance(revision)
+
+  /** Call it before an update is handled, which may take long. */
+  recordArrival({ kind }: RangeUpdate<unknown>): void {
+    const isLate = this.#ctx.clock.now() - this.#startMs > slowResponseMs
+    if (!this.#hasResponse) this.#isInterrupted ||= isLate || this.#state !== 'running'
+    this.#isInterrupted ||= kind === 'lost'
+    this.#hasResponse = true
+    this.#advance(kind === 'response' ? this.#revision : undefined)
+  }
+
+  /** Call it after an update was handled. `startRevision` is that of the watch, or 0 for now. */
+  recordHandled(update: RangeUpdate<unknown>, startRevision: bigint): void {
+    if (update.kind === 'listed') this.#advance(update.checkpoint.revision)
+    if (update.kind !== 'response') return
+    const { created, canceled, events, header } = update.response
+    if (canceled) return
+    if (events.length > 0) this.#advance(revisionOf(events.at(-1)))
+    else if (created && startRevision > 0n) this.#advance(startRevision - 1n)
+    else this.#advance(BigInt(header?.revision ?? 0))
+  }
+
+  #advance(revision: bigint | undefined): void {
+    if (this.#isInterrupted) this.#recoveredAtMs = this.#ctx.clock.now()
+    this.#isInterrupted = false
+    this.#revision = revision
+    this.#onProgress?.()
+  }
+
+  async #expire(): Promise<void> {
+    const { clock, globals } = this.#ctx
+    this.#state = 'confirming'
+    const limit = { clock, ms: globals.commandTimeoutMs, signal: this.signal }
+    const isConfirmed = await waitAtMost(this.#confirm(), limit).catch(() => false)
+    if (this.signal.aborted) return
+    this.#state = isConfirmed ? 'confirmed' : 'unconfirmed'
+    this.#controller.abort()
+  }
+
+  async #confirm(): Promise<boolean> {
+    const { clock, globals } = this.#ctx
+    const startMs = clock.now()
+    const revision = await this.#readRevision()
+    const hadOutage =
+      !this.#hasResponse ||
+      this.#isInterrupted ||
+      startMs - this.#recoveredAtMs < globals.commandTimeoutMs ||
+      clock.now() - startMs > slowResponseMs
+    if (!hadOutage) return true
+    // A user who may not read the keys gets the server's error from the watch.
+    const last = await this.#findLastEvent(await this.#waitForRevision(0n), revision ?? 0n)
+    await this.#waitForRevision(last)
+    return revision !== undefined
+  }
+
+  /** Returns the cluster's revision, or undefined if the cluster rejects the read. */
+  async #readRevision(): Promise<bigint | undefined> {
+    const call = { signal: this.signal }
+    for (;;) {
+      try {
+        const read = this.#connection.kv.range({ key: this.#request.key, count_only: true }, call)
+        const response = await unlessRejected(read)
+        return response && BigInt(response.header?.revision ?? 0)
+      } catch {
+        await pause(this.#ctx, retryDelayMs, call)
+      }
+    }
+  }
+
+  /** Returns the revision of the last watched event up to `to`, or `after` if none follows that. */
+  async #findLastEvent(after: bigint, to: bigint): Promise<bigint> {
+    if (after >= to) return after
+    const { key, range_end = Buffer.alloc(0), filters } = this.#request
+    const hasPuts = !filters?.includes(WatchCreateRequest_FilterType.NOPUT)
+    const span = { from: toRevisionNumber(after + 1n), to: toRevisionNumber(to) }
+    const range = { key, range_end }
+    const call = { signal: this.signal }
+    let last = after
+    try {
+      for await (const changes of this.#connection.pastEvents({ range, ...span }, call)) {
+        const change = changes.findLast(({ isDeletion }) => isDeletion || hasPuts)
+        if (change) last = BigInt(change.revision)
+      }
+      return last
+    } catch (error) {
+      // If the watch needs the compacted revisions, the server has canceled it by now.
+      if (!(error instanceof CompactedError)) throw error
+      return this.#findLastEvent(latestOf(after + 1n, BigInt(error.compactRevision)), to)
+    }
+  }
+
+  /** Waits until the watch is running and has handled `revision`. Returns how far it has come. */
+  async #waitForRevision(revision: bigint): Promise<bigint> {
+    while (this.#revision === undefined || this.#revision < revision) {
+      await new Promise<void>((resolve) => {
+        this.#onProgress = resolve
+      })
+    }
+    return this.#revision
+  }
+
+  [Symbol.dispose](): void {
+    this.#timer?.cancel()
+    this.#controller.abort()
+  }
+}

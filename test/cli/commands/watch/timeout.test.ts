@@ -1,0 +1,116 @@
+// Tests the end of `watch --timeout` and `wait --timeout` during an outage, and just after one.
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { connect } from '../../../../src/connection/connect.js'
+import { systemClock } from '../../../../src/platform/time/clock.js'
+import { AdvancingClock } from '../../../../src/sdk/test-server/clock.js'
+import { liveRun } from '../../../support/cli/live-run.js'
+import { liveTsctl } from '../../../support/cli/live-tsctl.js'
+import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
+import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
+
+const limitMs = 600_000
+
+/** Starts a command behind a proxy, and returns once the server has accepted its watch. */
+async function start(server: { endpoint: string }, line: string) {
+  const port = Number(server.endpoint.split(':').at(-1))
+  const proxy = await startCuttingProxy({ target: { host: '127.0.0.1', port } })
+  onTestFinished(() => proxy[Symbol.asyncDispose]())
+  let onCreated = (): void => {}
+  const created = new Promise<void>((resolve) => {
+    onCreated = resolve
+  })
+  async function connectAndObserve(...args: Parameters<typeof connect>) {
+    const connection = await connect(...args)
+    const { watch } = connection
+    async function* observe(...params: Parameters<typeof watch>) {
+      for await (const response of watch(...params)) {
+        yield response
+        onCreated()
+      }
+    }
+    return Object.assign(connection, { watch: observe })
+  }
+  const clock = new AdvancingClock(systemClock)
+  const limits = [`--timeout=${limitMs}ms`, `--command-timeout=${limitMs}ms`]
+  const args = [`--endpoints=127.0.0.1:${proxy.port}`, ...line.split(' '), ...limits]
+  const command = liveRun(args, {}, { clock, connect: connectAndObserve })
+  await created
+  /** The first call ends --timeout, and the second one --command-timeout. */
+  function expire(): void {
+    clock.shift(limitMs)
+    clock.runDueTimers()
+  }
+  return { proxy, command, expire }
+}
+
+const startBundled = () => startEmbedded({ storage: 'memory' })
+
+const quietCodes: [string, number][] = [
+  ['watch k', 0],
+  ['watch k --initial', 0],
+  ['watch k --count=1', 7],
+  ['wait k', 7],
+]
+
+test.each(quietCodes)('`%s` exits with %i if its server responds', async (line, code) => {
+  await using server = await startBundled()
+  const { command, expire } = await start(server, line)
+  expire()
+  expect(await command.code).toBe(code)
+})
+
+describe.each(['refuse', 'discardResponses'] as const)('after %s() of the proxy', (fault) => {
+  test.each(quietCodes)('`%s` exits with 2, and not with %i', async (line) => {
+    await using server = await startBundled()
+    const { proxy, command, expire } = await start(server, line)
+    proxy[fault]()
+    expire()
+    expire()
+    expect(await command.code).toBe(2)
+    expect(command.stderr()).toContain('timed out during an outage')
+  })
+})
+
+const afterOutage: [string, number, string][] = [
+  ['watch k', 0, 'PUT\nk\n1\nDELETE\nk\n\n'],
+  ['watch k --only=delete', 0, 'DELETE\nk\n\n'],
+  ['watch k --count=3', 7, 'PUT\nk\n1\nDELETE\nk\n\n'],
+  ['watch idle', 0, ''],
+  ['wait k', 0, ''],
+  ['wait idle', 7, ''],
+]
+
+async function runAfterOutage(server: { endpoint: string }, line: string) {
+  const tsctl = liveTsctl(() => server)
+  const { proxy, command, expire } = await start(server, line)
+  proxy.refuse()
+  for (const write of ['put k 1', 'del k', 'put other 1']) await tsctl(...write.split(' '))
+  expire()
+  proxy.resume()
+  return [await command.code, command.stdout()]
+}
+
+test.each(afterOutage)('`%s` handles what it has missed', async (line, ...expected) => {
+  await using server = await startBundled()
+  expect(await runAfterOutage(server, line)).toEqual(expected)
+})
+
+describeWithEtcd('etcd', () => {
+  test.each(afterOutage.slice(2, 4))('`%s` handles what it has missed', async (line, ...result) => {
+    await using etcd = await startRealEtcd()
+    expect(await runAfterOutage(etcd, line)).toEqual(result)
+  })
+})
+
+test('`watch --initial` lists a change that was compacted during the outage', async () => {
+  await using server = await startBundled()
+  const tsctl = liveTsctl(() => server)
+  const { proxy, command, expire } = await start(server, 'watch k --initial')
+  proxy.refuse()
+  for (const write of ['put k 1', 'put other 1', 'put other 2', 'compaction 4'])
+    await tsctl(...write.split(' '))
+  expire()
+  proxy.resume()
+  expect([await command.code, command.stdout()]).toEqual([0, 'PUT\nk\n1\n'])
+})
