@@ -74,7 +74,7 @@ async function listTargets(ctx: CommandContext, options: EndpointOptions) {
   // etcdctl omits a member that has not started.
   const targets = await listEndpoints(ctx, {
     ...options,
-    includesUnstarted: ctx.program === 'tsctl',
+    includesUnstarted: !ctx.isDropIn,
   })
   const isUnlisted = options.cluster && targets.some(({ target }) => target === undefined)
   // Kine lists itself in the same way, but has no members behind it.

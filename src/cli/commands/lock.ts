@@ -212,7 +212,7 @@ async function unlockOnFailure<T>(
 }
 
 /** In etcdctl, a command may delete $ETCD_LOCK_KEY to release the lock early. */
-const allowsEarlyRelease = ({ program }: CommandContext): boolean => program === 'etcdctl'
+const allowsEarlyRelease = ({ isDropIn }: CommandContext): boolean => isDropIn
 
 /**
  * Ends the command only if the lease is gone too. If that cannot be determined, the next renewal

@@ -41,12 +41,11 @@ test('ETCDCTL_COLUMNS applies only to formats that have columns', async () => {
   expect(`${(await runLine('get a -w csv', env)).stdout}`).toBe('modRevision,key\n6,"a"\n6,"b"\n')
 })
 
-test('an unknown column is an error that lists the valid columns, except after a write', async () => {
+test('an unknown column is an error that lists the valid columns', async () => {
   const { code, stderr, stdout } = await runLine('get a -w table --columns=keys')
   expect([code, `${stdout}`]).toEqual([4, ''])
   expect(stderr).toMatch(/^Error: unknown column "keys"; use one of: key, value, value.PATH, /)
-  const granted = await runLine('lease grant 60 -w jsonl --columns=keys')
-  expect(`${granted.stdout}`).toBe('{"id":"000000000000001f","ttl":60}\n')
+  expect((await runLine('lease grant 60 -w jsonl --columns=keys')).code).toBe(4)
 })
 
 test('consecutive watch responses are printed as rows under one header', async () => {

@@ -67,7 +67,7 @@ test('takes the value from the second argument, even if it is empty', async () =
   })
   expect(await sentRequest(['k', ''])).toMatchObject({ value: Buffer.of() })
   expect(await sentRequest(['k', '--', '-x'])).toMatchObject({ value: Buffer.from('-x') })
-  expect(await sentRequest(['k', 'v', 'more', '--lease=1f'])).toMatchObject({ lease: '31' })
+  expect(await sentRequest(['k', 'v', '--lease=1f'])).toMatchObject({ lease: '31' })
 })
 
 test('reads the value from stdin byte for byte if there is no value argument', async () => {

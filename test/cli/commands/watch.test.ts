@@ -65,7 +65,6 @@ const bothVariables = { ...keyVariable, ETCDCTL_WATCH_RANGE_END: 'goo' }
 test.each([
   [['foo'], {}, { key: 'foo', end: '' }],
   [['foo', 'goo'], {}, { key: 'foo', end: 'goo' }],
-  [['foo', 'goo', 'hoo'], {}, { key: 'foo', end: '' }],
   [['foo', '--', 'true'], {}, { key: 'foo', end: '' }],
   [['foo', 'goo', '--', 'goo', 'x'], {}, { key: 'foo', end: 'goo' }],
   [['foo', '--', 'echo', 'echo'], {}, { key: 'foo', end: '' }],
@@ -263,10 +262,21 @@ test.each([
   expect(await session(input)).toEqual([code, `Error: ${message}`])
 })
 
-test('an interactive session takes the key from the environment and the flags from the input line', async () => {
+test('as etcdctl, a watch with three arguments watches the first', async () => {
+  const { connection, creates } = fakeWatchConnection(created)
+  await run(['watch', 'foo', 'goo', 'hoo'], { connection, program: 'etcdctl' })
+  expect(creates).toMatchObject([{ key: Buffer.from('foo'), range_end: Buffer.alloc(0) }])
+})
+
+test('as etcdctl, an interactive session takes the key from the environment and the flags from the input line', async () => {
   const { connection, creates } = fakeWatchConnection(created)
   const env = { ETCDCTL_WATCH_KEY: 'foo' }
-  await run(['watch', '-i', '--rev', '9'], { connection, env, stdin: 'watch --prefix\n' })
+  await run(['watch', '-i', '--rev', '9'], {
+    connection,
+    env,
+    stdin: 'watch --prefix\n',
+    program: 'etcdctl',
+  })
   expect(creates).toMatchObject([{ key: Buffer.from('foo'), start_revision: '0' }])
 })
 
@@ -333,7 +343,7 @@ describeWithEtcd('watch on a real etcd', () => {
 
   test('an interactive session ends when a command fails, but not when a watch is canceled', async () => {
     const session = start('-i')
-    session.type('watch b a\n')
+    session.type('watch a a\n')
     await session.waitForOutput(/watch was canceled \(mvcc: watcher range is empty\)\n/)
     session.type(`watch ${prefix}a -- sh -c "exit 4"\n`)
     session.type('nonsense\n')

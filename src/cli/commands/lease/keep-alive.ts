@@ -52,6 +52,6 @@ export async function renewUntilEnd(ctx: CommandContext, leaseId: string): Promi
   const cause = connection.lastConnectError ?? renewalError
   warnOfUnconfirmedEnd(ctx, cause)
   // etcdctl exits with 0.
-  if (ctx.program === 'tsctl' || ctx.isStrict)
+  if (!ctx.isDropIn)
     throw new CommandError('the lease may still exist', { code: 'noConnection', cause })
 }

@@ -102,7 +102,7 @@ async function saveIntoFolder(ctx: CommandContext, location: string, keep: numbe
 async function saveFromServer(ctx: CommandContext, { file }: SaveOptions): Promise<void> {
   const { endpoints } = ctx.globals
   const isFromContext = originOf('endpoints', ctx.settings) === 'context'
-  const mayChoose = isFromContext || (ctx.program === 'tsctl' && endpoints.length > 1)
+  const mayChoose = isFromContext || (!ctx.isDropIn && endpoints.length > 1)
   if (endpoints.length !== 1 && !mayChoose) {
     const detail = `not multiple [${endpoints.join(' ')}]`
     throw saveError(`snapshot must be requested to one selected node, ${detail}`)

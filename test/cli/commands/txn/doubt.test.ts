@@ -1,38 +1,40 @@
-// Tests the warnings about transaction input. Like etcdctl, `txn` ignores parts of some lines, but
-// it also reports what it ignored.
+// Tests which parts of a transaction's input count as ignored or misread.
 import { describe, expect, test } from 'vitest'
-import {
-  findCompareWarning,
-  findOperationWarning,
-} from '../../../../src/cli/commands/txn/operation.js'
+import { checkCompare, checkOperation } from '../../../../src/cli/commands/txn/line-checks.js'
 import { TxnResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { run } from '../../../support/cli/run.js'
 
+/** Returns what a check reports, such as `ignored: a quote is not closed`. */
+function reportsOf(check) {
+  const reports: string[] = []
+  const record = (kind: string) => (problem: string) => void reports.push(`${kind}: ${problem}`)
+  check({ unit: 'line', ignored: record('ignored'), mistake: record('mistake') })
+  return reports.join('\n')
+}
+
 test.each([
-  ['val("k") = "v"', undefined],
-  ['val(`k`) = `a "b" c`', undefined],
-  [
-    'val("k") = "v" ver("k") = "1"',
-    'only one comparison is allowed per line; ignoring: ver("k") = "1"',
-  ],
-  ['val(“k”) = “v”', 'typographic quotes are treated as text; use "'],
-  ['val("“k”") = "v"', undefined],
-  ['nonsense', undefined],
-])('warns only if part of the comparison %s is misread or ignored', (line, warning) => {
-  expect(findCompareWarning(line)).toBe(warning)
+  ['val("k") = "v"', /^$/],
+  ['val(`k`) = `a "b" c`', /^$/],
+  ['val("k") = "v" ver("k") = "1"', /^ignored: text follows the comparison/],
+  ['val(“k”) = “v”', /^mistake: typographic quotes/],
+  ['val("“k”") = "v"', /^$/],
+  ['put "k" "v" --prev-kv', /^$/],
+  ['nonsense', /^$/],
+])('the comparison %s gets the report %s', (line, report) => {
+  expect(reportsOf((reporter) => checkCompare(line, reporter))).toMatch(report)
 })
 
 test.each([
-  ['put a b', ['a', 'b'], undefined],
-  ['put a "it\'s “b” c"', ['a', "it's “b” c"], undefined],
-  ["put a it's", ['a', "it's"], undefined],
-  ['put a b c d', ['a', 'b', 'c', 'd'], 'put takes one value; ignoring: c d'],
-  ['put a "b c', ['a', 'b', 'c'], 'ignoring an unclosed quote'],
-  ["del 'a b", ['a', 'b'], 'ignoring an unclosed quote'],
-  ['put a “b', ['a', '“b'], 'typographic quotes are treated as text; use "'],
-  ['get a b', ['a', 'b'], undefined],
-])('warns only if part of the operation %s is misread or ignored', (line, args, warning) => {
-  expect(findOperationWarning(line, args)).toBe(warning)
+  ['put a b', ['a', 'b'], /^$/],
+  ['put a "it\'s “b” c"', ['a', "it's “b” c"], /^$/],
+  ["put a it's", ['a', "it's"], /^$/],
+  ['put a b c d', ['a', 'b', 'c', 'd'], /^ignored: the request has too many arguments/],
+  ['put a "b c', ['a', 'b', 'c'], /^ignored: a quote is not closed/],
+  ["del 'a b", ['a', 'b'], /^ignored: a quote is not closed/],
+  ['put a “b', ['a', '“b'], /^mistake: typographic quotes/],
+  ['get a b', ['a', 'b'], /^$/],
+])('the operation %s with %j gets the report %s', (line, args, report) => {
+  expect(reportsOf((reporter) => checkOperation(line, args, reporter))).toMatch(report)
 })
 
 describe('transaction input', () => {
@@ -45,15 +47,12 @@ describe('transaction input', () => {
     run(['txn', ...flags], { stdin, connection: () => ({ kv: { txn } }) })
   const clean = 'mod("a") = "0"\n\nput a b\n\n\n'
 
-  test('with an extra argument and a second comparison makes the same request, with warnings', async () => {
+  test('with an extra argument and a second comparison makes the same request as etcdctl', async () => {
     await runTxn(clean)
-    const { code, stderr } = await runTxn('mod("a") = "0" x\n\nput a b c\n\n\n')
-    expect(requests[1]).toEqual(requests[0])
-    expect([code, stderr]).toEqual([
-      0,
-      'txn, line 1: only one comparison is allowed per line; ignoring: x\n' +
-        'txn, line 3: put takes one value; ignoring: c\n',
-    ])
+    const stdin = 'mod("a") = "0" x\n\nput a b c\n\n\n'
+    const connection = () => ({ kv: { txn } })
+    const { code, stderr } = await run(['txn'], { stdin, connection, program: 'etcdctl' })
+    expect([code, stderr, requests[1]]).toEqual([0, '', requests[0]])
   })
 
   test('is accepted with a BOM and CRLF, and rejected as UTF-16', async () => {
@@ -73,10 +72,5 @@ describe('transaction input', () => {
       3,
       'nothing was sent: the input needs three sections (comparisons, success requests, failure requests), each ended by an empty line\nError: EOF\n',
     ])
-  })
-
-  test('from flags gets the same warnings', async () => {
-    const { stderr } = await runTxn('', '--then', 'put a "b')
-    expect(stderr).toBe('txn: ignoring an unclosed quote\n')
   })
 })

@@ -5,36 +5,36 @@ import { describe, expect, test } from 'vitest'
 import { delCommand } from '../../../../src/cli/commands/del.js'
 import { getCommand } from '../../../../src/cli/commands/get.js'
 import { putCommand } from '../../../../src/cli/commands/put.js'
-import { parseOperation } from '../../../../src/cli/commands/txn/operation.js'
 import { collectFlags } from '../../../../src/cli/framework/arguments/resolve-command.js'
-import { exitCodeOf } from '../../../../src/cli/framework/errors.js'
-import type { Clock } from '../../../../src/platform/time/clock.js'
-import { systemClock } from '../../../../src/platform/time/clock.js'
-
-/** A clock that skips the delay before a range deletion. */
-const clock: Clock = { ...systemClock, after: (_ms, callback) => systemClock.after(0, callback) }
+import { TxnResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
+import { run } from '../../../support/cli/run.js'
 
 async function parse(line: string) {
-  let warnings = ''
-  const warn = (text: string): void => {
-    warnings += text
+  let request: unknown
+  async function txn(sent: unknown) {
+    request = sent
+    return TxnResponse.fromPartial({ succeeded: true })
   }
-  const result = await parseOperation({ clock, writeStderr: warn, onWarning: warn }, line).catch(
-    (error) => ({ exitCode: exitCodeOf(error) }),
-  )
-  return { result, warnings }
+  const connection = () => ({ kv: { txn } })
+  const { code, stderr } = await run(['txn', '-w', 'json', '--then', line], { connection })
+  return { code, request, stderr }
 }
 
-/** The flags that etcdctl 3.7 has. It ignores those in `exceptions`, too. */
-const etcdctlFlags = `consistency order sort-by limit prefix from-key rev keys-only count-only
-  print-value-only min-create-rev max-create-rev min-mod-rev max-mod-rev stream lease prev-kv
-  ignore-value ignore-lease range`.split(/\s+/)
-const exceptions = ['print-value-only', 'stream']
+/** The flags that etcdctl 3.7 has and honors, and --yes. */
+const acceptedFlags = `consistency order sort-by limit prefix from-key rev keys-only count-only
+  min-create-rev max-create-rev min-mod-rev max-mod-rev lease prev-kv ignore-value ignore-lease
+  range yes`.split(/\s+/)
+/** The exit codes with the flags that etcdctl ignores. */
+const ignoredFlags: Record<string, number> = { 'print-value-only': 128, stream: 0 }
 
 const values: Record<string, string> = { consistency: 's', order: 'DESCEND', 'sort-by': 'VALUE' }
 
 /** The arguments for the flags that need other than the usual ones. */
-const specialArgs: Record<string, string> = { 'ignore-value': 'put a', range: 'del a b' }
+const specialArgs: Record<string, string> = {
+  'ignore-value': 'put a',
+  range: 'del a b',
+  yes: 'del / --prefix',
+}
 
 describe.each([
   ['get a', getCommand],
@@ -45,13 +45,15 @@ describe.each([
     const line = specialArgs[name] ?? usualLine
     const without = await parse(line)
     const parsed = await parse(`${line} --${name}${isBoolean ? '' : `=${values[name] ?? 7}`}`)
-    if (exceptions.includes(name)) {
-      expect(parsed).toEqual({ ...without, warnings: `--${name} has no effect in a transaction` })
-    } else if (etcdctlFlags.includes(name)) {
-      expect(parsed.result).not.toHaveProperty('exitCode')
-      expect(parsed).not.toEqual(without)
+    if (name in ignoredFlags) {
+      expect(parsed.code).toBe(ignoredFlags[name])
+      expect(parsed.stderr).toContain(`--${name} has no effect in a transaction`)
+    } else if (acceptedFlags.includes(name)) {
+      expect(parsed).toMatchObject({ code: 0, stderr: '' })
+      expect(parsed.request).not.toEqual(without.request)
     } else {
-      expect(parsed).toEqual({ result: { exitCode: 3 }, warnings: `unknown flag: --${name}\n` })
+      expect(parsed).toMatchObject({ code: 3, request: undefined })
+      expect(parsed.stderr).toMatch(`unknown flag: --${name}\n`)
     }
   })
 })

@@ -1,5 +1,5 @@
 // These tests pass every flag of `watch` to `watch -i`. On an input line, a flag must change the
-// request or be refused. A flag that is accepted without effect must cause a warning.
+// request or be refused. On the command line, a flag without effect must be refused.
 import { expect, test } from 'vitest'
 import { watchCommand } from '../../../../src/cli/commands/watch.js'
 import type { Flag } from '../../../../src/cli/framework/arguments/parse.js'
@@ -38,6 +38,9 @@ test.each(flags)('--$name on an input line', async (flag) => {
       ...without,
       stderr: '--interactive is ignored: watch is already interactive\n',
     })
+  } else if (name === 'range') {
+    expect((await runSession([], 'watch /a b')).requests).toEqual([])
+    expect((await runSession([], 'watch /a b --range')).requests).toHaveLength(1)
   } else if (etcdctlFlags.includes(name)) {
     expect(result).toMatchObject({ code: without.code, stderr: '' })
     expect(result.requests).not.toEqual(without.requests)
@@ -51,12 +54,10 @@ const sessionFlags = ['interactive', 'decode', 'encryption-provider-config', 'sh
 
 test.each(flags)('--$name on the command line', async (flag) => {
   const { name } = flag
-  const { stderr } = await runSession([toArg(flag)], 'watch a')
-  const isLineFlag = etcdctlFlags.includes(name)
-  const advice = isLineFlag ? '; add it to each "watch" line of the input instead' : ''
-  const warning = `--${name} has no effect with --interactive${advice}\n`
-  expect(stderr).toBe(sessionFlags.includes(name) ? '' : warning)
-  if (!isLineFlag) return
+  const { code, stderr } = await runSession([toArg(flag)], 'watch a')
+  const refusal = expect.stringContaining(`--${name} has no effect with --interactive`)
+  expect([code, stderr]).toEqual(sessionFlags.includes(name) ? [3, ''] : [128, refusal])
+  if (!etcdctlFlags.includes(name)) return
   expect(await runSession([toArg(flag)], 'watch a', 'etcdctl')).toEqual(
     await runSession([], 'watch a'),
   )

@@ -72,7 +72,7 @@ test.each<[line: string, deniedKey: string, stdin?: string]>([
   ['copy /app /moved --move --yes', '/app/z'],
   ['copy /new /gone --move --yes', '/gone/z'],
   ['import - --format json --to-prefix /app/', '/app/z', '{"a":"new","z":"new"}'],
-  ['import - --format json --to-prefix /app/ --prune --yes', '/app/z', '{"a":"new"}'],
+  ['import - --format json --to-prefix /app/ --prune --yes --force', '/app/z', '{"a":"new"}'],
   ['rollback /app --from @2 --yes', '/app/z'],
   ['rollback /app --from @1 --prune --yes', '/app/z'],
   ['rollback /app --changes 3 --yes', '/app/z'],
