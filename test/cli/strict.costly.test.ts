@@ -1,6 +1,6 @@
 // Tests --strict and TSCTL_STRICT in a pipe. A likely mistake ends the command with exit code 1
 // before it changes anything, whereas cautions and correct commands are as without the switch.
-import { mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { lastLine, type RunOptions } from '../support/cli/run.js'
@@ -60,7 +60,6 @@ beforeAll(async () => {
   writeFileSync(inFolder('empty.js'), '')
   symlinkSync(inFolder('value'), inFolder('link'))
   await outputOf('export /app --to-dir DIR/released')
-  rmSync(inFolder('released/.tsctl-files'))
   writeFileSync(inFolder('released/README'), 'text')
 })
 afterAll(async () => {
@@ -104,20 +103,13 @@ test.each([
     `export /none ${it}`,
     'no keys',
   ]),
+  ['export /app --to-dir DIR/released', 'no export wrote these files'],
   ['snapshot save DIR/link', 'is a link'],
   ['snapshot save DIR/snapshot.gz', 'is not compressed'],
-  ['export /app --to-dir DIR/released', 'has no list of its exported files'],
   ['context show typo', 'readOnyl'],
   ['diff /none /nothing --exit-code', 'has no keys below "/none", and'],
-  ['diff /site --from DIR/site --files --exit-code', 'are not compared'],
   ['find /registry --decode --text x', 'encrypted or corrupt'],
-  ['find /old --deleted --since 2', 'not fully recorded'],
-  ['history /old/a --since 2', 'complete only after'],
   ['copy /none /new', 'has no keys below "/none"'],
-  ['copy /leased /new --exit-code', 'has a lease and is skipped'],
-  ['copy /leased /new --move --yes', 'has a lease and is skipped'],
-  ['export /leased --nested', 'left out /leased/b'],
-  ['import DIR/twice.properties --to-prefix /new', 'line 2'],
   ['endpoint status --endpoints BOTH', 'clusters'],
   ['auth who-can read /app', 'authentication is disabled'],
 ])('`%s` fails, and changes nothing', async (line, notice) => {
@@ -190,22 +182,6 @@ test('copy --move moves nothing if it would leave a key that the user may not re
   const { code, stderr } = await tsctl(`${at} --user ann:pw copy /a /b --move --yes`, strict)
   expect([code, stderr]).toEqual([1, expect.stringMatching(/may not read.*makes this an error/s)])
   expect(await outputOf(`${at} --user root:pw find /`)).toBe('/a\n/a/1\n')
-})
-
-test('a rollback that would omit a key whose lease is alive fails', async () => {
-  const revision = await outputOf('put /held 1 --ttl 6000 --columns revision')
-  await outputOf('del /held')
-  expect((await tsctl(`rollback /held --from ${revision}`, strict)).code).toBe(1)
-})
-
-test('an import skips a key whose lease has ended', async () => {
-  const lease = await outputOf('lease grant 6000 --columns id')
-  await outputOf(`put /ended/leased 1 --lease ${lease}`)
-  await outputOf('put /ended/a 1')
-  const stdin = await outputOf('export /ended')
-  await outputOf(`lease revoke ${lease}`)
-  await outputOf('del /ended/a')
-  expect(await outputOf('import -', { ...strict, stdin })).toBe('1 written, 0 deleted\n')
 })
 
 test('a user who may read only the keys of an export can compare it', async () => {

@@ -123,7 +123,7 @@ const bulkWrites = [
   same('copy /app/dir/ /kept/ --leases keep'),
   same('copy  --from SELF --endpoints OTHER --leases renew'),
   same('diff --from SELF --endpoints OTHER --exit-code'),
-  same('copy /app/ /back/ --to SELF --endpoints OTHER'),
+  same('copy /app/ /back/ --to SELF --endpoints OTHER --leases skip'),
   own('mirror follow  /standby/ --to OTHER --leases drop', { until: /following the source/ }),
   own('mirror reset  /standby/ --to OTHER --yes'),
   own('mirror follow  /standby/ --to OTHER --leases drop', { until: /following the source/ }),

@@ -24,6 +24,7 @@ import {
   UsageError,
 } from '../framework/command.js'
 import { parseClusterFlag, separatorFlag } from '../framework/flags/source-flag.js'
+import { checkHasKeys } from '../framework/mistakes/empty-sources.js'
 import { checkPrunedDestination } from '../framework/mistakes/pruned-destination.js'
 import {
   declarePlanFlags,
@@ -116,7 +117,11 @@ export const copyCommand = defineCommand({
           pinRevision(origin, directoryRanges(source)),
           pinRevision(target, directoryRanges(destination)),
         ])
-        if (prune) await requireNonEmptySource(origin, source)
+        await refuseAmbiguousDestination(origin, options)
+        if (prune) {
+          await checkHasKeys(ctx, [{ source: origin, directory: source }], { mayBeEmpty: true })
+          await requireNonEmptySource(origin, source)
+        }
         const desired = withReplacedPrefix(origin, { from: source.prefix, to: destination.prefix })
         const rules = { prune, onlyNew, leases }
         const changes = () =>
@@ -125,11 +130,7 @@ export const copyCommand = defineCommand({
         const plan = { destination: to, changes, fetchLeaseTtl: ttlOf, source: origin }
         await executePlan(
           ctx,
-          {
-            ...plan,
-            prunesLeasedKeys: prune,
-            sourceDirectory: source,
-          },
+          { ...plan, prunesLeasedKeys: prune, sourceDirectory: source },
           options,
         )
       }),
@@ -173,12 +174,12 @@ async function moveKeys(ctx: CommandContext, options: CopyOptions): Promise<void
   const to = await openDestination(ctx)
   await withSource(ctx, to, async (cluster) => {
     // This first read also pins the revision for every pass over the plan.
-    const counts = await cluster.countKeys(directoryRanges(source))
-    if (counts.every((count) => count === 0)) {
+    if (await checkHasKeys(ctx, [{ source: cluster, directory: source }], { mayBeEmpty: true })) {
       const message = `there are no keys to move at or under ${displayText(source.prefix)}`
       throw new CommandError(message, { code: 'conditionNotMet' })
     }
-    await checkOwnKey(ctx, options)
+    await checkOwnKey(ctx, source)
+    await refuseAmbiguousDestination(cluster, options)
     const move = { from: source, to: destination }
     const plan: Plan = {
       move,
@@ -193,26 +194,28 @@ async function moveKeys(ctx: CommandContext, options: CopyOptions): Promise<void
 }
 
 /** Checks the key that equals the old prefix, which a move renames too. */
-async function checkOwnKey(
-  ctx: CommandContext,
-  { source, destination, namesDirectory }: CopyOptions,
-): Promise<void> {
+async function checkOwnKey(ctx: CommandContext, source: KeyDirectory): Promise<void> {
   const { prefix: key } = source
   if (childPrefix(source).equals(key)) return
   const { kv } = await ctx.connect()
-  const response = await kv
-    .range({ key, count_only: true }, ctx.commandTimeout())
-    .catch((error) => {
-      if (!isEtcdError(error, 'permissionDenied')) throw error
-      ctx.mistake(
-        `only the keys under ${displayText(key)} are moved: the user may not read that key`,
-      )
-    })
-  if (!namesDirectory || Number(response?.count ?? 0) === 0) return
+  await kv.range({ key, count_only: true }, ctx.commandTimeout()).catch((error) => {
+    if (!isEtcdError(error, 'permissionDenied')) throw error
+    ctx.mistake(`only the keys under ${displayText(key)} are moved: the user may not read that key`)
+  })
+}
+
+/** `cp file dir/` writes into the folder, but the copy of a key would get the folder's own name. */
+async function refuseAmbiguousDestination(
+  origin: Source,
+  { source: { prefix: key }, destination, namesDirectory }: CopyOptions,
+): Promise<void> {
+  if (!namesDirectory) return
+  const [count] = await origin.countKeys([{ key, range_end: Buffer.alloc(0) }])
+  if (count === 0) return
   const name = displayText(destination.prefix)
   const directory = displayText(childPrefix(destination))
   throw new UsageError(
-    `nothing moved: ${displayText(key)} is itself a key, ` +
+    `nothing written: ${displayText(key)} is itself a key, ` +
       `so the destination ${directory} is ambiguous; ` +
       `give the full new key, such as ${name} or ${directory}NAME`,
   )

@@ -16,7 +16,13 @@ import type { Source } from '../../data/keyspace/sources/source.js'
 import type { SourceSpec } from '../../data/keyspace/sources/source-spec.js'
 import { ExitCode } from '../../platform/process/exit-codes.js'
 import { anyText } from '../framework/arguments/flag-values.js'
-import { argToBytes, CommandExit, defineCommand, UsageError } from '../framework/command.js'
+import {
+  argToBytes,
+  CommandError,
+  CommandExit,
+  defineCommand,
+  UsageError,
+} from '../framework/command.js'
 import {
   encryptionConfigFlag,
   managedFieldsFlag,
@@ -154,11 +160,13 @@ export const diffCommand = defineCommand({
         const columns = changeColumns({ names: changeNames, comparer, decode })
         const list = { ...noChanges, retention: changeRetention }
         count = await ctx.out.printRows(columns, rows(), createChangeWriter(comparer), list)
-        if (ignored.count > 0)
-          ctx[force ? 'warning' : 'mistake'](
+        if (ignored.count > 0) {
+          const problem =
             'files named .* or *~ are ignored, so these keys are not compared: ' +
-              ignored.format(displayText),
-          )
+            ignored.format(displayText)
+          if (!force) throw new CommandError(`${problem} (--force accepts that)`)
+          ctx.warning(problem)
+        }
         if (count > 0) return
         const sides = [
           { source: before, directory: coveredDirectory(before, oldSide.directory) },

@@ -43,8 +43,17 @@ export const exportCommand = defineCommand({
       )
       .option('--nested', 'write nested YAML for editing and `import --to-prefix`', false)
       .conflicts('nested', ['to-dir', 'manifest'])
+      .option(
+        '--leases <rule>',
+        'with --nested: skip, to accept that keys with a lease are left out',
+        parseChoice(['skip']),
+      )
       .option('--to-dir <dir>', 'write one file per key to this directory', parseLocalPath)
-      .option('--prune', 'with --to-dir: also remove files that tsctl did not write', false)
+      .option(
+        '--prune',
+        'with --to-dir: also remove or replace files that tsctl did not write',
+        false,
+      )
       .conflicts('prune', ['manifest'])
       .option(
         '--manifest',
@@ -102,6 +111,7 @@ export const exportCommand = defineCommand({
     const { manifest: isManifest, encryptionProviderConfig: encryptionConfig } = flags
     checkDeletedFlags(flags)
     if (flags.prune && folder === undefined) throw new UsageError('--prune needs --to-dir')
+    if (flags.leases && !flags.nested) throw new UsageError('--leases needs --nested')
     if (flags.nested && format && format !== 'yaml')
       throw new UsageError('--nested always writes YAML')
     if (flags.nested && prefix === '') throw new UsageError('--nested needs a prefix argument')
@@ -126,7 +136,8 @@ export const exportCommand = defineCommand({
     if (manifestFlag) throw new UsageError(`${manifestFlag} needs --manifest`)
     // --format takes precedence over -w, which a wrapper script may pass to every command.
     const hasFormatFlag = format !== undefined
-    if (flags.nested) return { directory, from, to: { nested: true, hasFormatFlag } }
+    if (flags.nested)
+      return { directory, from, to: { nested: { leases: flags.leases }, hasFormatFlag } }
     if (folder === undefined) {
       const writeOutFormat = explicitFormat(line)?.documentSyntax === 'yaml' ? 'yaml' : 'jsonl'
       return { directory, from, to: { format: format ?? writeOutFormat, hasFormatFlag } }
@@ -166,7 +177,7 @@ export const exportCommand = defineCommand({
             'failure',
           )
         }
-        return exportNested(ctx, source, options.directory)
+        return exportNested(ctx, source, { directory: options.directory, ...to.nested })
       }
       const format = 'format' in to ? to.format : undefined
       if (format === 'env') {

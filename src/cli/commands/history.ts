@@ -16,7 +16,7 @@ import {
   managedFieldsFlag,
   parseDecodeOptions,
 } from '../framework/flags/decode-flags.js'
-import { parsePeriodBound } from '../framework/flags/deleted-flags.js'
+import { parsePeriodBound, requireCompletePeriod } from '../framework/flags/deleted-flags.js'
 import { separatorFlag } from '../framework/flags/source-flag.js'
 import { describeKeysBelow } from '../framework/hints/keys-below.js'
 import { resolveLocation } from '../framework/sources/location.js'
@@ -45,7 +45,7 @@ import {
   rememberAllValues,
   rememberRecentValues,
 } from './history/previous-values.js'
-import { findRevisionBefore } from './history/since.js'
+import { resolvePeriod } from './history/since.js'
 
 export const historyCommand = defineCommand({
   isPaged: true,
@@ -102,8 +102,8 @@ export const historyCommand = defineCommand({
     const addAuthors = await authors?.loadAuthorLookup(ctx, from)
     await withSource(ctx, from, async (source) => {
       printNotices(ctx, source.describeMissingChanges?.())
-      const afterRevision =
-        since === undefined ? 0 : await findRevisionBefore(ctx, source, { range, since })
+      const period = since && (await resolvePeriod(ctx, source, { range, since }))
+      const afterRevision = period?.afterRevision ?? 0
       const previousValues = choosePreviousValues(ctx, options)
       let isEmpty = true
       let isPeriodEmpty = true
@@ -124,6 +124,7 @@ export const historyCommand = defineCommand({
       const header = formatHistoryHeader(layout)
       const list = { header, retention: eventRetention<HistoryRow>() }
       await ctx.out.printRows(offered, rows(), createHistoryWriter(layout), list)
+      if (period !== undefined) requireCompletePeriod(period)
       const directory = { prefix: name, separator }
       if (isPrefix && isEmpty) await reportNoKeys(ctx, source, directory)
       if (!ctx.stderr.isTTY) return

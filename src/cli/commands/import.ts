@@ -13,7 +13,11 @@ import {
   planImport,
   relocateInput,
 } from '../../data/keyspace/import/plan-import.js'
-import { checkPrunePlan, requirePrunableInput } from '../../data/keyspace/import/prune-guards.js'
+import {
+  checkHasValues,
+  checkPrunePlan,
+  requirePrunableInput,
+} from '../../data/keyspace/import/prune-guards.js'
 import { anyText } from '../framework/arguments/flag-values.js'
 import {
   argToBytes,
@@ -86,16 +90,10 @@ export const importCommand = defineCommand({
   outcome: planRows,
   async run(ctx, options) {
     const separator = parseSeparator(options.separator)
-    const input = await openInput(ctx, {
-      ...options,
-      separator,
-      isWholeState: options.prune,
-      isWritten: true,
-    })
+    const input = await openInput(ctx, { ...options, separator, isWholeState: options.prune })
     try {
       reportInputMistakes(ctx, input, options)
-      const isEmpty = input.source.keyCount === 0 && !options.prune
-      if (isEmpty && (ctx.isStrict || ctx.audience.gets('remedy')))
+      if (input.source.keyCount === 0 && !options.prune)
         ctx.mistake(`${input.source.name} has no keys`)
       await importFrom(ctx, input, options)
     } finally {
@@ -106,7 +104,7 @@ export const importCommand = defineCommand({
 
 async function importFrom(ctx: CommandContext, input: ImportInput, options: ImportOptions) {
   const { prune, onlyNew, leases = 'skip', toPrefix, force } = options
-  const report = createMistakeReporter({ isWholeState: prune, force }, (text) => ctx.warning(text))
+  const report = createMistakeReporter(options, ctx.warning)
   const target = relocateInput(input, toPrefix)
   if (prune && input.kind === 'export' && target.directory.prefix.length === 0)
     throw new UsageError('--prune needs a prefix: without one it could delete every key')
@@ -116,6 +114,7 @@ async function importFrom(ctx: CommandContext, input: ImportInput, options: Impo
     const source = input.kind === 'export' ? input.source.directory : undefined
     checkPrunedDestination({ typed, name: '--to-prefix', source })
   }
+  await checkHasValues(input, report)
   const destination = await openDestination(ctx, undefined, { isSpread: true })
   await withSource(ctx, destination, async (current) => {
     let notableKeys: NotableKeys | undefined
@@ -141,9 +140,6 @@ async function importFrom(ctx: CommandContext, input: ImportInput, options: Impo
 }
 
 function reportNotableKeys(ctx: CommandContext, keys: NotableKeys, { force }: ImportOptions): void {
-  // The input has had its warning, which fails strict mode only if the file is not rewritten.
-  if (keys.emptied.count > 0 && ctx.isStrict && !force)
-    ctx.mistake(`the import would empty these keys: ${keys.emptied.format(displayText)}`)
   const messages = [
     [
       keys.keepingLease,

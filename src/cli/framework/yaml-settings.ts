@@ -1,7 +1,7 @@
 // This module parses the YAML files of Kubernetes from which commands take a few settings. It is
 // loaded lazily, together with the YAML library.
 import { parse } from 'yaml'
-import { WrittenRefusal } from '../../data/documents/document.js'
+import { WrittenWarning } from '../../data/documents/document.js'
 import { findSpecialSpaces, summarizeYamlSpaces } from '../../data/documents/yaml-spaces.js'
 import { UsageError } from './errors.js'
 
@@ -17,7 +17,7 @@ export function parseYamlSettings(
   if (problem !== undefined) {
     const message = `${file}, line ${problem.line}: ${problem.message}`
     // The names of these files are fixed, so none of them starts with a space.
-    if (problem instanceof WrittenRefusal) throw new UsageError(message, 'failure')
+    if (!(problem instanceof WrittenWarning)) throw new UsageError(message, 'failure')
     warning(message)
   }
   return parse(text)

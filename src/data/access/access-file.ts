@@ -68,20 +68,20 @@ export const accessFileFields = {
 export async function parseAccessFile(
   content: Buffer,
   name: string,
-  onMistake?: (message: string, fallback?: string) => void,
-  onWarning = (message: string, _warning: WrittenWarning): void => onMistake?.(message),
+  onMistake?: (message: string) => void,
+  onWarning = onMistake,
 ): Promise<AccessFile> {
   const fileText = decodeTextFile(content, name)
   return parseFileText(fileText, { file: name, formats: 'YAML or JSON' }, async (text) => {
-    const mistakes: { line: number; message: string; fallback?: string | undefined }[] =
-      findTextMistakes(text, { isCrLineEnd: false })
+    const mistakes: { line: number; message: string }[] = findTextMistakes(text, {
+      isCrLineEnd: false,
+    })
     const document = await parseDocument(text, {
       format: formatOfFileName(name),
-      onMistake(problem, fallback) {
+      onMistake(problem) {
         const { line, message } = problem
-        if (problem instanceof WrittenWarning)
-          onWarning(`${name}, line ${line}: ${message}`, problem)
-        else mistakes.push({ line, message, fallback })
+        if (problem instanceof WrittenWarning) onWarning?.(`${name}, line ${line}: ${message}`)
+        else mistakes.push(problem)
       },
     })
     const { enabled, roles, users } = readFields(document, 'the file', accessFileFields.file)
@@ -98,8 +98,7 @@ export async function parseAccessFile(
     }
     for (const line of findEmptyBlocks(document))
       mistakes.push({ line, message: emptyBlockMessage })
-    for (const { line, message, fallback } of mistakes)
-      onMistake?.(`${name}, line ${line}: ${message}`, fallback)
+    for (const { line, message } of mistakes) onMistake?.(`${name}, line ${line}: ${message}`)
     return file
   })
 }

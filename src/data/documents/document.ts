@@ -60,31 +60,11 @@ export class WrittenProblem extends OperatingError {
   }
 }
 
-/**
- * Receives text that is valid, but almost certainly does not mean what its author intended.
- * `fallback` says how the text is read if the listener only warns.
- */
-export type MistakeListener = (mistake: WrittenProblem, fallback?: string) => void
+/** Receives text that is valid, but almost certainly does not mean what its author intended. */
+export type MistakeListener = (mistake: WrittenProblem) => void
 
-/**
- * Text that may be a mistake, but can also be meant. A `MistakeListener` only prints it, even where
- * it refuses likely mistakes.
- */
+/** Text that may be a mistake, but can also be meant. A `MistakeListener` only prints it. */
 export class WrittenWarning extends WrittenProblem {}
-
-/**
- * Text that probably names another key than it seems to, but that a program may have written. A
- * command that writes refuses it without --force, and any other reader warns.
- */
-export class WrittenRefusal extends WrittenWarning {
-  /** Says how to write the text so that it is accepted. */
-  readonly remedy: string
-
-  constructor(line: number, problem: string, remedy: string) {
-    super(line, problem)
-    this.remedy = remedy
-  }
-}
 
 /** A JSON syntax error. The text may still be valid in another format, such as YAML. */
 export class SyntaxProblem extends WrittenProblem {}

@@ -53,8 +53,8 @@ export const tooLargeMessage =
 
 /**
  * Parses `text` as JSON or YAML. JSON is almost a subset of YAML, but is tried first because it
- * parses 20 times faster. Broken JSON that is valid YAML is a likely mistake, unless `format`,
- * which the name of the file stands for, is YAML.
+ * parses 20 times faster. Broken JSON is often valid YAML with other values, so it is refused
+ * unless `format`, which the name of the file stands for, is YAML.
  */
 export async function parseDocument(
   text: string,
@@ -64,7 +64,7 @@ export async function parseDocument(
   if (jsonResult !== undefined && !(jsonResult instanceof SyntaxProblem)) return jsonResult
   if (jsonResult !== undefined && format !== 'yaml') {
     rejectPastedJson(text, jsonResult)
-    onMistake(jsonResult, 'reading the file in the yaml format instead; check the resulting values')
+    throw jsonResult
   }
   try {
     return await parseYamlText(text, onMistake)

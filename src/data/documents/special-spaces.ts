@@ -1,7 +1,7 @@
 // This module describes the special spaces of hand-written files: no-break, narrow, ideographic and
 // similar ones. Web pages and chats put them in the place of ordinary spaces, but file formats read
 // them as text. The module loads no parser, so testing a file for them is cheap.
-import { WrittenRefusal, WrittenWarning } from './document.js'
+import { WrittenProblem, WrittenWarning } from './document.js'
 
 /** A character class of Unicode's space separators, without the ordinary space. */
 export const specialSpace = String.raw`[\u00a0\u1680\u2000-\u200a\u202f\u205f\u3000]`
@@ -47,18 +47,18 @@ export interface LineFinding {
 }
 
 /**
- * Returns one warning for a whole file, because generated text may have such a space in every line.
- * `lineCount` includes the line of `first`. With a `remedy`, the warning is a `WrittenRefusal`.
+ * Returns one problem for a whole file, because generated text may have such a space in every line.
+ * `lineCount` includes the line of `first`. With a `remedy`, the problem is more than a warning.
  */
 export function summarizeSpaces(
   first: LineFinding,
   lineCount: number,
   remedy?: string,
-): WrittenWarning {
+): WrittenProblem {
   const others = lineCount === 2 ? '1 more line has' : `${lineCount - 1} more lines have`
   const suffix = lineCount > 1 ? ` (${others} such a space)` : ''
   const message = first.message + suffix
   return remedy === undefined
     ? new WrittenWarning(first.line, message)
-    : new WrittenRefusal(first.line, message, remedy)
+    : new WrittenProblem(first.line, `${message}; if the space is meant, ${remedy}`)
 }

@@ -8,7 +8,7 @@
 // Inside quotes, in block text, in comments and between the words of a value, special spaces are
 // data, and are not reported. The module reads tokens, so it also works on a file with errors.
 import { CST, Lexer, parseAllDocuments } from 'yaml'
-import type { WrittenWarning } from './document.js'
+import type { WrittenProblem } from './document.js'
 import {
   hasSpecialSpace,
   isLookalikeName,
@@ -52,7 +52,7 @@ export function findSpecialSpaces(text: string): SpecialSpace[] {
  * Returns the one warning for the `spaces` of a file, if it has any. It is a `WrittenRefusal` if
  * one of them is indentation.
  */
-export function summarizeYamlSpaces(spaces: readonly SpecialSpace[]): WrittenWarning | undefined {
+export function summarizeYamlSpaces(spaces: readonly SpecialSpace[]): WrittenProblem | undefined {
   const refused = spaces.find(({ kind }) => kind === 'indentation')
   const first = refused ?? spaces[0]
   return first && summarizeSpaces(first, countLines(spaces), refused && 'quote the name')

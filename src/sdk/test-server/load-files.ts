@@ -121,6 +121,8 @@ async function readKeys(
       lists: spec.lists,
       acceptsPlainFolder,
       isWholeState: false,
+      // A new server has no value to lose, and its options have no other way to accept a file.
+      force: true,
     }
     const input = await openInput({ files: deps.files }, options)
     try {

@@ -152,7 +152,7 @@ describe('a command that must not be executed', () => {
     ],
     [
       'a copy from a misspelled prefix',
-      ['copy', 'ap', 'new', '--prune', '--yes'],
+      ['copy', 'apq', 'new', '--prune', '--yes'],
       /^1 .*has no keys/,
     ],
     [

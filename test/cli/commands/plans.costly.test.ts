@@ -75,7 +75,7 @@ test('rollback --changes reverts the given revisions, except for keys that chang
   await tsctl('put', 'app/d', '5')
   expect(await tsctl('rollback', '--changes', changes)).toMatch(/^7 /)
   expect(await tsctl('rollback', '--changes', changes, '--yes')).toBe(
-    '0 | 2 written, 1 deleted |   app/d',
+    '7 | 2 written, 1 deleted | Error: some keys were not reverted',
   )
   expect(await keysWithPrefix('app/')).toBe('app/a=1 app/b=2 app/d=5')
 })
@@ -119,9 +119,7 @@ test('copy --to writes to another cluster and handles leases according to --leas
   await using other = await startEmbedded({ storage: 'memory' })
   await tsctl('put', 'app/leased', '1', '--ttl', '500s')
   const to = ['--to', `http://${other.endpoint}`]
-  expect(await tsctl('copy', 'app', ...to)).toMatch(
-    /^0 \| 2 written, 0 deleted \| 1 key has a lease/,
-  )
+  expect(await tsctl('copy', 'app', ...to)).toMatch(/^7 \| 2 written, 0 deleted \| .*--leases skip/)
   expect(await tsctl('copy', 'app', ...to, '--leases', 'renew')).toBe('0 | 1 written, 0 deleted')
   const runOnOther = liveTsctl(() => other)
   expect(await runOnOther('get', 'app/leased', '--print-value-only')).toBe('0 | 1')

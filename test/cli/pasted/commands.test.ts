@@ -222,12 +222,12 @@ describe('import', () => {
     expect(await etcd.get(pasted(`/forced/${key}`))).toBe(value)
   })
 
-  test('of access accepts such a name with --force, and `diff` only warns of it', async () => {
+  test('of access accepts such a name with --force, as `diff` does', async () => {
     const file = path.join(contexts.folder, 'names.yaml')
     writeFileSync(file, pasted('roles:\n  _a: []\n'))
     const warned = { code: 0, stderr: naming(2) }
     expect(await tsctl(`auth import ${file} --dry-run --force`)).toMatchObject(warned)
-    expect((await tsctl(`diff /none --to ${file}`)).stderr).toMatch(/^Warning: .*line 2: /)
+    expect((await tsctl(`diff /none --to ${file} --force`)).stderr).toMatch(/^Warning: .*line 2: /)
   })
 
   test.each(['import - --to-prefix /app', 'import - --format json', 'auth import - --dry-run'])(

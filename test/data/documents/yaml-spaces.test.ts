@@ -3,7 +3,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { parseDocument } from 'yaml'
-import { WrittenRefusal } from '../../../src/data/documents/document.js'
+import { WrittenWarning } from '../../../src/data/documents/document.js'
 import { parseYaml } from '../../../src/data/documents/yaml.js'
 import { hasOnlyDataSpaces } from '../../../src/data/documents/yaml-data-spaces.js'
 import { findSpecialSpaces } from '../../../src/data/documents/yaml-spaces.js'
@@ -86,7 +86,7 @@ test.each([
   ['a:\n-_b: x', true],
 ])('the space in %j may be indentation: %s', (text, isRefused) => {
   const refusals: boolean[] = []
-  parseYaml(pasted(text), (problem) => refusals.push(problem instanceof WrittenRefusal))
+  parseYaml(pasted(text), (problem) => refusals.push(!(problem instanceof WrittenWarning)))
   expect(refusals).toEqual([isRefused])
 })
 

@@ -12,7 +12,7 @@ import {
   readClusterAccess,
 } from '../../../data/access/cluster-access.js'
 import { readPasswords, usersNeedingPasswords } from '../../../data/access/passwords.js'
-import { checkWritable, createMistakeReporter } from '../../../data/documents/likely-mistakes.js'
+import { createMistakeReporter } from '../../../data/documents/likely-mistakes.js'
 import { formatCount } from '../../../platform/plural.js'
 import { ExitCode } from '../../../platform/process/exit-codes.js'
 import type { Secret } from '../../../platform/secret.js'
@@ -36,17 +36,12 @@ export interface AuthImportOptions {
 }
 
 export async function importAccess(ctx: CommandContext, options: AuthImportOptions): Promise<void> {
-  const policy = { isWholeState: options.prune, force: options.force }
-  const onMistake = createMistakeReporter(policy, options.force ? ctx.warning : ctx.mistake)
   const isPiped = options.file === '-'
   const file = await parseAccessFile(
     await (isPiped ? ctx.input.readAll() : ctx.files.readFile(options.file)),
     isPiped ? 'standard input' : options.file,
-    onMistake,
-    (text, warning) => {
-      if (!options.force) checkWritable(warning, text)
-      ctx.warning(`Warning: ${text}`)
-    },
+    createMistakeReporter(options, ctx.warning),
+    (text) => ctx.warning(`Warning: ${text}`),
   )
   for (const text of describePatterns(file)) ctx.warning(text)
   const passwordDeps = { env: ctx.env, files: ctx.files, folder: path.dirname(options.file) }

@@ -1,14 +1,13 @@
 // This module has the safeguards of `del` for ranges: listing the keys for --dry-run, confirming
 // large deletions on a terminal, and printing the undo command.
 
-import type { Guard, GuardError } from '../../../connection/contracts/guard.js'
 import type { KeySample } from '../../../data/keyspace/key-sample.js'
 import type { DeleteRangeResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { openEnd } from '../../../protocol/etcd/key-order.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import { revisionTooLargeError } from '../../../protocol/etcd/revision-number.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
-import { describeDryRunRefusal } from '../../framework/contexts/dry-run-refusal.js'
+import { checkDryRunRefusal } from '../../framework/contexts/dry-run-refusal.js'
 import { createUndoRecorder } from '../../framework/plans/undo.js'
 import { openCommandSource, withSource } from '../../framework/sources/sources.js'
 import type { Column } from '../../output/columns/column.js'
@@ -37,17 +36,8 @@ export async function printKeys(ctx: CommandContext, range: KeyRange): Promise<n
     printKeyRows(ctx, source.keyValues(range)),
   )
   const { guard } = await ctx.connect()
-  warnOfRefusal(ctx, guard, guard?.refusal(range))
+  checkDryRunRefusal(guard, guard?.refusal(range))
   return count
-}
-
-export function warnOfRefusal(
-  ctx: CommandContext,
-  guard: Guard | undefined,
-  refusal: GuardError | undefined,
-): void {
-  const text = describeDryRunRefusal(guard, refusal)
-  if (text !== undefined) ctx.warning(text)
 }
 
 interface Confirmation {

@@ -8,10 +8,11 @@ import { DeleteRangeResponse } from '../../../protocol/etcd/gen/rpc.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { CommandContext } from '../../framework/command.js'
 import { loadDeletionCheck } from '../../framework/contexts/deletion-check.js'
+import { checkDryRunRefusal } from '../../framework/contexts/dry-run-refusal.js'
 import { applyPlan } from '../../framework/plans/execute-plan.js'
 import { openDestination } from '../../framework/sources/destination.js'
 import { withSource } from '../../framework/sources/sources.js'
-import { confirmSelection, printKeyRows, warnOfRefusal } from './many-keys.js'
+import { confirmSelection, printKeyRows } from './many-keys.js'
 import { createSelection, type Selectors } from './selection.js'
 
 interface SelectedDeletion {
@@ -88,6 +89,6 @@ async function printSelection(
     }
   }
   const count = await printKeyRows(ctx, checkedBatches())
-  warnOfRefusal(ctx, guard, refusal)
+  checkDryRunRefusal(guard, refusal)
   return count
 }

@@ -21,8 +21,9 @@ import {
 import type { KeyDirectory } from '../../../data/keyspace/key-directory.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
 import { JsonText } from '../../../data/values/json-text.js'
-import type { CommandContext } from '../../framework/command.js'
+import { type CommandContext, CommandError } from '../../framework/command.js'
 import { checkHasKeys } from '../../framework/mistakes/empty-sources.js'
+import { skippedLeasesMessage } from '../../framework/plans/plan-notices.js'
 import { formatJson } from '../../output/columns/value.js'
 import { formatFieldValue, formatScalar, formatString } from '../../output/formats/yaml.js'
 import { displayText } from '../../output/text/display-text.js'
@@ -36,13 +37,13 @@ const indentStep = '  '
 export async function exportNested(
   ctx: CommandContext,
   source: Source,
-  directory: KeyDirectory,
+  { directory, leases }: { directory: KeyDirectory; leases?: 'skip' | undefined },
 ): Promise<void> {
   const { entries, leased } = await readEntries(source, directory)
   if (leased.firstKey !== undefined) {
     const others = leased.count > 1 ? ` and ${leased.count - 1} more` : ''
     const reason = 'keys with a lease are not exported with --nested'
-    ctx.mistake(`left out ${displayText(leased.firstKey)}${others}: ${reason}`)
+    ctx.warning(`left out ${displayText(leased.firstKey)}${others}: ${reason}`)
   }
   if (entries.length === 0) await checkHasKeys(ctx, [{ source, directory }])
   requirePrunable(entries, directory)
@@ -52,6 +53,8 @@ export async function exportNested(
     if (fileText.length > nestedCharactersMax) throw tooLargeError(key)
   }
   await ctx.out.write(fileText)
+  if (leased.count > 0 && leases === undefined)
+    throw new CommandError(skippedLeasesMessage, { code: 'conditionNotMet' })
 }
 
 /** Yields the text of the file in chunks, each with the key that it is written for. */

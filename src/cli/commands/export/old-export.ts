@@ -1,6 +1,6 @@
 // This module moves a new export into a folder that may hold an earlier one. Without --prune, it
-// removes only the files that the earlier export has listed. It finds them by walking the folder,
-// so a list from a git checkout cannot lead it elsewhere.
+// removes or changes only the files that the earlier export has listed. It finds them by walking
+// the folder, so a list from a git checkout cannot lead it elsewhere.
 //
 // While the files are exchanged, the folder has no metadata file, so readers refuse it. Its list
 // then has the files of both exports, so that the next run can remove them after a crash. The
@@ -8,6 +8,7 @@
 
 import path from 'node:path'
 import type { FolderClaim } from '../../../data/claim/folder-claim.js'
+import { stripLineEnding } from '../../../data/documents/file-text.js'
 import { readMetadata } from '../../../data/keyspace/export/export-folder.js'
 import {
   fileListName,
@@ -54,7 +55,7 @@ export async function replaceOldExport(
 ): Promise<void> {
   const { paths, kept } = newExport
   const { path: folder, tempPath } = claim
-  const { removed, pruned, emptiedDirs } = await planReplacement(ctx, folder, newExport)
+  const { removed, pruned, emptiedDirs } = await planReplacement(ctx, claim, newExport)
   await claim.writeFile(unfinishedListName, formatFileList([...removed, ...paths]))
   await claim.commit(async (files) => {
     const moveIn = async (name: string, newName = name): Promise<void> => {
@@ -96,13 +97,14 @@ async function renewModificationTime(file: string, files: Files): Promise<void> 
   await handle.sync()
 }
 
-/** Decides what to remove, and warns of the files that no export is known to have written. */
+/** Decides what to remove, and throws if a file that no export has listed would be lost. */
 async function planReplacement(
   ctx: CommandContext,
-  folder: string,
+  claim: FolderClaim,
   newExport: NewExport,
 ): Promise<{ removed: string[]; pruned: string[]; emptiedDirs: string[] }> {
   const { files } = ctx
+  const { path: folder } = claim
   const { paths: newPaths, kept, prune } = newExport
   const ignoresCase = await files.exists(path.join(folder, stagingName.toUpperCase()))
   // A file system may also return accented letters in decomposed form.
@@ -117,14 +119,12 @@ async function planReplacement(
   const isHidden = (file: string): boolean => isIgnoredName(path.posix.basename(file))
   const isForeign = (entry: string): boolean =>
     listParents(entry).some((dir) => content.foreignDirs.has(dir))
-  const isListed = createMatcher(recorded ?? content.paths.filter((file) => !isForeign(file)))
+  const isListed = createMatcher(recorded ?? [])
   const isOld = (file: string): boolean =>
-    isListed(file) && !isHidden(file) && !(recorded && content.links.has(file))
+    isListed(file) && !isHidden(file) && !content.links.has(file)
   const isNew = createMatcher(newPaths)
   const isNewDir = createMatcher(newPaths.flatMap(listParents))
-  const unknown = content.paths.filter(
-    (file) => !(recorded && isOld(file)) && !isNew(file) && !isHidden(file),
-  )
+  const unknown = content.paths.filter((file) => !isOld(file) && !isNew(file) && !isHidden(file))
   const unlisted = unknown.filter((file) => !isForeign(file))
   const pruned = new Set(prune ? unlisted : [])
   if (prune && unknown.length > 0) await requirePrunable(folder, newExport, files)
@@ -141,17 +141,21 @@ async function planReplacement(
     const problem = `${path.join(folder, obstacle)} is in the way of a key, and no export wrote it`
     throw new CommandError(`nothing exported: ${problem}; move it, or choose another folder`)
   }
+  // Without a list, these files may hold deleted keys, which `import` would bring back.
+  const lost = recorded ? [] : [...unlisted]
+  for (const file of others.filter(isNew))
+    if (content.links.has(file) || !(await hasNewValue(claim, file))) lost.push(file)
+  if (lost.length > 0 && !prune) {
+    const problem = `these files in ${folder} would be lost, and no export has listed them`
+    const advice = 'move them, or add --prune to remove or replace them'
+    throw new CommandError(`nothing exported: ${problem}: ${formatSample(lost)}; ${advice}`)
+  }
   if (unlisted.length > 0 && !prune) {
-    const problem = recorded
-      ? `no export wrote these files in ${folder}, so they stay, and \`import\` reads them as keys`
-      : `${folder} has no list of its exported files, so all that are not keys now are removed`
-    const advice = recorded ? '; --prune removes them' : ''
-    ctx.mistake(`${problem}: ${formatSample(unlisted)}${advice}`)
+    const problem = `no export wrote these files in ${folder}, so they stay`
+    const effect = '`import` reads them as keys'
+    ctx.mistake(`${problem}, and ${effect}: ${formatSample(unlisted)}; --prune removes them`)
   }
   reportForeignFiles(ctx, unknown.filter(isForeign), { folder, prune })
-  const replaced = formatSample(others.filter(isNew))
-  if (replaced !== '')
-    ctx.warning(`no export wrote these files in ${folder}, but keys replace them: ${replaced}`)
   const isOldDir = createMatcher((recorded ?? removed).flatMap(listParents))
   const isInTheWay = (dir: string): boolean => [dir, ...listParents(dir)].some(isNew)
   const isKeptDir = createMatcher([...kept.paths].flatMap(listParents))
@@ -159,6 +163,14 @@ async function planReplacement(
     (dir) => !isKeptDir(dir) && ((prune && !isForeign(dir)) || isOldDir(dir) || isInTheWay(dir)),
   )
   return { removed, pruned: [...pruned], emptiedDirs }
+}
+
+/** A final line ending does not count, because `import` removes it too. */
+async function hasNewValue({ path: folder, tempPath, files }: FolderClaim, file: string) {
+  const [oldFile, newFile] = [path.join(folder, file), path.join(tempPath, file)]
+  if (!(await files.stat(oldFile))?.isFile || !(await files.exists(newFile))) return false
+  const [content, value] = [await files.readFile(oldFile), await files.readFile(newFile)]
+  return content.equals(value) || stripLineEnding(content).equals(value)
 }
 
 function reportForeignFiles(

@@ -10,6 +10,7 @@ import {
   formatDeletionTime,
   openDeletedKeys,
   reportSearch,
+  requireCompletePeriod,
   type Since,
 } from '../../framework/flags/deleted-flags.js'
 import {
@@ -76,6 +77,7 @@ export async function printDeletedKeys(
   const { limit } = ctx.out.plan
   const isPartial = order === undefined && limit > 0 && keyCount >= limit
   reportSearch(ctx, deleted, { prefix: directory.prefix, keyCount, isPartial })
+  requireCompletePeriod(deleted)
 }
 
 /** The rows are not reused, so they need no copy. */

@@ -1,7 +1,7 @@
 // `rollback --deleted` restores the deleted keys below a prefix with their last values. Keys from
 // several deletions need a confirmation, because some were probably deleted on purpose.
 
-import type { DeletedKeys, DeletedKeysQuery } from '../../../data/keyspace/deleted/deleted-keys.js'
+import type { DeletedKeysQuery } from '../../../data/keyspace/deleted/deleted-keys.js'
 import {
   type DeletionGroup,
   type DeletionGroups,
@@ -42,29 +42,18 @@ export async function restoreDeletedKeys(
   const { keyCount } = deletions
   if (keyCount === 0) reportSearch(ctx, deleted, { prefix: directory.prefix, keyCount })
   const needsConfirmation = !isOneDeletion(deletions)
+  const shortfall = recreatedKeys.count > 0 ? 'some deleted keys were not restored' : undefined
   const plan = {
     destination,
     source,
     isRollback: true,
     changes: () => planUndelete(deleted, { leases }),
     fetchLeaseTtl: deleted.ttlOf,
-    shortfall: keyCount === 0 ? 'no key was restored' : describeShortfall(deleted, options),
+    incompleteness: deleted.incompleteness,
+    shortfall: keyCount === 0 ? 'no key was restored' : shortfall,
     ...(needsConfirmation && { confirm: () => confirmDeletions(ctx, deletions, cluster.name) }),
   }
   await executePlan(ctx, plan, options)
-}
-
-/**
- * Nearly every cluster has been compacted at some time, so missing history counts only in a period
- * that the user has named.
- */
-function describeShortfall(
-  { recreatedKeys, isIncomplete }: DeletedKeys,
-  { since }: Pick<DeletedKeysQuery, 'since'>,
-): string | undefined {
-  if (recreatedKeys.count > 0) return 'some deleted keys were not restored'
-  if (since === undefined || !isIncomplete) return undefined
-  return 'some deletions may be missing, because the period of --since is not fully recorded'
 }
 
 /** Keys that disappeared in a gap may come from any number of deletions. */

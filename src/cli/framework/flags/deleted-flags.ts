@@ -15,7 +15,7 @@ import { isInvalidData } from '../../../platform/operating-error.js'
 import { formatCount } from '../../../platform/plural.js'
 import { displayText } from '../../output/text/display-text.js'
 import { ValueError } from '../arguments/flag-values.js'
-import { type CommandContext, UsageError } from '../command.js'
+import { type CommandContext, CommandError, UsageError } from '../command.js'
 import { suggestSeparator } from '../hints/suggested-command.js'
 import { printNotices } from '../sources/sources.js'
 
@@ -62,12 +62,13 @@ export async function openDeletedKeys(
     ...(await describeUnsearchedRevisions(source, deleted, query)),
     ...describeAdjacentKeys(await findAdjacentDeletedKeys(source, fullQuery), query.directory),
   ])
-  // Nearly every cluster has been compacted, so this counts only for a period that the user named.
-  if (query.since !== undefined && deleted.isIncomplete && ctx.isStrict)
-    ctx.mistake(
-      'some deletions may be missing, because the period of --since is not fully recorded',
-    )
   return deleted
+}
+
+/** Fails a command that has printed what the history still has of the period of --since. */
+export function requireCompletePeriod(period: Pick<DeletedKeys, 'incompleteness'>): void {
+  if (period.incompleteness !== undefined)
+    throw new CommandError(period.incompleteness, { code: 'unsupportedValue' })
 }
 
 async function describeUnsearchedRevisions(

@@ -21,6 +21,6 @@ export const listsFlag = [
 
 export const forceFlag = [
   '--force',
-  'only warn of likely mistakes in the input, instead of refusing it',
+  'only warn of suspicious input, instead of refusing it',
   false,
 ] as const

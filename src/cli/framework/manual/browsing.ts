@@ -122,6 +122,7 @@ $ tsctl history /app/ --diff
 $ tsctl history /app/ --who --from /var/lib/etcd
 ! needs a data directory
 * Long values are truncated. -w jsonl prints them in full.
+* If the history does not cover the period of --since, the command prints the rest and exits with 4.
 
 # diff
 Compares the keys at and under PREFIX. \`+\` marks an added key, \`-\` a deleted key, and \`~\` a

@@ -9,11 +9,11 @@ The last line marks the export as complete. Other commands can read the file wit
 backup.
 
 With --nested, the command writes nested YAML that you can edit, and then import with
-\`import --to-prefix PREFIX\`. Keys with a lease are left out. All other keys and their values must
-be text.
+\`import --to-prefix PREFIX\`. Keys with a lease are left out, and the exit code is then 7, unless
+you add --leases skip. All other keys and their values must be text.
 
 With --to-dir, the command writes one file per key, for up to 100,000 keys, into a directory that
-\`import\` can read. When you export into the same directory again, tsctl removes outdated files
+\`import\` can read. When you export into the same directory again, tsctl removes or changes files
 only if an earlier export wrote them, or if you add --prune. docs/reference/file-formats.md
 describes the file names.
 
@@ -89,8 +89,10 @@ Writes the keys from a file, or from standard input if the file is \`-\`. It acc
 
 --prune deletes the keys that are not in the file. Unless the file was written by \`export\`, tsctl
 cannot check that it is complete. For such a file, --prune needs --to-prefix, and never deletes a
-key that has a lease, regardless of --leases. --prune also refuses input that is probably a mistake,
-such as a \`.json\` file that is not JSON.
+key that has a lease, regardless of --leases.
+
+Input that is probably a mistake, such as \`password: #k7q\` in YAML, is refused unless you add
+--force. A file that is not valid JSON is read as YAML only with --format yaml.
 
 A key is skipped if another client changes it during the import. By default, a key is also skipped
 if it has a lease in the file or in the cluster. After an interruption, run the same command again
@@ -146,14 +148,13 @@ $ tsctl rollback app/a --from backup.db
 $ tsctl rollback app --from backup.db --dry-run --diff
 * In a script, you must add --yes to delete keys, or to restore keys from several separate
 deletions. Without --yes, nothing is written and the exit code is 7.
-* If another client changes keys during the rollback, the command lists those keys and exits with 7.
-* The command warns, but exits with 0, if it skips a key that has a lease, or if --deleted cannot
-search compacted history. The same applies if --changes skips a key that was written again later.
+* If a key is skipped, or if the history does not cover the period of --since, the command does the
+rest and exits with 7. --leases skip accepts that keys with a lease are skipped. A rollback also
+exits with 0 if the key's lease has ended, or if the key has a lease both then and now.
 * With --moved-from, which undoes a \`copy --move\`, any skipped key gives exit code 7.
-* With --exit-code, the exit code is 7 if a key was skipped, or if --deleted found nothing to
-restore.
+* With --exit-code, the exit code is 7 after any skip, and if there are no keys to work on.
 * With --exit-code and --dry-run, the exit code is 7 if there is something to change, even in a key
-that would be skipped because of its lease. docs/reference/exit-codes.md lists all cases.
+that would be skipped because of its lease. docs/reference/exit-codes.md has the details.
 
 # copy
 Copies a key and everything under it to another prefix or, with --to, to another cluster. With

@@ -40,7 +40,9 @@ export const exitCodeDescriptions: Readonly<
       '`watch -i` gives 128. `check` uses this code if the prefix for its test keys is not empty.',
   },
   4: {
-    meaning: '`-w`, `--columns`, `--where`, `--sort-by` or `get --order` has an unsupported value.',
+    meaning:
+      '`-w`, `--columns`, `--where`, `--sort-by` or `get --order` has an unsupported value, or ' +
+      'the history does not cover the period that a read names with `--since`.',
   },
   5: {
     meaning: 'The command [did not finish](../reference/exit-codes.md#code-5).',
@@ -66,10 +68,9 @@ export const exitCodeDescriptions: Readonly<
       'A command had `--expect-count`, and found another number of rows.',
       'A command such as `get` or `ls` had `--exit-code`, and ' +
         '[found nothing](output-formats.md#counts-and-exit-codes).',
-      '`rollback`, `copy` or `import` had `--exit-code`, and ' +
-        '[skipped a key](#rollback-copy-and-import).',
-      'Another client changed a key that `rollback`, `copy`, `import` or `del --where` was ' +
-        'about to write or delete.',
+      '`rollback`, `copy` or `import` [did only a part of its work](#rollback-copy-and-import).',
+      '`export --nested` left out a key with a lease, and had no `--leases skip`.',
+      'Another client changed a key that `del --where` was about to delete.',
       '`wait` or `status --wait` timed out, or another client held the lock until `lock --wait` ' +
         'ended.',
       '`watch --timeout` ended before `--count` events had arrived.',
@@ -80,7 +81,7 @@ export const exitCodeDescriptions: Readonly<
       'A mirror cannot continue until you decide what to do.',
       'A change needed a confirmation, and did not get it.',
       'The context [forbids the change](../guides/contexts.md#guard-a-cluster), because it is ' +
-        'read-only or protects the key.',
+        'read-only or protects the key. A protected key also makes `--dry-run` fail.',
     ],
   },
   128: {

@@ -111,8 +111,7 @@ $ tsctl del /jobs/ --prefix --where value.state=done
 * Deleting a missing key prints 0, and the exit code is 0.
 * Two arguments need --range. If KEY is empty or /, --prefix and --from-key need --yes. Without that
 flag, a terminal asks, and a script gets exit code 7.
-+ If the context protects one of the keys, --dry-run warns that the deletion would be refused. The
-exit code is still 0, even with --strict.
++ If the context protects one of the keys, --dry-run prints the keys and exits with 7.
 + With --where, --name or --regex, tsctl first reads the keys, and then deletes them in batches. The
 deletion is therefore not atomic. If another client changes a key after tsctl has read it, that key
 is kept, and the exit code is 7.

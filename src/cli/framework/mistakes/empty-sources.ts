@@ -7,7 +7,7 @@ import { formatCount } from '../../../platform/plural.js'
 import { prefixRange } from '../../../protocol/etcd/key-range.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { displayText } from '../../output/text/display-text.js'
-import type { CommandContext } from '../command.js'
+import { type CommandContext, CommandError } from '../command.js'
 import { suggestSeparator } from '../hints/suggested-command.js'
 
 interface SelectedKeys {
@@ -15,7 +15,10 @@ interface SelectedKeys {
   readonly directory: KeyDirectory
 }
 
-/** Returns a sentence if none of `sides` has a key. That is a mistake unless it `mayBeEmpty`. */
+/**
+ * Returns a sentence if none of `sides` has a key, which is a likely mistake unless it
+ * `mayBeEmpty`. It throws if other keys begin with the prefix.
+ */
 export async function checkHasKeys(
   ctx: CommandContext,
   sides: readonly SelectedKeys[],
@@ -31,22 +34,21 @@ export async function checkHasKeys(
     if (problem === undefined) return undefined
     problems.add(problem)
   }
-  const omissions = ctx.program === 'tsctl' ? await Promise.all(sides.map(describeOmission)) : []
-  const omission = omissions.find(Boolean)
+  for (const side of sides) await refusePartialName(side)
   const text = [...problems].join(', and ')
-  if (omission) ctx.mistake(omission)
-  else if (!mayBeEmpty && ctx.isStrict) ctx.mistake(text)
+  if (!mayBeEmpty) ctx.mistake(text)
   return text
 }
 
-/** Describes the keys that `del --prefix` would select, although the directory is empty. */
-async function describeOmission({ source, directory }: SelectedKeys): Promise<string | undefined> {
+/** Throws if `del --prefix` would select keys, although the directory is empty. */
+async function refusePartialName({ source, directory }: SelectedKeys): Promise<void> {
   const { prefix } = directory
-  if (childPrefix(directory).equals(prefix)) return undefined
+  if (childPrefix(directory).equals(prefix)) return
   // The user may be allowed to read only the directory.
   const [count = 0] = await source.countKeys([prefixRange(prefix)]).catch(() => [])
-  if (count === 0) return undefined
-  const problem = `there are no keys below ${displayText(childPrefix(directory))}`
+  if (count === 0) return
+  const folder = displayText(childPrefix(directory))
   const others = `${formatCount(count, 'key begins', 'keys begin')} with ${displayText(prefix)}`
-  return `${problem}, but ${others}; ${suggestSeparator(prefix)}`
+  const advice = `${suggestSeparator(prefix)}. If you mean the empty folder, write ${folder}`
+  throw new CommandError(`there are no keys below ${folder}, but ${others}; ${advice}`)
 }

@@ -3,8 +3,8 @@
 // deletions, and writes without overwriting concurrent changes. On a terminal, it then prints the
 // command that undoes the result.
 //
-// The command exits with code 7 if the plan was not confirmed, keys were modified concurrently, or
-// a move has left keys behind. exit-code.ts has the further cases of --exit-code.
+// The command exits with code 7 if the plan was not confirmed, or if it has done only a part of
+// what the line asks for. exit-code.ts has the further cases of --exit-code.
 
 import type { KeyDirectory } from '../../../data/keyspace/key-directory.js'
 import { KeySample } from '../../../data/keyspace/key-sample.js'
@@ -33,7 +33,7 @@ import type { ArgsDeclaration } from '../arguments/declaration.js'
 import { parseChoice } from '../arguments/flag-values.js'
 import { type CommandContext, CommandError, UsageError } from '../command.js'
 import { loadDeletionCheck } from '../contexts/deletion-check.js'
-import { describeDryRunRefusal } from '../contexts/dry-run-refusal.js'
+import { checkDryRunRefusal } from '../contexts/dry-run-refusal.js'
 import type { SupportedFormats } from '../flags/supported-formats.js'
 import { markOutcomeReported } from '../hints/unknown-outcome.js'
 import { checkHasKeys } from '../mistakes/empty-sources.js'
@@ -41,6 +41,7 @@ import type { Destination } from '../sources/destination.js'
 import { startProgressBar, startProgressLine, withoutProgress } from '../terminal/progress-line.js'
 import { checkExitCode, exitCodeFlag, type PlanOutcome } from './exit-code.js'
 import {
+  describeUnwantedSkips,
   formatKeyCount,
   formatKubernetesWarning,
   type PluralForms,
@@ -55,7 +56,7 @@ export interface PlanFlags {
   diff?: boolean
   exitCode?: boolean
   yes: boolean
-  /** Without it, leased keys are skipped too, but that is a likely mistake. */
+  /** Without it, leased keys are skipped too, but the command then fails. */
   leases?: LeaseRule | undefined
 }
 
@@ -110,6 +111,8 @@ export interface Plan extends PlannedChanges {
   lacksTtls?: boolean
   /** Set if a lease rule other than 'skip' lets the plan delete any leased key of the target. */
   prunesLeasedKeys?: boolean
+  /** Why the plan may lack changes. The command fails with it at its end, also in a dry run. */
+  incompleteness?: string | undefined
   /** What the plan fails to do besides its skipped keys, as the error of --exit-code. */
   shortfall?: string | undefined
   /** The keys that are read from `source`, if it is a mistake that there are none. */
@@ -154,7 +157,7 @@ export async function executePlan(
   ).finally(() => progress.stop())
   plan.printNotices?.()
   reportEndedLeases(ctx, endedLeaseKeys)
-  await reportSkipped(ctx, plan, summary.skipped, { hasLeaseRule: flags.leases !== undefined })
+  await reportSkipped(ctx, plan, summary.skipped)
   reportLostLeases(ctx, summary.losingLease)
   if (summary.kubernetesKeys && !plan.movesKubernetes) {
     ctx.warning(formatKubernetesWarning(summary.kubernetesKeys))
@@ -174,18 +177,20 @@ export async function executePlan(
     hasEndedLeases: endedLeaseKeys.count > 0,
     shortfall: plan.source?.mayLackWrites ? 'the source may lack writes' : shortfall,
   }
-  if (flags.dryRun) {
-    checkExitCode(outcome, flags)
-    const refusal = describeDryRunRefusal(guard, summary.guardError)
-    if (refusal !== undefined) ctx.mistake(refusal)
-    return
+  let failure = plan.incompleteness
+  if (flags.dryRun) checkDryRunRefusal(guard, summary.guardError)
+  else {
+    // Leases are looked up before the first write, because more of them may end during a long run.
+    failure ??= await describeUnwantedSkips(plan, outcome.skipReasons, flags)
+    if (total === 0 && !flags.yes) await confirmLosses(ctx, plan, summary)
+    if (total === 0) await ctx.out.write('nothing to change\n')
+    else if ((await confirmAndApply(ctx, plan, { summary, flags })).hasEndedLeases)
+      outcome.hasEndedLeases = true
+    if (plan.move !== undefined && (summary.skipped.size > 0 || outcome.hasEndedLeases))
+      failure = 'some keys were not moved'
+    if (outcome.hasEndedLeases && !plan.isRollback) failure ??= 'some keys were skipped'
   }
-  if (total === 0 && !flags.yes) await confirmLosses(ctx, plan, summary)
-  if (total === 0) await ctx.out.write('nothing to change\n')
-  else if ((await confirmAndApply(ctx, plan, { summary, flags })).hasEndedLeases)
-    outcome.hasEndedLeases = true
-  if (plan.move !== undefined && (summary.skipped.size > 0 || outcome.hasEndedLeases))
-    throw new CommandError('some keys were not moved', { code: 'conditionNotMet' })
+  if (failure !== undefined) throw new CommandError(failure, { code: 'conditionNotMet' })
   checkExitCode(outcome, flags)
 }
 

@@ -1,5 +1,6 @@
 // This module declares and decides the --exit-code of the commands that execute a plan. A dry run
-// fails if the target differs from the source, and any other run if it has left something undone.
+// fails if the target differs from the source, and any other run if it has skipped a key, even
+// on request, or has found nothing to work on.
 
 import type { SkipReason } from '../../../data/keyspace/plans/plan.js'
 import { ExitCode } from '../../../platform/process/exit-codes.js'
@@ -7,7 +8,7 @@ import { CommandError, CommandExit } from '../command.js'
 
 export const exitCodeFlag = [
   '--exit-code',
-  'exit with code 7 if something is skipped; with --dry-run, if there are changes',
+  'exit with code 7 after any skip or if no key is found; with --dry-run, if there are changes',
   false,
 ] as const
 

@@ -1,8 +1,9 @@
 // This module reports what the list of a plan's changes does not show: the keys that it leaves as
 // they are, with one notice for each reason, and the leased keys that it takes from their owners.
+// It also decides which of the skipped keys make the command fail.
 
 import type { KeySample } from '../../../data/keyspace/key-sample.js'
-import { isSkipped, type SkipReason } from '../../../data/keyspace/plans/plan.js'
+import { isSkipped, type LeaseRule, type SkipReason } from '../../../data/keyspace/plans/plan.js'
 import type { KubernetesKeys, PlannedChanges } from '../../../data/keyspace/plans/plan-checks.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
 import { formatCount } from '../../../platform/plural.js'
@@ -17,11 +18,8 @@ export const formatKeyCount = (count: number, [singular, plural]: PluralForms): 
   formatCount(count, `key ${singular}`, `keys ${plural}`)
 
 interface SkipNotice {
-  /**
-   * A hint is for keys that the user's own flags have left out. A mistake is for a change that the
-   * command line asks for, but that is not made.
-   */
-  readonly kind: 'warning' | 'hint' | 'mistake'
+  /** A hint is for keys that the user's own flags have left out. */
+  readonly kind: 'warning' | 'hint'
   readonly forms: PluralForms
   /** Whether the keys are listed, because the user has to look at each of them. */
   readonly listsKeys?: true
@@ -34,10 +32,10 @@ const undeletedNotice: SkipNotice = {
 
 const skipNotices: Readonly<Record<SkipReason, SkipNotice | undefined>> = {
   leasedWrite: {
-    kind: 'mistake',
+    kind: 'warning',
     forms: ['has a lease and is skipped', 'have a lease and are skipped'],
   },
-  leasedDeletion: { ...undeletedNotice, kind: 'mistake' },
+  leasedDeletion: undeletedNotice,
   leasedOmission: undeletedNotice,
   extra: {
     kind: 'hint',
@@ -50,7 +48,7 @@ const skipNotices: Readonly<Record<SkipReason, SkipNotice | undefined>> = {
   leasedExtra: undefined,
   there: { kind: 'hint', forms: ['already exists and is kept', 'already exist and are kept'] },
   newer: {
-    kind: 'mistake',
+    kind: 'warning',
     forms: [
       'is not reverted, because it has been modified again since',
       'are not reverted, because they have been modified again since',
@@ -58,7 +56,7 @@ const skipNotices: Readonly<Record<SkipReason, SkipNotice | undefined>> = {
     listsKeys: true,
   },
   renamed: {
-    kind: 'mistake',
+    kind: 'warning',
     forms: [
       'is not moved back, because the original key cannot be restored',
       'are not moved back, because the original keys cannot be restored',
@@ -66,7 +64,7 @@ const skipNotices: Readonly<Record<SkipReason, SkipNotice | undefined>> = {
     listsKeys: true,
   },
   oldNameUsed: {
-    kind: 'mistake',
+    kind: 'warning',
     forms: [
       'is not moved back, because its old name was written again after the move',
       'are not moved back, because their old names were written again after the move',
@@ -88,7 +86,6 @@ export async function reportSkipped(
   ctx: CommandContext,
   plan: PlanSides,
   skipped: ReadonlyMap<SkipReason, KeySample>,
-  { hasLeaseRule }: { hasLeaseRule: boolean },
 ): Promise<void> {
   // With --prune, a lock may also be taken before the user follows the advice.
   const risk =
@@ -100,24 +97,38 @@ export async function reportSkipped(
     if (notice === undefined) continue
     const advice = reason === 'leasedWrite' ? `; ${await suggestLeaseRules(plan)}${risk}` : ''
     const list = notice.listsKeys ? `:\n  ${keys.format(displayText, '\n  ')}` : ''
-    const text = formatKeyCount(keys.count, notice.forms) + advice + list
-    const isRequested = hasLeaseRule && (reason === 'leasedWrite' || reason === 'leasedDeletion')
-    const isExpected = isRequested || (ctx.isStrict && (await isExpectedSkip(plan, reason)))
-    ctx[isExpected ? 'warning' : notice.kind](text)
+    ctx[notice.kind](formatKeyCount(keys.count, notice.forms) + advice + list)
   }
 }
 
-/**
- * Returns whether nobody can want the skipped changes: the lease of each key has ended, or a
- * rollback leaves the key to the program that holds it now.
- */
-async function isExpectedSkip(plan: PlanSides, reason: SkipReason): Promise<boolean> {
-  const { isRollback = false } = plan
-  if (reason !== 'leasedWrite') return reason === 'leasedDeletion' && isRollback
-  return haveSkippedLeasesEnded(plan, { ignoresHeldKeys: isRollback })
+export const skippedLeasesMessage = 'keys with a lease were skipped; --leases skip accepts that'
+
+/** Returns the error for a plan that skips changes which the command line asks for. */
+export async function describeUnwantedSkips(
+  plan: PlanSides,
+  reasons: readonly SkipReason[],
+  { leases }: { leases?: LeaseRule | undefined },
+): Promise<string | undefined> {
+  // A rollback is not expected to bring back an ended lease, or to undo a program's registration.
+  const isUnwanted = async (reason: SkipReason): Promise<boolean> =>
+    reasons.includes(reason) &&
+    !(plan.isRollback && (await haveSkippedLeasesEnded(plan, { reason, ignoresHeldKeys: true })))
+  if (await isUnwanted('newer')) return 'some keys were not reverted'
+  if (leases !== undefined) return undefined
+  const keepsRegistrations = plan.isRollback && plan.prunesLeasedKeys
+  if (
+    (reasons.includes('leasedDeletion') && !keepsRegistrations) ||
+    (await isUnwanted('leasedWrite'))
+  )
+    return skippedLeasesMessage
+  return undefined
 }
 
-async function haveSkippedLeasesEnded(plan: PlanSides, { ignoresHeldKeys = false } = {}) {
+/** With `ignoresHeldKeys`, the keys that have a lease on both sides do not count. */
+async function haveSkippedLeasesEnded(
+  plan: PlanSides,
+  { reason, ignoresHeldKeys = false }: { reason: SkipReason; ignoresHeldKeys?: boolean },
+): Promise<boolean> {
   const { destination } = plan
   // The lease of a key in a file can be alive only in the destination.
   const { connection } = plan.source?.liveCluster ?? destination
@@ -125,7 +136,7 @@ async function haveSkippedLeasesEnded(plan: PlanSides, { ignoresHeldKeys = false
   const liveLeases = new LiveLeases({ connection, call: destination.call })
   for await (const batch of plan.changes()) {
     const leases = batch
-      .flatMap((item) => (isSkipped(item) && item.leases) || [])
+      .flatMap((item) => (isSkipped(item) && item.skipReason === reason && item.leases) || [])
       .filter(({ source, target }) => !ignoresHeldKeys || source === 0n || target === 0n)
       .map(({ source }) => source)
     // kine cannot look up a lease.
@@ -145,7 +156,7 @@ async function suggestLeaseRules(plan: PlanSides): Promise<string> {
     source !== undefined &&
     (await isSameCluster(source, destination).catch(() => false)) &&
     (await destination.connection.abilities.has('leases', destination.call))
-  const haveEnded = canKeep && (await haveSkippedLeasesEnded(plan))
+  const haveEnded = canKeep && (await haveSkippedLeasesEnded(plan, { reason: 'leasedWrite' }))
   // Unlike a backup, a cluster no longer knows the TTL of a lease that has ended.
   if (haveEnded && source.liveCluster !== undefined) return onlyDrop
   const keep = canKeep && !haveEnded ? '--leases keep (same lease), ' : ''

@@ -74,9 +74,8 @@ export function reportInputMistakes(
   { source, warnings }: { source: Source; warnings?: readonly string[] | undefined },
   { force }: { force?: boolean | undefined },
 ): void {
-  const { notices = [], isRewritten } = source
   printNotices(ctx, warnings)
-  for (const notice of notices) ctx[force || isRewritten ? 'warning' : 'mistake'](notice)
+  for (const notice of source.notices ?? []) ctx[force ? 'warning' : 'mistake'](notice)
 }
 
 /** Opens a source, calls `action` with it, and closes it. */

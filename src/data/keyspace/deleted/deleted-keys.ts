@@ -47,8 +47,8 @@ export interface DeletedKeys {
   readonly fromTime: number | undefined
   /** Whether the query also covers deletions up to `afterRevision`, which are not recorded. */
   readonly isHistoryCut: boolean
-  /** Whether any part of the queried period is not recorded: its beginning, or a gap. */
-  readonly isIncomplete: boolean
+  /** Set if a part of the period of `since` is not recorded. See `describeIncompletePeriod`. */
+  readonly incompleteness: string | undefined
   /** Deleted keys that exist again. If the keys need several passes, only some are included. */
   readonly recreatedKeys: KeySample
   /** Sentences that say where the result is incomplete or inexact. */
@@ -85,13 +85,11 @@ async function searchHistory(
   const { spans } = history
   const periods: Period[] = []
   const warnings = [history.warnings ?? [], since.warning ?? []].flat()
-  let hasGap = false
   for (const [index, span] of spans.entries()) {
     const previous = spans[index - 1]
     if (previous !== undefined && Math.max(previous.to, since.revision) < span.after) {
       periods.push(gapPeriod(previous, () => span.openState(span.after)))
       warnings.push(describeGap(previous.to + 1, span.after))
-      hasGap = true
     }
     const after = Math.max(span.after, since.revision)
     if (after < span.to) periods.push(recordedPeriod({ ...span, after }))
@@ -102,13 +100,12 @@ async function searchHistory(
   }
   const oldestRevision = spans[0]?.after ?? 0
   const isHistoryCut = since.revision < oldestRevision && oldestRevision > 1
-  // A time before the beginning of the history resolves to that beginning, with a warning.
-  const isTooEarly = since.warning !== undefined && since.revision <= oldestRevision
   return {
     afterRevision: Math.max(oldestRevision, since.revision),
     fromTime: query.since === undefined ? history.firstTime : since.time,
     isHistoryCut,
-    isIncomplete: isHistoryCut || hasGap || (isTooEarly && oldestRevision > 1),
+    // Nearly every cluster has been compacted, so only a period that the user has named counts.
+    incompleteness: query.since && describeIncompletePeriod(source, history, since),
     warnings,
     ...(await createReader(periods, ranges, { bytesMax: windowBytesMax, withValues })),
     async ttlOf(lease) {
@@ -164,6 +161,23 @@ export async function resolveSince(
   }
   const found = await revisionAt(since.time)
   return { ...found, time: Math.max(found.time, firstTime ?? found.time) }
+}
+
+/** Returns an error message if the history lacks any change after `since`. */
+export function describeIncompletePeriod(
+  { name }: Source,
+  { spans }: RecordedHistory,
+  since: Pick<RevisionAtTime, 'revision' | 'warning'>,
+): string | undefined {
+  const oldest = spans[0]?.after ?? 0
+  const start =
+    spans.findLast(({ after }, index) => after > (spans[index - 1]?.to ?? 0))?.after ?? 0
+  // A time before the beginning of the history resolves to that beginning, with a warning.
+  const isTooEarly = since.warning !== undefined && since.revision <= oldest
+  // Revision 1 is the empty store, so a history that begins after it is complete.
+  if (start <= 1 || (since.revision >= start && !isTooEarly)) return undefined
+  const problem = `the history of ${name} is complete only after revision ${start}`
+  return `${problem}, so the result may lack earlier changes; --since ${start + 1} leaves them out`
 }
 
 function describeGap(from: number, to: number): string {

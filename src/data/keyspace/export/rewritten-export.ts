@@ -32,7 +32,7 @@ export async function openRewrittenExport(
     ? []
     : (await import('./yaml-rows.js')).checkExportSpaces(content, { name: text.name, firstLine: 1 })
   const rows = fields.map((it) => ({ line: 1, fields: it }))
-  const source = await openExportFile(text, async function* (_text, from) {
+  return openExportFile(text, async function* (_text, from) {
     for (let offset = from.offset; offset < rows.length; offset += batchKeysMax) {
       const batch = {
         position: { offset, line: 1 },
@@ -41,7 +41,6 @@ export async function openRewrittenExport(
       yield offset === 0 ? { ...batch, spaces } : batch
     }
   })
-  return { ...source, isRewritten: true }
 }
 
 /** `readYamlRows` reports the errors of such a file, with their line numbers. */

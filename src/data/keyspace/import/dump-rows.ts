@@ -9,7 +9,7 @@ import { isDumpItem } from './dump-items.js'
 export interface DumpRows {
   /** Whether the fields `key` and `value` must be decoded. */
   readonly isBase64: boolean
-  /** A warning, if they are read as text although they may be base64. */
+  /** Set if they are read as text although they may be base64. */
   readonly doubt: string | undefined
   readonly hasValues: boolean
 }
@@ -31,7 +31,7 @@ export async function examineDumpRows(text: TextInput): Promise<DumpRows | undef
   const hasEncodedValues = hasValues && values.printableCount === values.count
   const isInDoubt = !isBase64 && (isAllBase64 || keys.printableCount > 0 || hasEncodedValues)
   const doubt =
-    `${text.name} has keys or values that may be base64, but all are imported as they are ` +
+    `${text.name} has keys or values that may be base64, but all would be read as they are ` +
     'written; to decode them, name their fields keyBase64 and valueBase64'
   return { isBase64, hasValues, doubt: isInDoubt ? doubt : undefined }
 }

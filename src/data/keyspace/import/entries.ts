@@ -35,8 +35,6 @@ export interface ParsedEntries extends FlatSettings {
   readonly entries: KeyEntry[]
   /** `get` and Consul list the full keys of a store, whereas a person writes names of settings. */
   readonly origin: 'get' | 'consul' | 'settings'
-  /** See `Source.isRewritten`. */
-  readonly isRewritten?: boolean
   /** The names at the top level of a file of settings. */
   readonly topNames: readonly WrittenName[]
 }
@@ -60,15 +58,13 @@ export function parseEntries(fileText: string, options: ParseOptions): Promise<P
   const mayBeToml = format !== 'env' && format !== 'properties'
   return parseFileText(fileText, { file, formats, mayBeToml, holdsKeys: true }, async (text) => {
     const listedKeys = parseGetOutput(text, options)
-    if (listedKeys !== undefined)
-      return { ...keyList('get', listedKeys), isRewritten: !/"header"\s*:\s*\{/.test(text) }
+    if (listedKeys !== undefined) return keyList('get', listedKeys)
     for (const mistake of findTextMistakes(text, { isCrLineEnd: format === 'properties' }))
       onMistake?.(mistake)
     if (format === 'properties') return flatSettings(await parseProperties(text, onMistake))
     if (format === 'env') return flatSettings(parseEnv(text, onMistake))
     if (format === 'yaml') return parseAsYaml(text, options)
-    if (format === 'jsonl')
-      return parseOtherFormat(text, options, new WrittenProblem(1, notJsonLinesMessage))
+    if (format === 'jsonl') onMistake?.(new WrittenProblem(1, notJsonLinesMessage))
     if (format === 'json' || looksLikeJson(text)) return parseAsJson(text, options)
     return parseEnvOrYaml(text, options)
   })
@@ -90,46 +86,24 @@ async function parseAsYaml(text: string, options: ParseOptions): Promise<ParsedE
   } catch (error) {
     const mayBeEnv = options.format === undefined && looksLikeEnv(text)
     if (!mayBeEnv || !(error instanceof WrittenProblem)) throw error
-    return parseOtherFormat(text, options, error)
+    const problem = `${error.message}; if this is a .env file, pass --format env`
+    options.onMistake?.(new WrittenProblem(error.line, problem))
+    return parseEnvOrYaml(text, options)
   }
 }
 
+/** Broken JSON is often valid YAML with other values, so only --format makes it another format. */
 async function parseAsJson(text: string, options: ParseOptions): Promise<ParsedEntries> {
   const root = tryParseJson(text)
   if (!(root instanceof SyntaxProblem)) return fromDocument(root, text, options)
   rejectPastedJson(text, root)
-  return parseOtherFormat(text, options, root)
-}
-
-/**
- * Detects the format of a text that has `problem` in its expected format. For example, broken JSON
- * is often valid YAML with other values. If the text can be read, `problem` is a likely mistake.
- */
-async function parseOtherFormat(
-  text: string,
-  options: ParseOptions,
-  problem: WrittenProblem,
-): Promise<ParsedEntries> {
-  const mistakes: WrittenProblem[] = []
-  const onMistake = (mistake: WrittenProblem): void => void mistakes.push(mistake)
-  let format: InputFormat = looksLikeEnv(text) ? 'env' : 'yaml'
-  let parsed: ParsedEntries
-  try {
-    const json = looksLikeJson(text) ? tryParseJson(text) : undefined
-    if (json === undefined || json instanceof SyntaxProblem)
-      parsed = await parseEnvOrYaml(text, { ...options, onMistake })
-    else {
-      format = 'json'
-      parsed = fromDocument(json, text, options)
-    }
-  } catch (error) {
+  await parseEnvOrYaml(text, { ...options, onMistake: () => undefined }).catch((error: unknown) => {
     // The error of another format would only confuse the author.
-    throw error instanceof WrittenProblem ? problem : error
-  }
-  const fallback = `reading the file in the ${format} format instead; check the resulting values`
-  options.onMistake?.(problem, fallback)
-  for (const mistake of mistakes) options.onMistake?.(mistake)
-  return parsed
+    throw error instanceof WrittenProblem ? root : error
+  })
+  const format = looksLikeEnv(text) ? 'env' : 'yaml'
+  const advice = `if the file is not meant as JSON, pass --format ${format}`
+  throw new WrittenProblem(root.line, `${root.message}; ${advice}`)
 }
 
 /** Detects the format of a text that is not JSON. */
@@ -166,16 +140,15 @@ function fromDocument(root: DocumentNode, text: string, options: ParseOptions): 
   if (root.kind === 'text') throw new WrittenProblem(root.line, notAMappingMessage)
   refuseLoneDumpItem(root, options)
   const listedKeys = parseGetDocument(root, options)
-  if (listedKeys !== undefined) return { ...keyList('get', listedKeys), isRewritten: true }
+  if (listedKeys !== undefined) return keyList('get', listedKeys)
   if (text.length > nestedCharactersMax) throw new WrittenProblem(1, tooLargeMessage)
   const topNames = Array.from(root.nameLines, ([name, line]) => ({ name, line }))
   const { entries, ...names } = flattenMapping(root, options)
-  const isRewritten = mayBeEmptyDump(entries)
-  if (isRewritten) {
+  if (mayBeEmptyDump(entries)) {
     const problem = 'the input looks like the output of `get -w json` without any keys'
-    options.onMistake?.(new WrittenProblem(root.line, problem), 'reading `kvs` as a setting')
+    options.onMistake?.(new WrittenProblem(root.line, problem))
   }
-  return { entries: entries.map(withoutLease), ...names, origin: 'settings', topNames, isRewritten }
+  return { entries: entries.map(withoutLease), ...names, origin: 'settings', topNames }
 }
 
 const noNames = { emptyNames: [], possibleFields: [], lookalikeNames: [] }

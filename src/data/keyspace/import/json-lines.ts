@@ -41,6 +41,8 @@ interface JsonLinesOptions {
   /** The format that the user chose, if any. */
   readonly format: InputFormat | undefined
   readonly needsKeyOrder: boolean
+  /** Called if the lines are the items of `get -w json`. */
+  onDump(dump: DumpRows): void
 }
 
 /**
@@ -50,14 +52,13 @@ interface JsonLinesOptions {
  */
 export async function openJsonLines(
   file: ClosableText,
-  { toPrefix, format, needsKeyOrder }: JsonLinesOptions,
+  { toPrefix, format, needsKeyOrder, onDump }: JsonLinesOptions,
 ): Promise<ExportSource | undefined> {
   if (!(await isJsonLines(file, format))) return undefined
   const directory = destinationDirectory(toPrefix, jsonLinesSeparator)
   const dump = await examineDumpRows(file)
-  const source = await openRows({ ...file, directory, dump }, { needsKeyOrder })
-  const notices = dump?.doubt === undefined ? [] : [`Warning: ${dump.doubt}`]
-  return { ...source, notices, isRewritten: dump !== undefined }
+  if (dump !== undefined) onDump(dump)
+  return openRows({ ...file, directory, dump }, { needsKeyOrder })
 }
 
 async function openRows(

@@ -6,11 +6,7 @@ import { type ListRule, type WrittenName, WrittenWarning } from '../../documents
 import { decodeTextFile, InputError } from '../../documents/file-text.js'
 import { formatOfFileName, type InputFormat } from '../../documents/input-format.js'
 import { describeInvisible } from '../../documents/invisible-characters.js'
-import {
-  checkWritable,
-  createMistakeReporter,
-  type MistakeReporter,
-} from '../../documents/likely-mistakes.js'
+import { createMistakeReporter, type MistakeReporter } from '../../documents/likely-mistakes.js'
 import type { ExportSource } from '../export/export-source.js'
 import { metadataFileName } from '../export/file-names.js'
 import { type ClosableText, openExport, openExportFromBuffer } from '../export/open-export.js'
@@ -40,13 +36,11 @@ export interface InputOptions {
   acceptsPlainFolder: boolean
   /**
    * Whether the absence of a key matters, as for --prune and `diff`. The source then yields its
-   * keys in order, an export folder must have all of its files, and a likely mistake is an error.
+   * keys in order, and an export folder must have all of its files.
    */
   isWholeState: boolean
-  /** Whether a likely mistake is only a warning even so (--force). */
+  /** Whether suspicious input gets a warning instead of an error (--force). */
   force?: boolean | undefined
-  /** Whether the keys will be written to a cluster, so that a `WrittenRefusal` needs `force`. */
-  isWritten?: boolean
 }
 
 export interface InputDeps {
@@ -138,6 +132,7 @@ async function openAnyInput(
   const isPipe = stats !== undefined && !stats.isFile && !stats.isDirectory
   const pipedBytes = isPipe ? await files.readFile(file) : stdin
   let isJsonLines = false
+  let isDump = false
   const openOtherFormat = async (text: ClosableText): Promise<ExportSource | undefined> => {
     isJsonLines = true
     const { jsonLinesSeparator, openJsonLines } = await import('./json-lines.js')
@@ -146,6 +141,10 @@ async function openAnyInput(
       toPrefix: prefix,
       format,
       needsKeyOrder: isWholeState,
+      onDump({ doubt }) {
+        isDump = true
+        if (doubt !== undefined) findings.reportMistake(doubt)
+      },
     })
     if (lines !== undefined && prefix.length > 0 && !separator.equals(jsonLinesSeparator)) {
       const problem =
@@ -165,13 +164,12 @@ async function openAnyInput(
     const unused = format === 'jsonl' ? { lists: options.lists } : options
     warnOfUnusedOptions(`${name} is a list of keys in JSON Lines`, unused, findings)
     const isAlsoSettings = source.keyCount === 1 && formatOfFileName(name) === 'json'
-    if (isAlsoSettings && format === undefined && !source.isRewritten)
+    if (isAlsoSettings && format === undefined && !isDump)
       findings.warn(
         `${name} is read as JSON Lines, so its fields "key" and "value" describe a single key; ` +
           'to make each field a key of its own, pass --format json',
       )
-    // Of all JSON Lines, only the items of a dump count as rewritten.
-    return { source, kind: 'keyList', isDump: source.isRewritten === true }
+    return { source, kind: 'keyList', isDump }
   }
   if (source !== undefined) {
     warnOfUnusedOptions(`${name} is an export`, options, findings)
@@ -208,14 +206,13 @@ async function parseInMemory(
     separator: `${separator}`,
     format,
     lists,
-    onMistake(problem, fallback) {
+    onMistake(problem) {
       const message = locate(problem.line, problem.message)
-      if (options.isWritten && !options.force) checkWritable(problem, message)
       if (problem instanceof WrittenWarning) warnings.push(`Warning: ${message}`)
-      else findings.reportMistake(message, fallback)
+      else findings.reportMistake(message)
     },
   })
-  const { entries, origin, topNames, emptyNames, possibleFields, isRewritten } = parsed
+  const { entries, origin, topNames, emptyNames, possibleFields } = parsed
   const prefix = toPrefix ?? (origin === 'settings' ? settingsPrefix : undefined) ?? noPrefix
   const directory = destinationDirectory(prefix, separator)
   const toKey = ({ name }: WrittenName): Buffer => keyBelow(directory, Buffer.from(name))
@@ -232,11 +229,8 @@ async function parseInMemory(
     warnOfUnusedOptions(`${file} is the output of \`get\``, unused, findings)
   }
   // `get -w json` omits an empty value, so it looks the same as one that --keys-only left out.
-  // This is only a warning, because such a file may be correct and has no other spelling.
   const lacksValues =
     origin === 'get' && entries.length > 0 && entries.every(({ value }) => value.length === 0)
-  if (lacksValues)
-    findings.warn(`${file}: all values are empty, as after \`get --keys-only\` (continuing anyway)`)
   if (origin === 'consul') warnOfUnusedOptions(`${file} is a Consul export`, { lists }, findings)
   const relocated = entries.map((entry) => ({ ...entry, key: keyBelow(directory, entry.key) }))
   const mistypedFields = possibleFields.map((field) => ({
@@ -254,7 +248,7 @@ async function parseInMemory(
   }))
   const repeatedPrefixes = origin === 'settings' ? findRepeatedPrefix(relocated, directory) : []
   return {
-    source: { ...createEntrySource(file, relocated, directory), isRewritten },
+    source: createEntrySource(file, relocated, directory),
     kind: origin === 'settings' ? 'settings' : 'keyList',
     untouchedKeys: emptyNames.map(toKey),
     ambiguousKeys: [...mistypedFields, ...lookalikes, ...repeatedPrefixes],

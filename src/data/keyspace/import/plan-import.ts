@@ -37,8 +37,6 @@ export interface NotableKeys {
   readonly keepingLease: KeySample
   /** Keys that are not pruned, because they belong to an ignored file. */
   readonly ignored: KeySample
-  /** Keys whose value the plan erases, if the input has no values at all. */
-  readonly emptied: KeySample
 }
 
 interface ImportSides {
@@ -79,7 +77,6 @@ function createKeyPlanner(input: ImportInput, importRules: PlanRules) {
   const notableKeys: NotableKeys = {
     keepingLease: new KeySample(),
     ignored: new KeySample(),
-    emptied: new KeySample(),
   }
   function planKey(pair: Difference): PlanItem | undefined {
     const { key, before, after } = pair
@@ -93,8 +90,6 @@ function createKeyPlanner(input: ImportInput, importRules: PlanRules) {
     const needsNoWrite = item === undefined || (isSkipped(item) && item.skipReason === 'there')
     if (needsNoWrite && after.lease === 0n && before?.lease !== 0n)
       notableKeys.keepingLease.add(key)
-    const isOverwritten = before !== undefined && item !== undefined && !isSkipped(item)
-    if (input.lacksValues && isOverwritten) notableKeys.emptied.add(key)
     return item
   }
   return { planKey, notableKeys }

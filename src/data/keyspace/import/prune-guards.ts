@@ -1,4 +1,4 @@
-// This module refuses an `import --prune` that would probably delete keys by mistake.
+// This module refuses an import that would probably erase or delete keys by mistake.
 
 import { prefixRange } from '../../../protocol/etcd/key-range.js'
 import { displayText } from '../../../protocol/etcd/quote.js'
@@ -33,27 +33,37 @@ export async function requirePrunableInput(
     throw new InputError(`${name}: --prune needs --to-prefix, because ${reason}`)
   }
   await requireNonEmptySource({ name, countKeys: async () => [keyCount] }, directory)
-  if (kind === 'keyList') {
-    // With --to-prefix app, the key app/a becomes app/app/a, and the original would be deleted.
-    const [doubledCount] = await source.countKeys([prefixRange(keyBelow(directory, prefix))])
-    if (doubledCount === 0) return
-    const problem =
-      `its keys already start with ${displayText(prefix)}, ` +
-      'so --to-prefix would add that prefix twice'
-    const advice = isDump
-      ? dumpAdvice
-      : 'remove it from the keys, or import a file written by `tsctl export`'
-    // The message does not offer --force, which would delete the original keys.
-    if (!force) throw new InputError(`${name}: ${problem}; ${advice}`)
-    return report(`${name}: ${problem}`)
-  }
-  if (kind === 'export' || keyCount > errorFieldsMax) return
+  if (kind !== 'keyList') return
+  // With --to-prefix app, the key app/a becomes app/app/a, and the original would be deleted.
+  const [doubledCount] = await source.countKeys([prefixRange(keyBelow(directory, prefix))])
+  if (doubledCount === 0) return
+  const problem =
+    `its keys already start with ${displayText(prefix)}, ` +
+    'so --to-prefix would add that prefix twice'
+  const advice = isDump
+    ? dumpAdvice
+    : 'remove it from the keys, or import a file written by `tsctl export`'
+  // The message does not offer --force, which would delete the original keys.
+  if (!force) throw new InputError(`${name}: ${problem}; ${advice}`)
+  report(`${name}: ${problem}`)
+}
+
+/** Reports an input that is a list of keys without values, or only an error message. */
+export async function checkHasValues(
+  { source, kind, lacksValues }: ImportInput,
+  report: MistakeReporter,
+): Promise<void> {
+  const { name, directory, keyCount } = source
+  if (lacksValues)
+    report(`${name}: all values are empty, as after \`get --keys-only\`; save the keys with values`)
+  if (kind !== 'settings' || keyCount > errorFieldsMax) return
+  const { prefix, separator } = directory
   const settings: { name: string; value: Buffer }[] = []
   for await (const kvs of source.keyValues(prefixRange(prefix), { detail: 'values' })) {
     for (const { key, value } of kvs)
       settings.push({ name: `${key.subarray(prefix.length)}`, value })
   }
-  if (isErrorMessage(settings, `${directory.separator}`))
+  if (isErrorMessage(settings, `${separator}`))
     report(`${name} holds only an error message; the command that wrote it may have failed`)
 }
 

@@ -88,7 +88,7 @@ export type SkipReason =
 export interface SkippedKey {
   readonly key: Buffer
   readonly skipReason: SkipReason
-  /** For 'leasedWrite', the key's lease on each side, or 0n if it has none there. */
+  /** For 'leasedWrite' and 'newer', the key's lease on each side, or 0n if it has none there. */
   readonly leases?: { readonly source: bigint; readonly target: bigint }
 }
 
@@ -132,6 +132,17 @@ export function planChange(difference: KeyStates, rules: PlanRules): PlanItem {
   return { key, before, expectedModRevision, value: after.value, lease }
 }
 
+/**
+ * Plans a key that was modified after the changes that are being reverted. If it has its old state
+ * again, as when a rollback is repeated, nothing is left undone.
+ */
+export function skipModifiedKey({ key, before, after }: KeyStates): SkippedKey[] {
+  const leases = { source: after?.lease ?? 0n, target: before?.lease ?? 0n }
+  const hasOldValue = before && after ? before.value.equals(after.value) : before === after
+  const hasGainedLease = leases.source === 0n && leases.target !== 0n
+  return hasOldValue && !hasGainedLease ? [] : [{ key, skipReason: 'newer', leases }]
+}
+
 /** Yields the plan that makes `current` match `desired` within `ranges`. */
 export async function* planSync(
   { current, desired }: { current: ComparableSource; desired: ComparableSource },
@@ -161,17 +172,17 @@ export async function* planRevert(
   const rules = { prune: true, onlyNew: false, leases }
   for (const range of ranges) {
     for await (const batch of compareSources({ before: newer, after: older }, range)) {
-      const modRevisions: (number | undefined)[] = []
       const keys = batch.map(({ key }) => key)
-      for await (const kvs of lookUpKeys(current, keys, { keysOnly: true })) {
-        for (const kv of kvs) modRevisions.push(kv?.modRevision)
+      let offset = 0
+      for await (const kvs of lookUpKeys(current, keys)) {
+        yield batch.slice(offset, offset + kvs.length).flatMap((difference, index) => {
+          const isUnmodified = kvs[index]?.modRevision === difference.before?.modRevision
+          return isUnmodified
+            ? [planChange(difference, rules)]
+            : skipModifiedKey({ ...difference, before: kvs[index] })
+        })
+        offset += kvs.length
       }
-      yield batch.map((difference, index) => {
-        const isUnmodified = modRevisions[index] === difference.before?.modRevision
-        return isUnmodified
-          ? planChange(difference, rules)
-          : { key: difference.key, skipReason: 'newer' }
-      })
     }
   }
 }

@@ -86,8 +86,6 @@ export interface Source {
   readonly directory?: KeyDirectory
   /** False for any other input of `import`, which also has a `directory`. */
   readonly isExport?: boolean
-  /** Whether a program such as jq has changed the shape of an export or of `get`'s output. */
-  readonly isRewritten?: boolean | undefined
   /** Only for a backup that is not read in its newest history: the number of the history. */
   readonly earlierHistory?: number | undefined
   /** Sentences that tell the user which state was opened, where the argument leaves that open. */

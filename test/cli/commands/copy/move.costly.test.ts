@@ -94,7 +94,7 @@ test.each([
   ['/a/y /b/y', 7, '  ~ /b/y\n  - /a/y\nError: nothing written: this would overwrite 1 existing'],
   ['/none /b --yes', 7, 'no keys to move'],
   ['/a /b --yes --context safe', 7, 'protects /a/z'],
-  ['/a /b --dry-run --context safe', 0, 'without --dry-run, this would fail'],
+  ['/a /b --dry-run --context safe', 7, 'without --dry-run, this would fail'],
   ['/a /a/new --yes', 128, 'one prefix contains the other'],
   ['/a/x/ /a --yes', 128, 'one prefix contains the other'],
   ['/a /a/ --yes', 128, 'one prefix contains the other'],

@@ -1,4 +1,4 @@
-// Tests that `del --dry-run` warns exactly if a protected prefix would stop the real deletion.
+// Tests that a dry run fails exactly if a protected prefix would stop the real deletion.
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { lastLine } from '../../../support/cli/run.js'
 import { type ContextsFixture, withContexts } from '../../../support/cli/with-contexts.js'
@@ -32,12 +32,15 @@ test.each([
   ['/b/ --prefix', '/b/z'],
   ['/a/ --prefix --where value=1', '/a/app/x /a/tmp/y'],
   ['/a/ --prefix --name x', '/a/app/x'],
-])('del %s --dry-run prints the refusal, and passes --strict=all', async (args, keys) => {
-  const { code, stdout, stderr } = await tsctl(`--context prod del ${args} --dry-run --strict=all`)
-  expect([code, `${stdout}`]).toEqual([0, `${keys.replaceAll(' ', '\n')}\n`])
+])('del %s --dry-run prints the keys and the refusal', async (args, keys) => {
+  const { code, stdout, stderr } = await tsctl(`--context prod del ${args} --dry-run`)
+  expect([code, `${stdout}`]).toEqual([7, `${keys.replaceAll(' ', '\n')}\n`])
   const real = await tsctl(`--context prod del ${args}`)
   const refusal = lastLine(real).replace('Error: ', '')
-  expect([real.code, stderr]).toEqual([7, `without --dry-run, this would fail with: ${refusal}\n`])
+  expect([real.code, stderr]).toEqual([
+    7,
+    `Error: without --dry-run, this would fail with: ${refusal}\n`,
+  ])
 })
 
 test.each([
@@ -48,6 +51,15 @@ test.each([
 ])('del %s --dry-run has no warning, because the deletion is allowed', async (args) => {
   expect(await tsctl(`--context prod del ${args} --dry-run`)).toMatchObject({ code: 0, stderr: '' })
   expect(`${(await tsctl(`--context prod del ${args}`)).stdout}`).toBe('1\n')
+})
+
+test.each([
+  ['prod', '/a/app', 7, '- /a/app/x\n+ /a/app/z\n'],
+  ['prod', '/a/tmp', 0, '- /a/tmp/y\n+ /a/tmp/z\n'],
+  ['reader', '/a/app', 0, '- /a/app/x\n+ /a/app/z\n'],
+])('in %s, the preview of a copy that prunes %s exits with %i', async (name, to, code, plan) => {
+  const result = await tsctl(`--context ${name} copy /b ${to} --prune --dry-run`)
+  expect([result.code, `${result.stdout}`]).toEqual([code, plan])
 })
 
 test.each(['del /a/app/x', 'del /a/ --prefix --name x', 'import - --format json --to-prefix /a/'])(

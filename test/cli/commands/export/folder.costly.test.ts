@@ -148,18 +148,11 @@ describe('an exported folder', () => {
     expect(listFiles()).toBe('b pem')
   })
 
-  test('warns if a link has taken the place of one of its files', async () => {
+  test('is unchanged if a link has taken the place of one of its files', async () => {
     await writeFile(inFolder('.real'), 'mine')
     await rm(inFolder('a'))
     await symlink('.real', inFolder('a'))
-    expect(await exportAgain()).toMatch(/^0 .*keys replace them: a$/)
-  })
-
-  test('replaces an added file that has become a key, with a warning', async () => {
-    await writeFile(inFolder('new'), 'mine')
-    await put({ 'app/new': '1' })
-    expect(await exportAgain()).toMatch(/^0 .*keys replace them: new$/)
-    expect(await exportAgain()).toBe(`0 | 4 keys in ${folder}`)
+    expect(await exportAgain()).toMatch(/^1 .*would be lost.*: a; move them/)
   })
 
   test.each([
@@ -174,12 +167,9 @@ describe('an exported folder', () => {
     expect(listFiles()).toBe(before)
   })
 
-  test('of a version that listed no files is replaced, and the removed files are named', async () => {
+  test('without a list is accepted if each file has the value of its key', async () => {
     await rm(inFolder('.tsctl-files'))
-    await writeFile(inFolder('README.md'), 'x')
-    await etcd.delete('app/b/c')
-    expect(await exportAgain()).toMatch(/^0 .*are removed: README.md, b\/c$/)
-    expect(listFiles()).toBe('a pem')
+    expect(await exportAgain()).toBe(`0 | 3 keys in ${folder}`)
   })
 
   test('loses nothing outside it or in .git through its list or a link', async () => {

@@ -89,7 +89,6 @@ test.for<[string, () => Promise<void>, string[]]>([
   ['another owner', () => fs.chown(inFolder('a'), 1234, -1), ['a']],
   ['another group', () => fs.chown(inFolder('a'), -1, 1234), ['a']],
   ['a second name', () => fs.link(inFolder('a'), inFolder('../copy')), ['a']],
-  ['a link in its place', () => replaceWithLink('a'), ['a']],
   ['a folder of another mode', () => fs.chmod(inFolder('db'), 0o755), keyFiles.slice(2)],
   ['no entry in the list', () => fs.writeFile(inFolder('.tsctl-files'), ''), keyFiles],
 ])('a file with %s is replaced', async ([title, change, written], { skip }) => {
@@ -100,10 +99,13 @@ test.for<[string, () => Promise<void>, string[]]>([
   expect(await exportKeys()).toEqual(nothing)
 })
 
-test('no file is kept behind a link to a folder', async ({ skip }) => {
+test.for([
+  ['a', ['a']],
+  ['db', keyFiles.slice(2)],
+] as const)('no file is kept behind a link in place of %s', async ([name, written], { skip }) => {
   skip(isWindows, 'Windows restricts links')
-  await replaceWithLink('db')
-  expect(await exportKeys()).toMatchObject({ code: 1, written: keyFiles.slice(2) })
+  await replaceWithLink(name)
+  expect(await exportKeys()).toMatchObject({ code: 1, written })
 })
 
 const allSynced = { code: 0, written: [], synced: [...keyFiles, 'db'].sort() }

@@ -100,7 +100,7 @@ test('a key with a lease is left out with a note, and is no drift', async () => 
 })
 
 test.each<[string, [string, string | Buffer][], string]>([
-  ['no keys', [['/apple', '1']], 'no keys to export under /app'],
+  ['no keys', [['/other', '1']], 'no keys to export under /app'],
   ['the prefix as a key', [['/app', '1']], 'under it, use the prefix /app/'],
   ['a name like a whole key', [['/app/app/', '']], 'cannot export /app/app/ '],
   ['only a key named error', [['/app/error', '1']], 'cannot export /app/error'],

@@ -80,10 +80,10 @@ test.each([
   expect(shown).toBe(plan)
 })
 
-test('warns about output of get -w json that may lack its values', async () => {
+test('refuses output of get -w json that may lack its values', async () => {
   const input = '{"header":{},"kvs":[{"key":"YQ=="}]}'
   const { code, stderr } = await tsctl(['import', '-', '--to-prefix', '/copy', '--dry-run'], input)
-  expect([code, stderr]).toEqual([0, expect.stringContaining('as after `get --keys-only`')])
+  expect([code, stderr]).toEqual([1, expect.stringContaining('as after `get --keys-only`')])
 })
 
 test.each(['\n', '\r\n'])('reads a YAML export with the line end %j', async (lineEnd) => {

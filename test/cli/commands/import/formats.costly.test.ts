@@ -93,8 +93,8 @@ describe('the format', () => {
     ],
     ['a.json', exported, ['--format=env'], 'a=1', 'is an export, so --format does not apply'],
     ['a.json', `{${header},${kvs}}`, ['--lists=index'], 'a=1', '--lists does not apply'],
-    ['a.yaml', 'A=1', [], 'A=1', 'reading the file in the env format instead'],
-    ['a.jsonl', '{"a":1}', [], 'a=1', 'reading the file in the json format instead'],
+    ['a.yaml', 'A=1', ['--force'], 'A=1', 'pass --format env'],
+    ['a.jsonl', '{"a":1}', ['--force'], 'a=1', 'expected JSON Lines'],
   ])('of %s with %j and %j gives %s and a warning', async (name, content, flags, keys, warning) => {
     expect(await tsctl('import', write(name, content), ...flags)).toContain(warning)
     expect(await allKeys()).toBe(keys)
@@ -119,11 +119,18 @@ describe('the format', () => {
   })
 })
 
+test.each([
+  ['a.json', '{"v": "C:\\apps"}', 'invalid escape sequence', 'yaml'],
+  ['a.json', 'v: 1', 'invalid JSON', 'yaml'],
+  ['a.json', 'v=1', 'invalid JSON', 'env'],
+  ['a', '{"v": [1\n2]}', 'line 2: invalid JSON', 'yaml'],
+])('the broken JSON in %s, %j, needs --format', async (name, content, cause, format) => {
+  const args = ['import', write(name, content)]
+  expect(await tsctl(...args, '--force')).toMatch(RegExp(`^1 .*${cause}.*--format ${format}$`))
+  expect(await tsctl(...args, '--format', format, '--strict')).toBe('0 | 1 written, 0 deleted')
+})
+
 const likelyMistakes = [
-  ['a.json', '{"v": "C:\\apps"}', 'invalid escape sequence'],
-  ['a.json', 'v: 1', 'invalid JSON'],
-  ['a.json', 'v=1', 'invalid JSON'],
-  ['a', '{"v": [1\n2]}', 'line 2: invalid JSON'],
   ['a', 'db.url=jdbc\\:h2', 'read this value differently'],
   ['a', `{${header},${kvs},"more":true}`, 'saved from `get --limit`'],
   ['a.yaml', 'A=1', 'expected an object'],
@@ -142,11 +149,11 @@ const likelyMistakes = [
 const forceRefusal = expect.stringMatching(/^1 \| Error: .*--force/)
 
 test.each(likelyMistakes)(
-  'the likely mistake in %s, %j, is a warning, and an error for --prune',
+  'the likely mistake in %s, %j, is refused unless the import has --force',
   async (name, content, cause) => {
     const file = write(name, content)
-    expect(await tsctl('import', file, ...prune('/app'))).toEqual(forceRefusal)
-    const output = await tsctl('import', file)
+    expect([await tsctl('import', file), await allKeys()]).toEqual([forceRefusal, ''])
+    const output = await tsctl('import', file, '--force')
     expect(output).toMatch(/^0 \| 1 written, 0 deleted \| Warning: /)
     expect(output).toContain(cause)
   },
@@ -162,7 +169,7 @@ test.each(
   async (name, content) => {
     const file = write(name, content)
     expect(await tsctl('diff', '/app', '--to', file)).toEqual(forceRefusal)
-    const output = await tsctl('import', file)
+    const output = await tsctl('import', file, '--force')
     expect(await tsctl('import', file, ...prune('/app'), '--force')).toBe(output)
     const drift = await tsctl('diff', '--to-prefix=/app', '/app', '--to', file, '--force')
     expect(drift).toMatch(/^0 \| Warning: /)
@@ -193,7 +200,7 @@ test.each([
   const cause = 'line \\d: the name ".+" already starts with the prefix'
   expect(await tsctl('import', file, ...prune(prefix))).toMatch(RegExp(`^1 .*${cause}`))
   expect(await tsctl('diff', prefix, '--to', file)).toMatch(RegExp(`^1 .*${cause}`))
-  expect(await tsctl('import', file, '--to-prefix', prefix)).toMatch(RegExp(`^0 .*${cause}`))
+  expect(await tsctl('import', file, '--to-prefix', prefix)).toMatch(RegExp(`^1 .*${cause}`))
 })
 
 test.each(['shop: {name: x}', 'shop: 1\nshop/name: x', '/shopping/name: x'])(
@@ -229,7 +236,7 @@ test('whatever a YAML library writes is imported unchanged, also with --prune', 
     const flags = isPruned ? prune('/app') : ['--to-prefix', '/app']
     const args = ['import', write('a.yaml', file.text), ...flags]
     let output = await tsctl(...args)
-    if (file.mayWarn && output.includes('quote the name, or pass --force'))
+    if (file.mayWarn && output.includes('quote the name (--force'))
       output = await tsctl(...args, '--force')
     if (file.mayWarn) output = output.replace(/ \| Warning: .*no-break.*$/, '')
     expect(output).toMatch(/^0 \| \d+ written, \d deleted$/)
@@ -286,7 +293,7 @@ test.each(['plain', 'export'])(
     const args = ['import', folder, '--files']
     expect(await tsctl(...args, ...prune('/app'))).toMatch(/^1 .*shared is an empty folder/)
     write(`${kind}/a/shared/.git`, 'gitdir: ..')
-    expect(await tsctl(...args, '--to-prefix', '/app')).toMatch(/^0 .*shared is an empty folder/)
+    expect(await tsctl(...args, '--to-prefix', '/app')).toMatch(/^1 .*shared is an empty folder/)
     write(`${kind}/a/shared/.gitkeep`, '')
     expect(await tsctl(...args, ...prune('/app'))).toBe('0 | 0 written, 1 deleted')
   },
@@ -321,7 +328,7 @@ test('--prune keeps the keys of ignored files, and diff agrees', async () => {
     `0 | 1 written, 1 deleted | files named .* or *~ are ignored, so these keys are not pruned: ${keys}`,
   )
   for (const side of ['--to', '--from']) {
-    expect(await tsctl('diff', '/f', side, folder, '--files', '--exit-code')).toBe(
+    expect(await tsctl('diff', '/f', side, folder, '--files', '--exit-code', '--force')).toBe(
       `0 | files named .* or *~ are ignored, so these keys are not compared: ${keys}`,
     )
   }
@@ -338,7 +345,7 @@ test('a Git LFS pointer is a likely mistake', async () => {
   const file = write('lfs/a.properties', pointer)
   for (const input of [[file], [path.dirname(file), '--files']]) {
     expect(await tsctl('import', ...input, ...prune('/app'))).toMatch(/^1 .*Git LFS pointer/)
-    expect(await tsctl('import', ...input)).toMatch(/^0 .*Git LFS pointer/)
+    expect(await tsctl('import', ...input, '--force')).toMatch(/^0 .*Git LFS pointer/)
   }
 })
 
@@ -346,7 +353,9 @@ test('--separator with JSON Lines and a prefix is a likely mistake', async () =>
   const file = write('a.jsonl', '{"key":"a","value":"1"}')
   const args = ['import', file, '--separator', '.']
   expect(await tsctl(...args, ...prune('app'))).toMatch(/^1 .*--separator does not apply/)
-  expect(await tsctl(...args, '--to-prefix', 'app')).toMatch(/^0 .*--separator does not apply/)
+  expect(await tsctl(...args, '--to-prefix', 'app', '--force')).toMatch(
+    /^0 .*--separator does not apply/,
+  )
   expect(await tsctl(...args)).toBe('0 | 1 written, 0 deleted')
   expect(await allKeys()).toBe('a=1 app/a=1')
   expect(await tsctl('diff', 'b', '--to', file, '--file-prefix', 'app')).toContain(
@@ -362,7 +371,9 @@ test.each([[[]], [['--prune']]])('a lease on a key of the file is named with %j'
   expect(await importValue(1)).toMatch(
     /^0 \| nothing to change \| .*keep their leases.*: \/app\/a$/,
   )
-  expect(await importValue(2)).toMatch(/^0 \| nothing to change \| 1 key has a lease.* drop$/)
+  expect(await importValue(2, '--leases=skip')).toMatch(
+    /^0 \| nothing to change \| 1 key has a lease.* drop$/,
+  )
   expect(await importValue(2, '--leases=drop')).toMatch(/^0 \| 1 written, .*its lease.*: \/app\/a$/)
   expect(await importValue(2)).toBe('0 | nothing to change')
 })
@@ -374,10 +385,15 @@ test.each([
     'users:\nroles:\n  a:\n  - readwrite:\n      prefix: >\n',
     'line 5: the value is empty',
   ],
-  ['a.json', '{"users": {}, "roles": {a: []}}', 'invalid JSON'],
 ])('auth import treats %s with %j as a likely mistake', async (name, content, cause) => {
   const args = ['auth', 'import', write(name, content), '--dry-run']
-  expect(await tsctl(...args, '--prune')).toMatch(RegExp(`^1 \\| Error: .*${cause}`))
-  expect(await tsctl(...args, '--prune', '--force')).not.toContain('--force')
-  expect(await tsctl(...args)).toMatch(RegExp(`^0 .*Warning: .*${cause}`, 's'))
+  expect(await tsctl(...args)).toMatch(RegExp(`^1 \\| Error: .*${cause}.*--force`))
+  expect(await tsctl(...args, '--force')).toMatch(RegExp(`^0 .*Warning: .*${cause}`, 's'))
+})
+
+test('auth import reads broken JSON as YAML only from a .yaml file', async () => {
+  const importAs = (name: string) =>
+    tsctl('auth', 'import', write(name, '{"roles": {a: []}}'), '--dry-run', '--force')
+  expect(await importAs('a.json')).toMatch(/^1 .*invalid JSON/)
+  expect(await importAs('a.yaml')).toMatch(/^0 .*role a/)
 })

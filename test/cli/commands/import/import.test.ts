@@ -64,7 +64,7 @@ test('arbitrary keys and values survive export and import byte for byte', async 
           before.length === 0 ? /nothing to change/ : /^0 /,
         )
         expect(await allKeys()).toEqual(before)
-        expect(await tsctl('import', file)).toBe('0 | nothing to change')
+        expect(await tsctl('import', file)).toMatch(/^0 \| nothing to change/)
       },
     ),
     { numRuns: repetitions({ always: 5, all: 15 }), seed: 1 },

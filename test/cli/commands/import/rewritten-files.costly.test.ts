@@ -99,10 +99,11 @@ test.each([
   ['decoded, but valid base64', { '/app': 'live' }, true],
   ['decoded only in their keys', { '/app/mode': 'bGl2ZQ==' }, true],
   ['decoded only in their values', { L2FwcC9tb2Rl: 'on' }, true],
-])('items that are %s are read as they are', async (_, keys, warns) => {
+])('items that are %s are read as they are', async (_, keys, mayBeEncoded) => {
   const items = Object.entries(keys).map(([key, value]) => ({ key, value, mod_revision: 2 }))
-  const stderr = warns ? expect.stringContaining('may be base64') : ''
-  expect(await importText(toLines(items))).toEqual({ code: 0, stderr, keys })
+  const expected = mayBeEncoded ? refused(/may be base64/) : imported(keys)
+  expect(await importText(toLines(items))).toEqual(expected)
+  expect(await importText(toLines(items), ' --force')).toMatchObject({ code: 0, keys })
 })
 
 test('items without any value do not empty their keys', async () => {
@@ -119,31 +120,12 @@ describe.each([
   const dump = () => write(saved.items.map(({ value: _, ...item }) => item))
   const readValue = () => output('get /app/a --print-value-only')
 
-  test.each(['--strict', '--strict=all', '--strict --dry-run'])(
-    'does not empty a live value with %s',
-    async (flags) => {
-      await importText(toLines(saved.jsonl))
-      const { code, stderr } = await tsctl(`import - ${flags}`, dump())
-      expect([code, await readValue()]).toEqual([1, '1\n'])
-      expect(stderr).toMatch(/would empty these keys: \/app\/a, \/app\/名前\n.*--force accepts it/)
-    },
-  )
-
-  test.each([
-    ['--strict=false', '\n'],
-    ['--strict=all --force', '\n'],
-    ['--strict=all --if-absent', '1\n'],
-    ['--strict=all --to-prefix /copy', '1\n'],
-  ])('gets one warning with %s', async (flags, value) => {
+  test('empties a live value only with --force', async () => {
     await importText(toLines(saved.jsonl))
-    const { code, stderr } = await tsctl(`import - ${flags}`, dump())
-    expect([code, await readValue()]).toEqual([0, value])
-    expect(stderr.match(/^Warning: .*/gm)).toEqual([expect.stringContaining('--keys-only')])
-  })
-
-  test('passes strict mode if the live values are empty too', async () => {
-    expect((await importText(dump())).code).toBe(0)
-    expect((await tsctl('import - --strict=all', dump())).code).toBe(0)
+    const { code, stderr } = await tsctl('import -', dump())
+    expect([code, await readValue()]).toEqual([1, '1\n'])
+    expect(stderr).toMatch(/--keys-only.*--force/)
+    expect([(await tsctl('import - --force', dump())).code, await readValue()]).toEqual([0, '\n'])
   })
 })
 
@@ -153,11 +135,8 @@ test('a dump that has other values may empty a live value in strict mode', async
   expect([code, await output('get /app/empty --print-value-only')]).toEqual([0, '\n'])
 })
 
-test('the warnings about a rewritten file do not fail strict mode', async () => {
-  const warned = { ...imported(), stderr: expect.stringMatching(/^Warning: /) }
-  expect(await importText(toLines([{ kvs: saved.items, more: true }]))).toEqual(warned)
-  const sorted = yaml.stringify(reorder(saved.yaml, 'sorted')[0])
-  expect(await importText(sorted, ' --format yaml')).toEqual(warned)
+test('a dump without its header is refused if --limit has cut it off', async () => {
+  expect(await importText(toLines([{ kvs: saved.items, more: true }]))).toEqual(refused(/--limit/))
 })
 
 test.each([
@@ -243,6 +222,8 @@ describe('an object with `key` and a revision field', () => {
     }
   })
 
+  /** A flag without an effect is a likely mistake. */
+  const ignoredFormat = ' --format json --strict=false'
   const metadata = { create_revision: 2, mod_revision: 2, version: 1 }
   const decoded = { key: '/app/a', ...metadata, value: '1' }
 
@@ -278,7 +259,7 @@ describe('an object with `key` and a revision field', () => {
     { key: '/app/a', ...metadata, valueBase64: 'MQ==' },
     { keyBase64: 'L2FwcC9h', ...metadata, valueBase64: 'MQ==' },
   ])('is a key if the fields of %j name their encoding', async (item) => {
-    const result = await importText(toLines([item]), ' --format json')
+    const result = await importText(toLines([item]), ignoredFormat)
     expect([result.code, result.keys]).toEqual([0, { '/app/a': '1' }])
   })
 
@@ -300,7 +281,7 @@ describe('an object with `key` and a revision field', () => {
     const lines = Object.keys(keys).map((key) =>
       JSON.stringify({ key: btoa(key), mod_revision: 2, value: btoa(value), n: 1 }),
     )
-    const result = await importText(lines.join('\n') + end, ' --format json')
+    const result = await importText(lines.join('\n') + end, ignoredFormat)
     expect(result).toMatchObject({ code: 0, keys })
   })
 
@@ -312,7 +293,7 @@ describe('an object with `key` and a revision field', () => {
 
   test.each([1, 3])('is a key if it is one of %i lines of a dump', async (count) => {
     const keys = Object.fromEntries(Object.entries(original).slice(0, count))
-    for (const flags of ['', ' --format json'])
+    for (const flags of ['', ignoredFormat])
       expect(await importText(toLines(saved.items.slice(0, count)), flags)).toMatchObject({
         code: 0,
         keys,

@@ -51,9 +51,10 @@ test('reverts many compacted revision ranges without opening a snapshot for each
   const { code, stdout, stderr } = await run(args, environment)
 
   expect([code, `${stdout}`, stderr]).toEqual([
-    0,
+    7,
     '29 written, 0 deleted\n',
-    '1 key is not reverted, because it has been modified again since:\n  app/105\n',
+    '1 key is not reverted, because it has been modified again since:\n  app/105\n' +
+      'Error: some keys were not reverted\n',
   ])
   const { kvs } = await kv.range(prefixRange(Buffer.from('app/')))
   const theirs = ['app/105', 'app/120']

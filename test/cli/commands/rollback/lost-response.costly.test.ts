@@ -40,9 +40,12 @@ const throughProxy = (args: readonly string[]): Promise<Run> =>
     terminal: { columns: 200 },
   })
 
-async function undo({ stderr }: Run): Promise<void> {
+async function undo({ stderr }: Run, code = 0): Promise<void> {
   const [, args] = /undo: tsctl --endpoints \S+ (.*)$/m.exec(stderr) ?? []
-  if (args !== undefined) await direct([...args.split(' '), '--yes'])
+  if (args === undefined) return
+  const line = ['--endpoints', server.endpoint, ...args.split(' '), '--yes']
+  const result = await run(line, { connection: 'real' })
+  expect(result.code, result.stderr).toBe(code)
 }
 
 const dump = (): Promise<string> => direct(['get', '', '--prefix'])
@@ -117,7 +120,8 @@ test.each(repetitions({ always: copies.slice(0, 2), all: [...copies] }))(
     dropWritesOf(key, { what, meanwhile: () => direct(['put', key, 'theirs']) })
     const result = await throughProxy(['copy', 'many', prefix])
     expect(result.code, result.stderr).toBe(code)
-    await undo(result)
+    // After a lost response, the copy has written the key, and the undo cannot revert that.
+    await undo(result, what === 'response' ? 7 : 0)
     expect(await direct(['get', key])).toBe(`${key}\ntheirs\n`)
     await direct(prefix === 'old' ? ['put', key, 'value of old'] : ['del', key])
     expect(await dump()).toBe(before)

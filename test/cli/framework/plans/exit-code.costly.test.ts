@@ -1,4 +1,4 @@
-// Tests the --exit-code of `rollback`, `copy` and `import`, and that the advice for leased keys
+// Tests the exit codes of `rollback`, `copy` and `import`, and that the advice for leased keys
 // says when it would delete a lock.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { run } from '../../../support/cli/run.js'
@@ -7,13 +7,9 @@ import { type EmbeddedServer, startEmbedded } from '../../../support/servers/emb
 let server: EmbeddedServer
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
-  await tsctl('lease grant 3600').then(({ stdout }) => {
-    lease = `${stdout}`.split(' ')[1] ?? ''
-  })
 })
 afterAll(() => server[Symbol.asyncDispose]())
 
-let lease = ''
 let caseCount = 0
 
 const tsctl = (line: string, stdin = '') =>
@@ -21,14 +17,17 @@ const tsctl = (line: string, stdin = '') =>
 
 /**
  * Runs `setup`, and returns a function that runs a command. In both, `P` is a new prefix, `LEASE` a
- * flag for a lease, and `@N` the revision of the Nth write. Standard input has the key a=1.
+ * flag for a lease, and `@N` the revision of the Nth write. `REVOKE` ends that lease. Standard
+ * input has the key a=1.
  */
 async function prepare(setup: string) {
   const prefix = `/${++caseCount}`
+  const [, lease] = `${(await tsctl('lease grant 3600')).stdout}`.split(' ')
   const { revision } = JSON.parse(`${(await tsctl('get x -w json')).stdout}`).header
   const expand = (line: string): string =>
     line
       .replaceAll(/\bP\b/g, prefix)
+      .replace('REVOKE', `lease revoke ${lease}`)
       .replace('LEASE', `--lease=${lease}`)
       .replaceAll(/@(\d)/g, (_, count) => String(revision + Number(count)))
   for (const line of setup.split('; ')) expect((await tsctl(expand(line))).code).toBe(0)
@@ -62,7 +61,50 @@ test.each<[setup: string, line: string, dryRun: number, applied: number]>([
   const applied = await command(`${line} --exit-code`)
   expect([dryRun.code, applied.code], applied.stderr).toEqual(codes)
   expect(`${applied.stdout}`).toMatch(/^(\d+ written|nothing to change)/)
-  expect((await command(line)).code).toBe(0)
+})
+
+const leasedSource = 'put P/x/a 1; put P/x/s 1 LEASE'
+const leasedTarget = 'put P/x/a 1; put P/y/s 1 LEASE'
+const changedTwice = 'put P/a 1; put P/b 1; put P/a 2; put P/b 2'
+
+test.each<[setup: string, line: string, code: number, keys: string]>([
+  [leasedSource, 'copy P/x P/y', 7, 'x/a=1 x/s=1 y/a=1'],
+  [leasedSource, 'copy P/x P/y --dry-run', 0, 'x/a=1 x/s=1'],
+  [leasedSource, 'copy P/x P/y --leases skip', 0, 'x/a=1 x/s=1 y/a=1'],
+  [leasedSource, 'copy P/x P/y --leases drop', 0, 'x/a=1 x/s=1 y/a=1 y/s=1'],
+  [`${leasedSource}; REVOKE`, 'copy P/x P/y --from @2', 7, 'x/a=1 y/a=1'],
+  [`${leasedSource}; REVOKE`, 'copy P/x P/y --from @2 --leases keep', 7, 'x/a=1 y/a=1'],
+  [leasedTarget, 'copy P/x P/y', 0, 'x/a=1 y/a=1 y/s=1'],
+  [leasedTarget, 'copy P/x P/y --prune', 7, 'x/a=1 y/a=1 y/s=1'],
+  [leasedTarget, 'copy P/x P/y --prune --leases skip', 0, 'x/a=1 y/a=1 y/s=1'],
+  ['put P/a 2 LEASE', 'import - --to-prefix P', 7, 'a=2'],
+  ['put P/a 2 LEASE', 'import - --to-prefix P --leases skip', 0, 'a=2'],
+  ['put P/a 2', 'import - --to-prefix P --if-absent', 0, 'a=2'],
+  [`${leasedSource}; del P/ --prefix`, 'rollback P --deleted', 7, 'x/a=1'],
+  [`${leasedSource}; del P/ --prefix`, 'rollback P --deleted --leases skip', 0, 'x/a=1'],
+  [`${leasedSource}; del P/ --prefix; REVOKE`, 'rollback P --deleted', 0, 'x/a=1'],
+  [`${leasedSource}; del P/ --prefix; REVOKE`, 'rollback P --deleted --leases keep', 0, 'x/a=1'],
+  ['put P/a 1 LEASE; put P/a 2 LEASE', 'rollback P --from @1', 0, 'a=2'],
+  ['put P/a 1; put P/a 2 LEASE', 'rollback P --from @1', 7, 'a=2'],
+  ['put P/a 1; put P/s 1 LEASE', 'rollback P --from @1 --prune', 0, 'a=1 s=1'],
+  ['put P/s 1 LEASE', 'rollback P --changes @1', 7, 's=1'],
+  [changedTwice, 'rollback P --changes @3-@4', 0, 'a=1 b=1'],
+  [`${changedTwice}; put P/b 3`, 'rollback P --changes @3-@4', 7, 'a=1 b=3'],
+  [`${changedTwice}; put P/b 3`, 'rollback P --changes @3-@4 --leases skip', 7, 'a=1 b=3'],
+  [`${changedTwice}; put P/b 1 LEASE`, 'rollback P --changes @3-@4', 7, 'a=1 b=1'],
+  ['put P/a 1 LEASE; put P/a 2 LEASE; put P/a 3 LEASE', 'rollback P --changes @2', 0, 'a=3'],
+  [`${compacted}; del P/b`, 'rollback P --deleted', 0, 'b=1'],
+  [`${compacted}; del P/b`, 'rollback P --deleted --since @2', 7, 'b=1'],
+  [`${compacted}; del P/b`, 'rollback P --deleted --since @2 --dry-run', 7, ''],
+  [`${compacted}; del P/b`, 'rollback P --deleted --since @4', 0, 'b=1'],
+])('after %s, `%s` exits with %i, also when it is repeated', async (setup, line, code, keys) => {
+  const command = await prepare(setup)
+  for (const flags of ['--strict', '--strict=false']) {
+    const result = await command(`${line} ${flags}`)
+    expect(result.code, result.stderr).toBe(code)
+    const { stdout } = await command('get P/ --prefix')
+    expect(`${stdout}`.replaceAll(/^\/\d+\/(.*)\n(.*)\n/gm, '$1=$2 ').trim()).toBe(keys)
+  }
 })
 
 test.each([

@@ -168,12 +168,12 @@ describe.each([
     const preview = isSampled ? await cli(`${line} --dry-run`) : undefined
     expect(await dump()).toBe(untouched)
     const { code, stderr } = await cli(line)
-    expect([code, await dump()], stderr).toEqual([0, expected.kept])
+    expect([code, await dump()], stderr).toEqual([7, expected.kept])
     expect(stderr).toContain(expected.skipped)
     expect(stderr).toContain('1 key has a lease and is not deleted')
     if (preview === undefined) return
     expect(preview.stdout).not.toMatch(/held|live|lock/)
-    expect(preview.stderr).toBe(stderr)
+    expect(preview.stderr).toBe(stderr.replace(/^Error: .*--leases skip.*\n/m, ''))
     const dropping = await cli(`${line} --leases drop`)
     expect([dropping.code, await dump()]).toEqual([0, expected.dropped])
     expect(dropping.stderr).toMatch(/taken off .*: \/app\/k\/held/)
@@ -194,7 +194,7 @@ test.each([
   const changes = `${source + 1}-${await cluster.revision()}`
   const line = flags.replace('CHANGES', changes).replace('SOURCE', String(source))
   const { code, stderr } = await cli(`rollback /app/k ${line} --yes`)
-  expect([code, await dump()]).toEqual([0, expected])
+  expect([code, await dump()]).toEqual([flags.includes('--leases') ? 0 : 7, expected])
   expect(/ha(s|ve) a lease and (is|are) skipped/.test(stderr)).toBe(!flags.includes('--leases'))
 })
 

@@ -188,17 +188,18 @@ test.each([
   ['a: {b:s3cret}', 'line 1: a name has no value; put a space'],
   ['? s3cret\nb: 1', 'line 1: a name has no value; write a colon'],
   ['A=-----BEGIN KEY-----\ns3cret==', 'line 1: a multi-line value must be quoted'],
-])('the likely mistake %j is a warning, and an error for --prune', async (text, message) => {
+])('the likely mistake %j is an error, and a warning with --force', async (text, message) => {
   const deps = { files: {} as Files, input: { readAll: async () => Buffer.from(text) } }
   const options = {
     file: '-',
     toPrefix: undefined,
     separator: Buffer.from('/'),
     acceptsPlainFolder: false,
+    isWholeState: false,
   }
-  const { source } = await openInput(deps, { ...options, isWholeState: false })
+  const { source } = await openInput(deps, { ...options, force: true })
   expect(source.notices).toEqual([expect.stringContaining(message)])
-  await expect(openInput(deps, { ...options, isWholeState: true })).rejects.toThrow(message)
+  await expect(openInput(deps, options)).rejects.toThrow(message)
 })
 
 test('an empty value with an anchor that an alias uses is no mistake', async () => {

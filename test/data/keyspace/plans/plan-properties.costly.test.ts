@@ -130,11 +130,14 @@ test('rollback --changes restores every key that has not been changed since', as
       const from = await executeWrites(first)
       const before = await readState()
       const to = await executeWrites(undone)
+      const changed = await readState()
       fc.pre(to > from)
       const end = await executeWrites(later)
       const now = await readState()
       const touched = end > to ? await changedSince(to) : new Set<string>()
-      expect((await tsctl(['rollback', '--changes', `${from + 1}-${to}`])).code).toBe(0)
+      const isLeft = (one: string) => changed[one] !== before[one] && now[one] !== before[one]
+      const { code } = await tsctl(['rollback', '--changes', `${from + 1}-${to}`])
+      expect(code).toBe([...touched].some(isLeft) ? 7 : 0)
       const expected = keys.flatMap((one) => {
         const expectedValue = (touched.has(one) ? now : before)[one]
         return expectedValue === undefined ? [] : [[one, expectedValue] as const]

@@ -26,7 +26,10 @@ import { getIfPermitted } from '../../../../../data/keyspace/kubernetes/permissi
 import type { ExportScope } from '../../../../../data/keyspace/kubernetes/scope.js'
 import type { PastState } from '../../../../../data/keyspace/sources/source.js'
 import type { CommandContext } from '../../../../framework/command.js'
-import { openDeletedKeys } from '../../../../framework/flags/deleted-flags.js'
+import {
+  openDeletedKeys,
+  requireCompletePeriod,
+} from '../../../../framework/flags/deleted-flags.js'
 import type { ManifestExportOptions } from '../options.js'
 import { deletedVolumeLookup, type VolumeLookup } from './claimed-volumes.js'
 
@@ -80,13 +83,14 @@ export async function withInput(
       }
     }
     const dependents = await findDeletedDependents(ctx, scope, deletedKeys)
-    return action({
+    await action({
       reader: createDeletedReader(deletedKeys, dependents),
       ...(dependents && { dependents, isRequested: (key) => key.equals(directory.prefix) }),
       areLastStates: true,
       sinceRevision: deleted.since && deletedKeys.afterRevision + 1,
       earlierVolumes: deletedVolumeLookup(ctx, source),
     })
+    return requireCompletePeriod(deletedKeys)
   }
   const { revision, deletionTime, open } = await chooseLastCompleteMoment(ctx, scope, container)
   const state = await open()
