@@ -26,6 +26,7 @@ import {
   type CommandContext,
   type CommandLine,
   type DefinedCommand,
+  type Environment,
   UsageError,
 } from './framework/command.js'
 import { terminalWidth } from './framework/command-run/appearance.js'
@@ -34,7 +35,7 @@ import { createCommandRun } from './framework/command-run.js'
 import { loadCurrentContext } from './framework/contexts/current.js'
 import { exitCodeOf } from './framework/errors.js'
 import type { DeclaredLine } from './framework/mistakes/declared-line.js'
-import { isEtcdctlLine } from './framework/mistakes/etcdctl-lines.js'
+import { isLineOfOriginal } from './framework/mistakes/etcdctl-lines.js'
 import { findExtraArgs } from './framework/mistakes/extra-arguments.js'
 import { checkLine, findFlagAfterChild } from './framework/mistakes/line-checks.js'
 import { findStrictOrigin } from './framework/mistakes/strict-mode.js'
@@ -112,7 +113,7 @@ async function runCommandLine(
     resolved.remainingArgs,
     resolved.flags,
   )
-  const action = chooseAction(resolved, parsed)
+  const action = chooseAction(resolved, parsed, io.env)
   if (action.kind === 'version') {
     const { formatFullVersion } = await import('./commands/version.js')
     const isTerminal = io.stdout.isTTY === true
@@ -132,14 +133,16 @@ async function runCommandLine(
 
 type Action = { kind: 'version' } | { kind: 'help' } | { kind: 'run'; command: DefinedCommand }
 
-function chooseAction(resolved: ResolvedCommand, parsed: ParsedArgs): Action {
+function chooseAction(resolved: ResolvedCommand, parsed: ParsedArgs, env: Environment): Action {
   const { values, positionals } = parsed
   const { node, program } = resolved
   if (node === undefined) return values.version === true ? { kind: 'version' } : { kind: 'help' }
   if (values.help === true) {
     // In `lock job df -h`, the help would be printed in place of running the command.
-    const problem = program === 'tsctl' ? findFlagAfterChild({ ...resolved, ...parsed }) : undefined
-    if (problem !== undefined) throw new UsageError(problem)
+    const line = { ...resolved, ...parsed }
+    const problem = findFlagAfterChild(line)
+    if (problem && (!isLineOfOriginal(line, program) || findStrictOrigin(resolved, parsed, env)))
+      throw new UsageError(problem)
     return { kind: 'help' }
   }
   if (node.kind === 'command') return { kind: 'run', command: node }
@@ -220,8 +223,6 @@ async function openCommandRun(
     ? () => undefined
     : await loadCurrentContext({ parsed, env, program })
   const strictOrigin = isServer ? undefined : findStrictOrigin(resolved, parsed, env)
-  const isOriginalLine =
-    program === 'etcdutl' || (program === 'etcdctl' && isEtcdctlLine(declaredLine(invocation)))
   return createCommandRun(parsed, io, {
     output,
     getCurrentContext,
@@ -229,7 +230,7 @@ async function openCommandRun(
     // What a child prints is unknown.
     printsData: printsData || startsChildren || endsWithChildCommand(resolved, parsed),
     strictOrigin,
-    isDropIn: isOriginalLine && strictOrigin === undefined,
+    isDropIn: !strictOrigin && isLineOfOriginal(declaredLine(invocation), program),
     flags: { ...parsed, countFlags, filtersRows, sorting },
     loadRows: () => command.loadRows(localFlags(resolved, parsed.values)),
   })

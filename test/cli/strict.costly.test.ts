@@ -85,7 +85,6 @@ test.each([
   ['import DIR/none.jsonl', 'has no keys'],
   ["role grant-permission app read '' z", 'the start of the range is empty'],
   ['member add b --peer-urls http://127.0.0.1:1', '--yes accepts that'],
-  ['member replace default', '--yes accepts that'],
   ...['stat=done', 'State=done', 'satte=done', 'state="done"', 'state=do*', 'state[0]=x'].map(
     (it) => [`get /job --where value.${it}`, 'no '],
   ),

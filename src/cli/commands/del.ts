@@ -151,8 +151,12 @@ export function parseDelOptions(flags: DelFlags, args: readonly string[]): DelOp
 function findDoubt(flags: DelFlags, { key, end, hasRangeFlag }: KeyArgs): Doubt | undefined {
   // --yes is not enough, because a script that means a prefix has it too.
   if (end !== undefined && !flags.range) {
-    const range = `from ${goQuote(key)} to just before ${goQuote(end)}`
-    return { problem: `two arguments select every key ${range}.`, flag: '--range' }
+    const problem =
+      end === ''
+        ? describeEmpty('the second argument')
+        : 'two arguments select every key from the first up to the second. Name one key at a ' +
+          'time, quote a key with spaces, and write a flag with its dashes, as in --prefix.'
+    return { problem, flag: '--range' }
   }
   if (!hasRangeFlag || flags.yes || (key !== '' && key !== '/')) return undefined
   const subject = `${flags.prefix ? 'the prefix' : 'the first key'}${key && ' after its /'}`

@@ -108,12 +108,16 @@ async function importFrom(ctx: CommandContext, input: ImportInput, options: Impo
   const target = relocateInput(input, toPrefix)
   if (prune && input.kind === 'export' && target.directory.prefix.length === 0)
     throw new UsageError('--prune needs a prefix: without one it could delete every key')
-  if (prune) await requirePrunableInput(input, { prefix: target.directory.prefix, force }, report)
-  if (prune && !force && toPrefix !== undefined) {
+  if (prune) await requirePrunableInput(input, target.directory.prefix, report)
+  function checkDestination(): void {
+    if (!prune || force || toPrefix === undefined) return
     const typed = { ...target.directory, prefix: toPrefix }
     const source = input.kind === 'export' ? input.source.directory : undefined
     checkPrunedDestination({ typed, name: '--to-prefix', source })
   }
+  // This refusal offers --force, so it must follow that of names which repeat the prefix.
+  const mayRepeatPrefix = input.ambiguousKeys?.some(({ repeatsPrefix }) => repeatsPrefix)
+  if (!mayRepeatPrefix) checkDestination()
   await checkHasValues(input, report)
   const destination = await openDestination(ctx, undefined, { isSpread: true })
   await withSource(ctx, destination, async (current) => {
@@ -126,6 +130,7 @@ async function importFrom(ctx: CommandContext, input: ImportInput, options: Impo
       },
     )
     if (prune) await checkPrunePlan({ input, changes }, report)
+    if (mayRepeatPrefix) checkDestination()
     const ttlOf = (lease: bigint) => input.source.ttlOf(lease)
     const plan = {
       destination,

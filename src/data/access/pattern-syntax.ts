@@ -58,5 +58,5 @@ export function readAsPattern(prefix: string): MisreadPrefix | undefined {
 }
 
 /** The dot of `/app/.*` belongs to a regular expression. */
-const withoutWildcards = (key: string): string =>
+export const withoutWildcards = (key: string): string =>
   key.endsWith('*') ? key.replace(/((?<=^|\/)\.)?\*.*/s, '') : key

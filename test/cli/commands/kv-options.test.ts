@@ -31,11 +31,11 @@ describe('del', () => {
     ])
   })
 
-  test('warns and waits two seconds before deleting a range without --range', async () => {
+  test('as etcdctl, warns and waits two seconds before deleting a range without --range', async () => {
     const clock = createManualClock()
     const deleteRange = async () => DeleteRangeResponse.fromPartial({ deleted: '2' })
     const connection = () => ({ kv: { deleteRange } })
-    const running = run(['del', 'a', 'b'], { connection, clock })
+    const running = run(['del', 'a', 'b'], { connection, clock, program: 'etcdctl' })
     await clock.waitForTimer()
     expect(clock.pending()).toEqual([2000])
     clock.advance(2000)

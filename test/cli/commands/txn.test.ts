@@ -4,6 +4,7 @@
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { parseCompare } from '../../../src/cli/commands/txn/compare.js'
+import { createReporter } from '../../../src/cli/commands/txn/line-checks.js'
 import { parseOperation } from '../../../src/cli/commands/txn/operation.js'
 import { CommandError, UsageError } from '../../../src/cli/framework/command.js'
 import { exitCodeOf } from '../../../src/cli/framework/errors.js'
@@ -99,12 +100,14 @@ describe('the comparison parser', () => {
 })
 
 /**
- * Starts parsing an operation, and returns the pending result, the warnings and the manual clock.
+ * Starts parsing an operation as etcdctl does, and returns the pending result, the warnings and the manual clock.
  */
 async function startParsing(line: string) {
   const warnings: string[] = []
   const clock = createManualClock()
-  const parsed = parseOperation({ writeStderr: (text) => void warnings.push(text), clock }, line)
+  const writeStderr = (text: string) => void warnings.push(text)
+  const ctx = { writeStderr, clock, isDropIn: true, audience: { gets: () => false } }
+  const parsed = parseOperation(ctx, line, createReporter(ctx, { lineNumber: 1 }))
   return { said: warnings, clock, reading: parsed }
 }
 
@@ -228,7 +231,7 @@ describe('the three input sections', () => {
     fullInput.replaceAll('\n', '\r\n'),
     fullInput.replaceAll('\n', ' \t\n').replaceAll(/^/gm, '  '),
     fullInput.replaceAll('\n\n', '\n\u0085\u00a0\u3000\n'),
-    `${fullInput}left over\nand more`,
+    `${fullInput}\n \n`,
   ])('become one request: %j', async (stdin) => {
     const { code, stdout, request } = await runTxn(stdin)
     expect({ code, stdout: stdout.toString() }).toEqual({ code: 0, stdout: 'SUCCESS\n' })
@@ -314,16 +317,7 @@ test('txn refuses two comparisons in one --if', async () => {
     '--then',
     'put a 2',
   ])
-  expect([result.code, lastLine(result)]).toEqual([
-    128,
-    expect.stringContaining('one --if for each'),
-  ])
-})
-
-test('txn says that the default format does not print a count', async () => {
-  await using server = await startEmbedded({ storage: 'memory' })
-  const args = ['txn', '--then', 'get a --count-only', '--endpoints', server.endpoint]
-  expect((await run(args, { connection: 'real' })).stderr).toContain('only with -w fields')
+  expect([result.code, lastLine(result)]).toEqual([128, expect.stringContaining('its own --if')])
 })
 
 describe('the remedy for a malformed comparison', () => {

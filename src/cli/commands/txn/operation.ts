@@ -40,9 +40,12 @@ export async function parseOperation(
   if (kind === undefined) throw invalidInputError(`invalid txn request: ${line}`)
   const allFlags = collectFlags(kind.command.declareArgs)
   try {
+    // etcdctl lacks --yes.
+    const isAccepted = (name: string) =>
+      kind.flags.includes(name) && !(ctx.isDropIn && name === 'yes')
     const parsed = parseCommandLine(
       rest,
-      allFlags.filter(({ name }) => kind.flags.includes(name)),
+      allFlags.filter(({ name }) => isAccepted(name)),
     )
     const { values, positionals } = parsed
     checkOperation(line, positionals, report)

@@ -40,7 +40,7 @@ export async function explainNoKeys(ctx: CommandContext, options: NoKeysOptions)
   const { isShown = ctx.audience.gets('hint') } = options
   if (end !== undefined) {
     // The range of `del` has been confirmed.
-    if (command === 'get' && isShown) ctx.hint(describeEmptyRange({ key, end }))
+    if (command === 'get' && isShown) ctx.hint(describeEmptyRange(end))
     return
   }
   const isMistake = looksLikePrefix(key) && !hasRangeFlag

@@ -2,6 +2,8 @@
 // as in etcdctl, so they are not checked. A line with a command or a flag of tsctl is checked.
 
 import { ownValue } from '../../../platform/own-value.js'
+import { explicitFormat } from '../command.js'
+import type { ProgramName } from '../process/program.js'
 import type { DeclaredLine } from './declared-line.js'
 
 export const etcdctlGlobalFlags =
@@ -52,9 +54,16 @@ export const etcdctlCommands: Readonly<Record<string, string>> = {
   watch: 'interactive prefix prev-kv progress-notify rev',
 }
 
-export function isEtcdctlLine({ path, explicitFlags }: DeclaredLine): boolean {
+const etcdctlFormats = ['simple', 'json', 'fields', 'protobuf', 'table']
+
+/** Returns whether the program whose name tsctl has been given would accept `line`. */
+export function isLineOfOriginal(line: DeclaredLine, program: ProgramName): boolean {
+  if (program !== 'etcdctl') return program === 'etcdutl'
+  const { path, explicitFlags } = line
   const ownFlags = ownValue(etcdctlCommands, path.join(' '))
-  if (ownFlags === undefined) return false
+  const format = explicitFormat(line)
+  if (ownFlags === undefined || (format?.isKnown && !etcdctlFormats.includes(format.name)))
+    return false
   // --strict=false only overrides TSCTL_STRICT.
   const accepted = `${ownFlags} ${etcdctlGlobalFlags} help strict`.split(' ')
   return [...explicitFlags].every((name) => accepted.includes(name))

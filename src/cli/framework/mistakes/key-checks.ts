@@ -1,9 +1,13 @@
 // This module finds the keys, prefixes and ranges of a line that select something other than their
 // author has meant.
 
-import { describeKeyList, describeWildcard } from '../../../data/access/pattern-syntax.js'
+import {
+  describeKeyList,
+  describeWildcard,
+  withoutWildcards,
+} from '../../../data/access/pattern-syntax.js'
 import { namesFile } from '../../../platform/files/names-file.js'
-import { argToBytes, goQuote } from '../arguments/argument.js'
+import { argToBytes } from '../arguments/argument.js'
 import { camelCase, describeEmpty, kindOf } from '../arguments/declaration.js'
 import type { CommandContext } from '../command.js'
 import { type KeyArgs, toKeyArgs } from '../flags/range-flags.js'
@@ -41,18 +45,18 @@ function findMisreadRange(line: DeclaredLine): string | undefined {
   const commandAdvice = 'to run a command, put `--` before it'
   if (argToBytes(end).compare(argToBytes(key)) < 0) {
     const advice = mayBeCommand ? `; ${commandAdvice}` : ''
-    return `${describeEmptyRange({ key, end })}, or begin with the lower key${advice}`
+    return `${describeEmptyRange(end)}, or begin with the lower key${advice}`
   }
   if (!mayBeCommand || !key.startsWith('/') || (end.startsWith('/') && !namesFile(end)))
     return undefined
-  const range = `from ${goQuote(key)} to just before ${goQuote(end)}`
-  return `two arguments watch every key ${range}; ${commandAdvice}, or add --range for the range`
+  const problem = 'two arguments watch every key from the first up to the second'
+  return `${problem}; ${commandAdvice}, or add --range for the range`
 }
 
-export function describeEmptyRange({ key, end }: { key: string; end: string }): string {
-  const range = `the range from ${goQuote(key)} to just before ${goQuote(end)}`
+/** `end` is not repeated, because it may be a value that was meant for `put`. */
+export function describeEmptyRange(end: string): string {
   const advice = end.startsWith('--') ? 'flags must come before the `--`' : 'name one key at a time'
-  return `two arguments select ${range}, which is empty; ${advice}`
+  return `two arguments select the range from the first up to the second, which is empty; ${advice}`
 }
 
 function findWildcard(line: DeclaredLine): string | undefined {
@@ -65,12 +69,12 @@ function findWildcard(line: DeclaredLine): string | undefined {
   const prefix =
     arg ??
     flags
-      .filter(({ name, isBoolean }) => !isBoolean && /prefix$|^moved-from$/.test(name))
+      .filter(({ name, isBoolean }) => !isBoolean && name.endsWith('prefix'))
       .map(({ name }) => `${values[camelCase(name)] ?? ''}`)
       .find(describeWildcard)
   if (prefix === undefined) return undefined
   // An empty prefix would select every key, so it is not offered.
-  const meant = prefix.replace(/\*+$/, '')
+  const meant = withoutWildcards(prefix)
   const advice = meant === '' ? 'name the start of the keys' : `use ${shellQuote(meant)}`
   const literal =
     arg !== undefined && childIndex(line) < 0
@@ -90,7 +94,7 @@ function findMissingPrefixFlag(line: DeclaredLine): string | undefined {
   const flags = effect === 'delete' ? deletionSelectors : vacuousFlags
   if (effect !== 'grant' && flags.every((name) => (values[name] ?? false) === false))
     return undefined
-  const problem = `this ${effect === 'grant' ? 'grants' : 'selects'} only the key ${goQuote(key)}`
+  const problem = `this ${effect === 'grant' ? 'grants' : 'selects'} only the key ${shellQuote(key)}`
   const advice = `${key.endsWith('*') ? 'replace the * with' : 'add'} --prefix`
   return `${problem}; ${advice} for the keys below it, or add --prefix=false for this one key`
 }

@@ -68,11 +68,16 @@ function findPastedFlag(line: DeclaredLine): string | undefined {
 }
 
 export function findFlagAfterChild(line: DeclaredLine): string | undefined {
-  const { lastFlag } = line
+  const { lastFlag, positionalsBeforeSeparator = 0 } = line
   const index = childIndex(line)
-  if (index < 0 || lastFlag === undefined || lastFlag.positionalsBefore <= index) return undefined
-  const problem = `--${lastFlag.name} follows the command, but would be read as a flag of tsctl`
-  return `${problem}; write tsctl's flags, then \`--\`, and then the command`
+  if (index < 0) return undefined
+  const advice = "write tsctl's flags, then `--`, and then the command"
+  if (lastFlag !== undefined && lastFlag.positionalsBefore > index)
+    return `--${lastFlag.name} follows the command, but would be read as a flag of tsctl; ${advice}`
+  // In `lock job ls -- -l`, the `--` is meant for tsctl. In `npm test -- --ci`, it is the child's.
+  if (positionalsBeforeSeparator > index + 1)
+    return `the \`--\` among the command's arguments would not be passed to it; ${advice}`
+  return undefined
 }
 
 /** Other tools read standard input for the value `-`, and a file for `@FILE`. */

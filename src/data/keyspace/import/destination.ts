@@ -47,6 +47,7 @@ export interface AmbiguousKey {
   readonly cause: string
   /** Whether both keys look the same. The deletion is then a mistake even if `key` exists. */
   readonly isLookalike?: boolean
+  readonly repeatsPrefix?: boolean
 }
 
 /**
@@ -66,5 +67,6 @@ export function findRepeatedPrefix(
     otherKey: Buffer.concat([prefix, key.subarray(doubledPrefix.length)]),
     line,
     cause: 'the names already start with the prefix, so --to-prefix would add that prefix twice',
+    repeatsPrefix: true,
   }))
 }

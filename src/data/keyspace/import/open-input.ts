@@ -222,7 +222,8 @@ async function parseInMemory(
     const key = quoteKey(wholeKey)
     const written = JSON.stringify(wholeKey.name)
     const problem = `the name ${written} already starts with the prefix, so the key would be ${key}`
-    findings.reportMistake(locate(wholeKey.line, `${problem}; remove the prefix from the names`))
+    const message = locate(wholeKey.line, `${problem}; remove the prefix from the names`)
+    findings.reportMistake(message, { hidesForce: true })
   }
   if (origin === 'get') {
     const unused = format === 'json' ? { lists } : options

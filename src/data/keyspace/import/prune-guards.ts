@@ -23,7 +23,7 @@ const dumpAdvice =
 /** Throws if the input cannot be used to prune, and reports the likely mistakes that it shows. */
 export async function requirePrunableInput(
   { source, kind, isDump }: ImportInput,
-  { prefix, force }: { prefix: Buffer; force: boolean | undefined },
+  prefix: Buffer,
   report: MistakeReporter,
 ): Promise<void> {
   const { name, directory, keyCount } = source
@@ -43,9 +43,7 @@ export async function requirePrunableInput(
   const advice = isDump
     ? dumpAdvice
     : 'remove it from the keys, or import a file written by `tsctl export`'
-  // The message does not offer --force, which would delete the original keys.
-  if (!force) throw new InputError(`${name}: ${problem}; ${advice}`)
-  report(`${name}: ${problem}`)
+  report(`${name}: ${problem}; ${advice}`, { hidesForce: true })
 }
 
 /** Reports an input that is a list of keys without values, or only an error message. */
@@ -75,9 +73,11 @@ interface PrunePlan extends Pick<PlannedChanges, 'changes'> {
 export async function checkPrunePlan(plan: PrunePlan, report: MistakeReporter): Promise<void> {
   const replaced = await findReplacedKey(plan)
   if (replaced === undefined) return
-  const { key, otherKey, line, cause } = replaced
+  const { key, otherKey, line, cause, repeatsPrefix } = replaced
   const effect = `--prune would replace ${displayText(otherKey)} with ${displayText(key)}`
-  report(`${plan.input.source.name}, line ${line}: ${effect}: ${cause}`)
+  report(`${plan.input.source.name}, line ${line}: ${effect}: ${cause}`, {
+    hidesForce: repeatsPrefix,
+  })
 }
 
 /** Returns an ambiguous key whose other reading the plan deletes in its favor. */

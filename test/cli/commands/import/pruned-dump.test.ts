@@ -71,8 +71,8 @@ describe.each([
 test.each([
   ['keys.jsonl', '{"key":"app/a","value":"1"}\n'],
   ['consul.json', '[{"key":"app/a","flags":0,"value":"MQ=="}]'],
-])('the errors about %s name --to-prefix and --force', async (name, content) => {
+])('the errors about %s name --to-prefix, but not --force', async (name, content) => {
   const args = ['import', await write(name, content), '--prune']
   expect(await tsctl(...args)).toContain('--prune needs --to-prefix')
-  expect(await tsctl(...args, '--to-prefix', 'app')).toMatch(/twice; remove it .*--force/)
+  expect(await tsctl(...args, '--to-prefix', 'app')).toMatch(/twice; remove it (?!.*--force)/)
 })

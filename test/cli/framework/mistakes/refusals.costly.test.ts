@@ -99,7 +99,10 @@ const refusals: [Call, number, string, Call][] = [
   ['del /a /b --name a', 7, 'add --range', 'del /a /b --name a --range'],
   [`txn --then 'del "" --prefix'`, 7, 'add --yes', `txn --then 'del "" --prefix --yes'`],
   [txn('\ndel / --prefix\n\n\n'), 7, 'add --yes', txn('\ndel / --prefix --yes\n\n\n')],
-  [txn('\n\ndel /a /b\n\n'), 7, 'add --range', txn('\n\ndel /a /b --range\n\n')],
+  [txn('\ndel /a /b\n\n\n'), 7, 'add --range', txn('\ndel /a /b --range\n\n\n')],
+  ['del /app/a s3cret', 7, 'one key at a time', 'del /app/a'],
+  ["del /app/a ''", 7, 'shell variable', 'del /app/a'],
+  [txn('\n\nput /k 1\n\n'), 3, 'can never run', txn('ver("/k") > "0"\n\n\nput /k 1\n\n')],
 
   ['put /k hello s3cret', 128, 'needs quotes', "put /k 'hello s3cret'"],
   ["put /k 1 ''", 128, 'shell variable', 'put /k 1'],
@@ -146,9 +149,12 @@ const refusals: [Call, number, string, Call][] = [
   ],
 
   ['lock j JOB --context dev', 128, 'then `--`', 'lock j -- JOB --context dev'],
+  ['lock j JOB test -- -x', 128, 'then `--`', 'lock j -- JOB test -- -x'],
   ['lock j JOB -h', 128, 'then `--`', 'lock j -- JOB -h'],
   ['env /app JOB --context dev', 128, 'then `--`', 'env /app -- JOB --context dev'],
 
+  ['get z s3cret', 128, 'one key at a time', 'get z'],
+  ['ls /app/.*', 128, 'use /app/;', 'ls /app/'],
   ['get /b /a', 128, 'begin with the lower key', 'get /a /b'],
   ['del /b /a --range', 128, 'begin with the lower key', 'del /a /b --range'],
   ["txn --then 'get /b /a'", 128, 'begin with the lower key', "txn --then 'get /a /b'"],
@@ -253,7 +259,12 @@ test.for<Call>([
   ...['get /missing', 'get /a /b', 'get /a /a', "get /b ''", 'get / --from-key --count-only'],
   ...['get /app/ /app0 --expect-count 1', 'get /none/ --prefix --expect-count 0'],
   ...['put /k @ann', 'put /k -- -1', 'put title –prefix', 'get /app/ –other'],
-  ...['lock j --context dev JOB now', 'lock --help j', 'del /certs/*.example.com'],
+  ...[
+    'lock j --context dev JOB now',
+    'lock --help j',
+    'lock j NODE -- DIR/job.js -x',
+    'del /certs/*.example.com',
+  ],
   ...[watch('/app/ /app0'), 'wait /app --deleted', 'ls /certs/*.example.com'],
   ...[grant('/ --prefix'), grant('/app/ /app0'), grant('foo')],
   'copy /staging/shop/ /prod/shop/ --prune --yes',
@@ -318,11 +329,31 @@ test('`import --prune` refuses an empty prefix even with --force', async () => {
     expect(await refusalOf(`import DIR/${file} --to-prefix '' --prune -y --force`)).toMatch(/^[^0]/)
 })
 
-test('a file whose keys repeat the prefix is refused for that, without --force', async () => {
-  const stdin = '{"key":"/prod/shop/new","value":"1"}\n'
-  const refusal = await refusalOf('import - --format jsonl --to-prefix /prod/ --prune', { stdin })
-  expect(refusal).toContain('would add that prefix twice')
-  expect(refusal).not.toContain('--force')
+test.each([
+  ['jsonl', '{"key":"/prod/shop/old","value":"1"}\n'],
+  ['json', '{"/prod/shop/old":"1"}'],
+  ['yaml', 'prod:\n  shop:\n    old: 1\n'],
+])(
+  '%s whose keys repeat the prefix is refused for that, without --force',
+  async (format, stdin) => {
+    const line = `import - --format ${format} --to-prefix /prod/ --prune`
+    const refusal = await refusalOf(line, { stdin })
+    expect(refusal).toContain('already start')
+    expect(refusal).not.toContain('--force')
+  },
+)
+
+test('a section with the name of the prefix does not lift the refusal of --prune', async () => {
+  const stdin = 'prod:\n  new: 1\n'
+  const line = 'import - --format yaml --to-prefix /prod/ --prune --yes'
+  expect(await refusalOf(line, { stdin })).toMatch(/^128 .*shell variable/)
+})
+
+test('the printed undo of a move from a prefix with a star works', async () => {
+  const options = { terminal: { columns: 500 }, env: { XDG_STATE_HOME: contexts.folder } }
+  const { stderr } = await tsctl('copy --move --yes -- /dns/* /moved', options)
+  await outputOf(/tsctl (.*rollback .*)/.exec(stderr)?.[1] ?? '')
+  expect(await listKeys()).toEqual(allKeys)
 })
 
 test('a piped password is the whole line', async () => {
@@ -407,9 +438,21 @@ describe('under the name etcdctl', () => {
     expect(await tsctl(line, asEtcdctl(options))).toMatchObject({ code: 0, stderr: '' })
   })
 
+  test('a request does not accept --yes, as in etcdctl', async () => {
+    const stdin = '\ndel /app/ prefix --yes\n\n\n'
+    expect(await refusalOf('txn', asEtcdctl({ stdin }))).toMatch(/^3 unknown flag/)
+  })
+
   test.each([
     ...["del '' --prefix --name a", 'put /k hello world --ttl 60', 'put /k a b --context dev'],
-    ...['get /app/ --expect-count 0', "txn --then 'del / --prefix'", 'ls /app/*', 'status admin'],
+    ...[
+      'get /app/ --expect-count 0',
+      "txn --then 'del / --prefix'",
+      'ls /app/*',
+      'del / --prefix -w yaml',
+      'env /app JOB -h',
+      'status admin',
+    ],
   ])('`%s`, which etcdctl does not accept, is checked', async (line) => {
     expect(await refusalOf(line, asEtcdctl({}))).toMatch(/^(7|128) /)
   })
