@@ -49,7 +49,7 @@ export function findSpecialSpaces(text: string): SpecialSpace[] {
 }
 
 /**
- * Returns the one warning for the `spaces` of a file, if it has any. It is a `WrittenRefusal` if
+ * Returns the one warning for the `spaces` of a file, if it has any. It is more than a warning if
  * one of them is indentation.
  */
 export function summarizeYamlSpaces(spaces: readonly SpecialSpace[]): WrittenProblem | undefined {

@@ -209,8 +209,8 @@ describe('an exported folder', () => {
     for (const file of [path.join(outside, 'c'), inFolder('old/x'), inFolder('b/.keep')])
       await writeFile(file, 'mine')
     await symlink(outside, inFolder('link'))
-    const args = ['export', 'app', '--to-dir', folder, '--strict=all']
-    expect(await tsctl(...args)).toMatch(/^1 .*--strict=true accepts it/)
+    const args = ['export', 'app', '--to-dir', folder, '--strict']
+    expect(await tsctl(...args)).toMatch(/^1 .*--strict=false accepts it/)
     const env = { ETCDCTL_ENDPOINTS: server.endpoint }
     const { code, stderr } = await run([...args, '--prune'], { env, connection: 'real' })
     expect([code, stderr]).toEqual([
