@@ -45,7 +45,7 @@ export function parseProperties(text: string, onMistake?: MistakeListener): Impo
 }
 
 interface SpaceFinding extends LineFinding {
-  /** Set if the space has probably changed the key. See `WrittenRefusal`. */
+  /** Set if the space has probably changed the key. */
   readonly remedy?: string
 }
 
