@@ -80,7 +80,10 @@ function isHiddenByCompaction(facts: Facts): boolean {
 
 function keepsTheLastDeletionOfOnlyDelete({ only, events, isKept, restored }: Facts): boolean {
   const last = events.findLast((event) => !isPut(event))
-  return only === 'delete' && (!last || isKept(last) || restored.compactRevision >= last.revision)
+  if (only !== 'delete') return false
+  // The check replays from the revision before the deletion. On a server that hides compactions, a
+  // replay from the compacted revision itself proves nothing.
+  return !last || isKept(last) || restored.compactRevision >= last.revision - 1
 }
 
 function followsAKill({ wasKilledBeforeSaving }: Facts): boolean {
