@@ -167,7 +167,7 @@ describe('protected keys', () => {
     ['del /a /z --range'],
     ['del /one'],
     ['txn', '\ndel /registry/pods/a\n\n\n'],
-    ['txn', '\n\ndel /registry/pods/a\n\n'],
+    ['txn', 'ver("/one") < "0"\n\n\ndel /registry/pods/a\n\n'],
     ['copy /other /registry --prune --yes'],
     ['rollback /registry --from 1 --prune --yes'],
   ])('are not deleted by %s', async (line, stdin = '') => {

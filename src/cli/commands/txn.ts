@@ -82,10 +82,10 @@ export const txnCommand = defineCommand({
       success: await promptAndReadSection('success requests (get, put, del)', parseOperationLine),
       failure: await promptAndReadSection('failure requests (get, put, del)', parseOperationLine),
     }
-    if (await input.hasRest())
-      report.ignored('text follows the third section; each empty line ends a section')
     if (request.compare.length + request.success.length === 0 && request.failure.length > 0)
       report.ignored('the failure requests can never run; each empty line ends a section')
+    if (await input.hasRest())
+      report.ignored('text follows the third section; each empty line ends a section')
     await checkDeletions(ctx, request)
     // As in etcdctl, the default timeout does not apply.
     const call = ctx.globals.isCommandTimeoutSet ? ctx.commandTimeout() : {}

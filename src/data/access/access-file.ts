@@ -79,9 +79,9 @@ export async function parseAccessFile(
     const document = await parseDocument(text, {
       format: formatOfFileName(name),
       onMistake(problem) {
-        const { line, message } = problem
-        if (problem instanceof WrittenWarning) onWarning?.(`${name}, line ${line}: ${message}`)
-        else mistakes.push(problem)
+        // Such a mistake may be the cause of an unknown field, so it is reported first.
+        const report = problem instanceof WrittenWarning ? onWarning : onMistake
+        report?.(`${name}, line ${problem.line}: ${problem.message}`)
       },
     })
     const { enabled, roles, users } = readFields(document, 'the file', accessFileFields.file)

@@ -65,7 +65,7 @@ test('status reports on each endpoint if there is no leader to log in with', asy
   )
   expect([code, stderr]).toEqual([1, expect.stringMatching(/^Error: no leader: .*\n$/)])
   expect((await runWith('status', outage)).shown).toMatch(
-    /\nno leader: .*; 0 of 2 endpoints healthy\n$/,
+    /\nno leader: .*; 0 of 2 endpoints healthy\nError: no leader: /,
   )
   expect((await runWith('status --wait 5s', outage)).code).toBe(7)
 })

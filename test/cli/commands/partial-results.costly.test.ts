@@ -4,6 +4,7 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { startSyntheticBackup } from '../../support/backups/synthetic-backup.js'
 import { run } from '../../support/cli/run.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
 
@@ -51,6 +52,18 @@ describe('import', () => {
     expect(await keysOf('/app/')).toBe(original)
     await succeed('import - --to-prefix /app --force --strict', text)
     expect(await keysOf('/app/')).toBe(forced)
+  })
+
+  test("refuses the items of Consul's export as lines, whose values are base64", async () => {
+    const lines = (field: string, value: string) =>
+      `{"key":"/app/password","flags":0,"${field}":"${value}"}\n`
+    expect(await tsctl('import -', lines('value', 'c2VjcmV0'))).toMatchObject(
+      failure(1, 'valueBase64'),
+    )
+    expect(await keysOf('/app/')).toBe(original)
+    await succeed('import -', lines('value', 'plain'))
+    await succeed('import -', lines('valueBase64', 'c2VjcmV0'))
+    expect(await keysOf('/app/')).toBe('/app/host=db1 /app/password=secret')
   })
 
   test('accepts a quoted # and a value that is empty on purpose', async () => {
@@ -103,6 +116,18 @@ test.each(['find /app --deleted', 'history /app/'])(
     expect(await succeed(line)).toContain('/app/password')
   },
 )
+
+test('a time before the start of a backup fails, although its snapshot has older changes', async () => {
+  await using fresh = await startEmbedded({ storage: 'memory' })
+  const at = `--endpoints ${fresh.endpoint}`
+  for (const line of ['put /early 1', 'del /early']) await succeed(`${at} ${line}`)
+  const writer = await startSyntheticBackup(dir, fresh.endpoint)
+  await succeed(`${at} put /late 1`)
+  await writer.follow(() => Date.now())
+  const line = 'find /early --deleted --from DIR --expect-count 0 --since'
+  expect(await tsctl(`${line} 1d`)).toMatchObject(failure(4, '--since 4'))
+  await succeed(`${line} 4`)
+})
 
 test('export --manifest writes the rest and exits with 4 after such a --since', async () => {
   const key = '/registry/configmaps/shop/a'

@@ -99,9 +99,7 @@ describe('the comparison parser', () => {
   })
 })
 
-/**
- * Starts parsing an operation as etcdctl does, and returns the pending result, the warnings and the manual clock.
- */
+/** Starts parsing as etcdctl does. Returns the pending result, the warnings and the clock. */
 async function startParsing(line: string) {
   const warnings: string[] = []
   const clock = createManualClock()

@@ -4,7 +4,7 @@
 // - The consumer has every event once and in order, or has been told that it may have missed some.
 //   `exceptions.ts` has the restores that it may miss.
 // - That includes the deletion of every key that it has listed, even in a listing that was stopped.
-// - After --initial, a consumer that has caught up has the cluster's keys. A message excuses nothing.
+// - After --initial, a consumer that has caught up has the cluster's keys, despite any message.
 // - No restore or compaction is reported that did not happen.
 import { WatchCreateRequest_FilterType } from '../../../src/protocol/etcd/gen/rpc.js'
 import { keyAfter } from '../../../src/protocol/etcd/key-order.js'

@@ -61,7 +61,9 @@ export function lossError(
   const steps = stateFile === undefined ? ' and' : `, delete ${stateFile}, and`
   const reset = `reset what consumes the events${steps} watch with --initial`
   const hint =
-    only === 'delete' ? reset : `${reset}; or, if deletions do not matter, use --initial --only put`
+    only === 'delete'
+      ? `${reset} and without --only, which a compaction alone does not end`
+      : `${reset}; or, if deletions do not matter, use --initial --only put`
   const problem = `${reason}; keys that were deleted in the meantime cannot be reported`
   return new CommandError(problem, { code: 'interrupted', hint })
 }

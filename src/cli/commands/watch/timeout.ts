@@ -2,7 +2,7 @@
 // when nothing changes, so the end of its time is a result only if the cluster confirms it:
 //
 // 1. A linearizable read shows that the cluster is available, and returns its revision.
-// 2. After a recent outage, the watch continues until it has handled the events up to that revision.
+// 2. After a recent outage, the watch continues until it has handled all events up to there.
 //
 // Both steps together may take --command-timeout.
 
@@ -152,11 +152,11 @@ export class WatchTimeout implements Disposable {
   }
 
   /** Returns the revision of the last watched event up to `to`, or `after` if none follows that. */
-  async #findLastEvent(after: bigint, to: bigint): Promise<bigint> {
-    if (after >= to) return after
+  async #findLastEvent(after: bigint, to: bigint, from = after + 1n): Promise<bigint> {
+    if (from > to) return after
     const { key, range_end = Buffer.alloc(0), filters } = this.#request
     const hasPuts = !filters?.includes(WatchCreateRequest_FilterType.NOPUT)
-    const span = { from: toRevisionNumber(after + 1n), to: toRevisionNumber(to) }
+    const span = { from: toRevisionNumber(from), to: toRevisionNumber(to) }
     const range = { key, range_end }
     const call = { signal: this.signal }
     let last = after
@@ -169,7 +169,7 @@ export class WatchTimeout implements Disposable {
     } catch (error) {
       // If the watch needs the compacted revisions, the server has canceled it by now.
       if (!(error instanceof CompactedError)) throw error
-      return this.#findLastEvent(latestOf(after + 1n, BigInt(error.compactRevision)), to)
+      return this.#findLastEvent(last, to, latestOf(from, BigInt(error.compactRevision)) + 1n)
     }
   }
 

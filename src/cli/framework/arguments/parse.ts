@@ -44,7 +44,7 @@ export interface ParsedArgs {
 export interface UnknownFlag {
   /** The name or letter, without dashes. */
   readonly name: string
-  /** If more letters follow an unknown letter, as in `-field=x`, all of them. It may be a secret. */
+  /** The letters from an unknown one up to any `=`, as in `-field=x`. They may be a secret. */
   readonly word?: string | undefined
   /** The text that would be its value, if it took one. It may be a secret. */
   readonly value: string | undefined

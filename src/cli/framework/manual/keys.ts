@@ -200,7 +200,7 @@ command fails, the watch exits with 1.
 * If no server is reachable, the watch keeps trying. If --timeout expires during an outage, the
 exit code is 2.
 * The exit code is 5 if the revision in --rev has been compacted, or if the member that serves the
-watch loses its leader.
+watch loses its leader. With --timeout or --state, the watch waits for a leader instead.
 + The value of a DELETE event is an empty line.
 + If KEY begins with /, and RANGE_END does not or names a file, RANGE_END is probably a command that
 lacks its \`--\`. Such a range needs --range.
@@ -223,8 +223,8 @@ read the keys.
 + With \`-w jsonl\`, your command also gets the event on standard input, as one line of JSON. Read
 large values from there, because tsctl then omits any ETCD_WATCH_ variable that exceeds the system's
 size limit (128 KiB on Linux).
-+ With --state, the watch resumes where its previous run stopped. The file of other keys is refused. A
-missing or empty file means that this is the first run.
++ With --state, the watch resumes where its previous run stopped. The file of other keys is
+refused. A missing or empty file means that this is the first run.
 + The state file is saved after each batch of events or keys. If the watch is stopped or your
 command fails within a batch, the next run repeats that batch. It repeats the values of that time,
 even if you have corrected them since. To start again from the current values, delete the state
@@ -234,9 +234,10 @@ earlier deletions.
 deleted since then, and lists the current values. Your command must accept the deletion of a key
 that it has not received. If those deletions exceed --count, or cannot be read in time, the run
 repeats the old values and then reports each change.
-+ The watch exits with 5 if the cluster was restored, or if changes were compacted before the watch
-received them. With --initial, it continues after a compaction unless one of its keys was deleted,
-and reports the keys that have changed. With --initial --only put, it always continues.
++ The watch exits with 5 if it finds that the cluster was restored, or if changes were compacted
+before it received them. With --initial, it continues after a compaction unless one of its keys was
+deleted, and reports the keys that have changed, or all keys if the cluster has ever been restored.
+With --initial --only put, it always continues.
 + An event that does not match --where is not printed, does not count for --count, and does not run
 your command.
 + A deletion has no value. \`--where value.state=done\` therefore omits deletions, and

@@ -39,8 +39,8 @@ $ tsctl backup status /backup/prod --max-lag 1m
 - list the ranges that can be restored
 $ tsctl backup status /backup/prod --ranges
 ! needs a running backup agent
-* The exit code is 1 if the newest state of the backup cannot be restored, or if the backup is
-further behind than --max-lag.
+* The exit code is 1 if the backup lacks the files to restore its newest state, or if it is further
+behind than --max-lag. Only \`backup verify\` reads the snapshots, and finds damage in them.
 * Without FOLDER, the exit code is also 1 if the backup belongs to another cluster, or if the
 cluster has lost its data and started empty.
 

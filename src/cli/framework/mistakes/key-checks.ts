@@ -94,7 +94,8 @@ function findMissingPrefixFlag(line: DeclaredLine): string | undefined {
   const flags = effect === 'delete' ? deletionSelectors : vacuousFlags
   if (effect !== 'grant' && flags.every((name) => (values[name] ?? false) === false))
     return undefined
-  const problem = `this ${effect === 'grant' ? 'grants' : 'selects'} only the key ${shellQuote(key)}`
+  const verb = effect === 'grant' ? 'grants' : 'selects'
+  const problem = `this ${verb} only the key ${shellQuote(key)}`
   const advice = `${key.endsWith('*') ? 'replace the * with' : 'add'} --prefix`
   return `${problem}; ${advice} for the keys below it, or add --prefix=false for this one key`
 }

@@ -139,7 +139,7 @@ async function findRevisionAt(
   if (lookup.kind === 'ambiguous') throw new SourceError(problem)
   if (lookup.kind === 'tooEarly') {
     const revision = startRevisionOf(history)
-    return { revision, time, warning: `${problem}; earlier changes are left out` }
+    return { revision, time, isTooEarly: true, warning: `${problem}; earlier changes are left out` }
   }
   const position =
     lookup.kind === 'found' ? lookup : lookup.kind === 'tooLate' ? lookup.last : lookup.before

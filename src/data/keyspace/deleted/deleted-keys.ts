@@ -167,15 +167,13 @@ export async function resolveSince(
 export function describeIncompletePeriod(
   { name }: Source,
   { spans }: RecordedHistory,
-  since: Pick<RevisionAtTime, 'revision' | 'warning'>,
+  since: Pick<RevisionAtTime, 'revision' | 'isTooEarly'>,
 ): string | undefined {
-  const oldest = spans[0]?.after ?? 0
-  const start =
+  const afterLastGap =
     spans.findLast(({ after }, index) => after > (spans[index - 1]?.to ?? 0))?.after ?? 0
-  // A time before the beginning of the history resolves to that beginning, with a warning.
-  const isTooEarly = since.warning !== undefined && since.revision <= oldest
+  const start = since.isTooEarly ? Math.max(afterLastGap, since.revision) : afterLastGap
   // Revision 1 is the empty store, so a history that begins after it is complete.
-  if (start <= 1 || (since.revision >= start && !isTooEarly)) return undefined
+  if (start <= 1 || (since.revision >= start && !since.isTooEarly)) return undefined
   const problem = `the history of ${name} is complete only after revision ${start}`
   return `${problem}, so the result may lack earlier changes; --since ${start + 1} leaves them out`
 }

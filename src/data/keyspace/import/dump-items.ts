@@ -1,6 +1,7 @@
 // This module holds the one rule that tells an item of a dump (the output of `get -w json`) from
 // settings whose fields have the same names. A script may have decoded the item, removed some of
 // its fields, or added others.
+import { isUtf8 } from 'node:buffer'
 import { decodeBase64 } from '../../documents/document.js'
 import type { InputFormat } from '../../documents/input-format.js'
 
@@ -40,6 +41,9 @@ export function isDumpItem(fields: Fields, { position, format }: ItemContext): b
   if ([fields.create_revision, fields.mod_revision, fields.version].every(isInteger)) return true
   return isEncoded && Object.keys(fields).every((name) => keyValueFields.includes(name))
 }
+
+export const isPrintableText = (bytes: Buffer): boolean =>
+  isUtf8(bytes) && !/[^\P{Cc}\t\r\n]/u.test(`${bytes}`)
 
 /** The gateway quotes its integers, and the scalars of a parsed document are text. */
 const isInteger = (field: unknown): boolean =>

@@ -1,10 +1,9 @@
 // This module decides whether JSON Lines are the items of `get -w json`, as `jq -c '.kvs[]'` prints
 // them. Those are base64, unless the script has decoded them. Text such as `/app` is valid base64
 // too, so one decision covers the whole file.
-import { isUtf8 } from 'node:buffer'
 import { type RowFields, readJsonRows } from '../export/export-file.js'
 import { startOfText, type TextInput } from '../export/text-lines.js'
-import { isDumpItem } from './dump-items.js'
+import { isDumpItem, isPrintableText } from './dump-items.js'
 
 export interface DumpRows {
   /** Whether the fields `key` and `value` must be decoded. */
@@ -14,13 +13,14 @@ export interface DumpRows {
   readonly hasValues: boolean
 }
 
-/** Returns undefined if the first row is not an item of `get -w json`. */
+/** Returns undefined unless the first row is an item of `get -w json` or of `consul kv export`. */
 export async function examineDumpRows(text: TextInput): Promise<DumpRows | undefined> {
   const keys = new FieldTally()
   const values = new FieldTally()
   for await (const { rows } of readJsonRows(text, startOfText)) {
     for (const { fields } of rows) {
-      if (keys.count === 0 && !isDumpItem(fields, { position: 'lines' })) return undefined
+      const isItem = 'flags' in fields || isDumpItem(fields, { position: 'lines' })
+      if (keys.count === 0 && !isItem) return undefined
       keys.add(fields.key)
       if (fields.value) values.add(fields.value)
     }
@@ -32,7 +32,7 @@ export async function examineDumpRows(text: TextInput): Promise<DumpRows | undef
   const isInDoubt = !isBase64 && (isAllBase64 || keys.printableCount > 0 || hasEncodedValues)
   const doubt =
     `${text.name} has keys or values that may be base64, but all would be read as they are ` +
-    'written; to decode them, name their fields keyBase64 and valueBase64'
+    'written; to decode them, name each such field keyBase64 or valueBase64'
   return { isBase64, hasValues, doubt: isInDoubt ? doubt : undefined }
 }
 
@@ -54,6 +54,6 @@ class FieldTally {
     this.count++
     const bytes = Buffer.from(typeof field === 'string' ? field : '', 'base64')
     if (bytes.toString('base64') !== field) this.isAllBase64 = false
-    else if (isUtf8(bytes) && !/[^\P{Cc}\t\r\n]/u.test(`${bytes}`)) this.printableCount++
+    else if (isPrintableText(bytes)) this.printableCount++
   }
 }

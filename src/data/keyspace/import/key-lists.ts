@@ -1,6 +1,5 @@
 // This module parses the JSON documents that list the full keys of a store: the output of
 // `get -w json`, and the exports of Consul.
-import { isUtf8 } from 'node:buffer'
 import {
   type DocumentNode,
   decodeBase64,
@@ -15,7 +14,7 @@ import {
 } from '../../documents/document.js'
 import type { InputFormat } from '../../documents/input-format.js'
 import { invalidLeaseMessage, parseLeaseField } from '../export/lease-field.js'
-import { isDumpItem } from './dump-items.js'
+import { isDumpItem, isPrintableText } from './dump-items.js'
 import type { KeyEntry } from './entry-source.js'
 
 type JsonObject = Readonly<Record<string, unknown>>
@@ -187,16 +186,20 @@ const otherListMessage =
   'text, write one {"key":…,"value":…} line per key instead'
 
 /**
- * Recognizes Consul's format without its optional field `flags`. A word such as `live` is valid
- * base64 too, but hardly ever that of text. In the items of `get -w json`, the keys are encoded.
+ * Recognizes Consul's format without its optional field `flags`. A word such as `blog` may be the
+ * base64 of text by chance, but hardly one that is longer or padded. In the items of `get -w json`,
+ * the keys are encoded too.
  */
 function hasOnlyEncodedValues(items: readonly DocumentNode[]): boolean {
-  const decode = (name: string): (Buffer | undefined)[] =>
-    items.map((item) => decodeConsulField(consulField(item, name)))
-  const isText = (bytes: Buffer | undefined): boolean => bytes !== undefined && isUtf8(bytes)
-  const values = decode('value').filter((bytes) => bytes?.length !== 0)
-  const areValuesEncoded = values.length === 0 || values.some(isText)
-  return areValuesEncoded && !values.includes(undefined) && !decode('key').every(isText)
+  const isEncoded = (field: ScalarNode | undefined): boolean => {
+    const bytes = decodeConsulField(field)
+    return bytes !== undefined && isPrintableText(bytes)
+  }
+  const values = items.map((item) => consulField(item, 'value'))
+  const texts = values.flatMap((it) => (it?.literal !== 'null' && it?.text) || [])
+  const hasEvidence = texts.length === 0 || texts.some((it) => it.length > 4 || it.endsWith('='))
+  const hasPlainKey = !items.every((item) => isEncoded(consulField(item, 'key')))
+  return values.every(isEncoded) && hasEvidence && hasPlainKey
 }
 
 const decodeConsulField = (field: ScalarNode | undefined): Buffer | undefined =>

@@ -219,6 +219,8 @@ export interface RecordedSpan extends ChangeSpan {
 
 /** The revision that a store had at a time. */
 export interface RevisionAtTime {
+  /** Set if the time precedes the first one that is recorded, to which it then resolves. */
+  readonly isTooEarly?: true
   /** The time in milliseconds since the Unix epoch. */
   readonly time: number
   readonly revision: number

@@ -220,7 +220,7 @@ test.each([
   const [key, content, result, cause] = row
   await putAll(key)
   const args = ['import', write('a.yaml', content), ...prune('/shop')]
-  expect(await tsctl(...args)).toMatch(RegExp(`^1 .*replace ${key} with .*${cause}.*--force`))
+  expect(await tsctl(...args)).toMatch(RegExp(`^1 .*replace ${key} with .*${cause}`))
   expect(await allKeys()).toBe(`${key}=old`)
   expect(await tsctl(...args, '--force')).toMatch(/^0 \| 1 written, 1 deleted \| Warning: /)
   expect(await allKeys()).toBe(result)

@@ -37,8 +37,8 @@ async function start(server: { endpoint: string }, line: string) {
   const command = liveRun(args, {}, { clock, connect: connectAndObserve })
   await created
   /** The first call ends --timeout, and the second one --command-timeout. */
-  function expire(): void {
-    clock.shift(limitMs)
+  function expire(ms = limitMs): void {
+    clock.shift(ms)
     clock.runDueTimers()
   }
   return { proxy, command, expire }
@@ -101,6 +101,21 @@ describeWithEtcd('etcd', () => {
     await using etcd = await startRealEtcd()
     expect(await runAfterOutage(etcd, line)).toEqual(result)
   })
+})
+
+test('a watch is not kept waiting by a compaction that follows an outage', async () => {
+  await using server = await startBundled()
+  const tsctl = liveTsctl(() => server)
+  const { proxy, command, expire } = await start(server, 'watch k')
+  expire(limitMs / 2)
+  proxy.refuse()
+  proxy.resume()
+  await tsctl('put', 'k', '1')
+  await command.waitForOutput(/PUT/)
+  for (const write of ['put other 1', 'put other 2', 'put other 3', 'compaction 5'])
+    await tsctl(...write.split(' '))
+  expire(limitMs / 2)
+  expect(await command.code).toBe(0)
 })
 
 test('`watch --initial` lists a change that was compacted during the outage', async () => {

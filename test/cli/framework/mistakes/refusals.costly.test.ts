@@ -139,7 +139,7 @@ const refusals: [Call, number, string, Call][] = [
   [txn('\nput /k “a s3cret”\n\n\n'), 3, 'typographic', txn('\nput /k "a s3cret"\n\n\n')],
   [txn('\nput /k "s3cret\n\n\n'), 3, 'not closed', txn('\nput /k "s3cret"\n\n\n')],
   [txn('\ndel /a;del /b\n\n\n'), 3, 'its own line', txn('\ndel /a\ndel /b\n\n\n')],
-  [txn('\n\nput /k 1\n\nput /k s3cret'), 3, 'line 5: ', txn('\nput /k 1\n\n\n\r\n \n')],
+  [txn('\nput /k 1\n\n\nput /k s3cret'), 3, 'line 5: ', txn('\nput /k 1\n\n\n\r\n \n')],
   ["txn --then 'put /k a s3cret'", 128, 'quote a value', `txn --then 'put /k "a s3cret"'`],
   [
     `txn --if 'ver("/k") = "0" && ver("/l") = "s3cret"' --then 'put /k 1'`,
@@ -352,7 +352,7 @@ test('a section with the name of the prefix does not lift the refusal of --prune
 test('the printed undo of a move from a prefix with a star works', async () => {
   const options = { terminal: { columns: 500 }, env: { XDG_STATE_HOME: contexts.folder } }
   const { stderr } = await tsctl('copy --move --yes -- /dns/* /moved', options)
-  await outputOf(/tsctl (.*rollback .*)/.exec(stderr)?.[1] ?? '')
+  await outputOf(/tsctl (.*rollback .*)/.exec(stderr)?.[1] ?? '', { ...options, stdin: 'y\n' })
   expect(await listKeys()).toEqual(allKeys)
 })
 

@@ -100,8 +100,8 @@ describe('import accepts', () => {
     ],
     [
       'a file for Consul without flags',
-      '[{"key":"shop/","value":""},{"key":"shop/db1","value":"bGl2ZQ=="},{"key":"b","value":"AA/+"}]',
-      ['shop/=', 'shop/db1=live', 'b=\0\x0f\ufffd'],
+      '[{"key":"shop/","value":""},{"key":"shop/db1","value":"bGl2ZQ=="},{"key":"b","value":"ZGIx"}]',
+      ['shop/=', 'shop/db1=live', 'b=db1'],
     ],
     ['a binary value for Consul', '[{"key":"b","flags":0,"value":"/w=="}]', ['b=\ufffd']],
     ['settings with a header', '{"header":{"title":"x"}}', ['header/title=x']],
@@ -121,6 +121,13 @@ describe('import accepts', () => {
 })
 
 test.each<[string, string, string]>([
+  ...[['prod', 'blue', 'blog'], ['enUS'], ['c2VjcmV0', 'true'], ['bGl2ZQ==', 8080]].map(
+    (values): [string, string, string] => [
+      `a list of plain values that look like base64: ${values}`,
+      JSON.stringify(values.map((value, index) => ({ key: `app/${index}`, value }))),
+      'a top-level list can be imported only',
+    ],
+  ),
   ['two documents', 'a: 1\n---\nb: 2', 'line 3: a second document'],
   ['a duplicate name', 'a: 1\nb:\n  c: 1\n  c: 2', 'line 4: the name "c" appears twice'],
   ['a duplicate name in JSON', '{"a":1,\n"\\u0061":2}', 'line 2: the name "a" appears twice'],
