@@ -105,7 +105,7 @@ export class Ledger implements Traffic {
       this.#resume(history, revision, this.#range)
     }
     // A consumer that lists again without a message keeps its keys, even those of a lost history.
-    const keepsKeys = isNew && start !== undefined && this.#values.size > 0
+    const keepsKeys = isNew && start !== undefined && (this.#values.size > 0 || start.hasListed)
     if (keepsKeys && history !== start.history) this.#resume(history, start.revision, this.#range)
     const resumption = this.#resumption
     if (isNew && !(this.#listing.reported.length > 0 && revision === start?.revision))

@@ -16,8 +16,7 @@ const mutations: readonly SourceMutation[] = [
     name: 'wait follows its read without a baseline',
     file: `${watch}/live/follow-range.ts`,
     original: 'extraEvents: 0, baseline }',
-    replacement:
-      'extraEvents: 0, ...((params.decodesLate || params.waitsForLeader) && { baseline }) }',
+    replacement: 'extraEvents: 0, ...((params.decodesLate || !params.onResume) && { baseline }) }',
   },
   {
     name: 'a transaction with a put and a deletion is not compared',
