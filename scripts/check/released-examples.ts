@@ -30,6 +30,11 @@ const brokenExamples: readonly BrokenExample[] = [
     row: '`txn` input of which a part would be ignored',
     replacement: String.raw`printf '\nput greeting "hello world"\n\n\n' | tsctl txn`,
   },
+  {
+    command: 'tsctl copy /workers/ /archive/',
+    row: '`copy`, `import`, `rollback` or `export --nested` that skips a key with a lease',
+    replacement: 'tsctl copy /workers/ /archive/ --leases skip',
+  },
 ]
 
 const root = path.join(import.meta.dirname, '../..')
