@@ -35,7 +35,7 @@ import {
 import { CacheProgress, heartbeatIntervalMs } from './cache-progress.js'
 import { type CacheChange, CacheSubscribers } from './cache-subscribers.js'
 import { emitWarning, warnOnError } from './callbacks.js'
-import { warnAboutIgnoredCallOptions } from './ignored-options.js'
+import { refuseIgnoredCallOptions } from './ignored-options.js'
 import { parseAndValidateJson, type StandardSchema } from './json-values.js'
 import type { CallSettings, ClientLink } from './link.js'
 import { checkWatchable } from './list.js'
@@ -95,7 +95,7 @@ export async function openCache<T>(
   target: CacheTarget,
   { schema, parse, onError = emitWarning, timeout, signal, ...others }: CacheSettings<T>,
 ): Promise<Cache<T>> {
-  warnAboutIgnoredCallOptions({ timeout, ...others })
+  refuseIgnoredCallOptions({ timeout, ...others })
   checkWatchable(target)
   const parseWithSchema =
     schema && ((value: string, key: string) => parseAndValidateJson(key, value, schema))

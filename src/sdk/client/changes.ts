@@ -21,7 +21,7 @@ import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { type Change, type ChangeBatch, eventChanges, initialChanges } from './change.js'
 import type { Duration } from './duration.js'
 import { TimeoutError } from './errors.js'
-import { warnAboutIgnoredCallOptions } from './ignored-options.js'
+import { refuseIgnoredCallOptions } from './ignored-options.js'
 import type { ClientLink } from './link.js'
 import { checkWatchable } from './list.js'
 
@@ -71,7 +71,7 @@ export function watchChanges(
   target: WatchTarget,
   settings: WatchSettings,
 ): Changes {
-  warnAboutIgnoredCallOptions(settings)
+  refuseIgnoredCallOptions(settings)
   const reader = new WatchReader(link, target, settings)
   const batches = reader.batches()
   let startPromise: Promise<void> | undefined

@@ -12,7 +12,9 @@ import type {
   ConnectDeps,
   Connection,
   ConnectOptions as InternalOptions,
+  TlsSettings,
 } from '../../connection/connection.js'
+import { parseEndpoints } from '../../connection/endpoints.js'
 import { ProxyUrl, parseProxyUrl, proxyUrlRule } from '../../connection/proxy/proxy-url.js'
 import { systemEnvironment } from '../../platform/process/environment.js'
 import { systemRandom } from '../../platform/random.js'
@@ -43,8 +45,16 @@ export type ClientOptions = Pick<ConnectOptions, 'endpoints'> &
  * Creates a connection to a cluster. It does not dial until the first call, unless `user` is set
  * and has to be authenticated.
  */
-export function connect(options: ClientOptions): Promise<Connection> {
+export async function connect(options: ClientOptions): Promise<Connection> {
+  if (options.tls) checkTlsIsUsed(options.endpoints, options.tls)
   return openConnection(options, {})
+}
+
+/** @internal Throws a TypeError if `tls` has a value, but the connection would be plain text. */
+export function checkTlsIsUsed(endpoints: readonly string[], tls: TlsSettings): void {
+  const hasValue = tls.cacert || tls.cert || tls.key || tls.serverName
+  if (!hasValue || parseEndpoints(endpoints, tls).secure) return
+  throw new TypeError('`tls` has no effect on an http:// endpoint; use https://, or remove `tls`')
 }
 
 /** Like `connect()`, with the dependencies that only `Etcd` sets. */

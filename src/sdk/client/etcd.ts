@@ -18,10 +18,10 @@ import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { type Cache, type CacheSettings, openCache } from './cache.js'
 import type { CallReport } from './call-report.js'
 import { type Changes, type WatchSettings, watchChanges } from './changes.js'
-import { toProxy } from './connect.js'
+import { checkTlsIsUsed, toProxy } from './connect.js'
 import { type Duration, parseDurationMs } from './duration.js'
 import { type Data, Entry, toBuffer, toStoredKey } from './entry.js'
-import { warnAboutIgnoredOptions } from './ignored-options.js'
+import { refuseIgnoredOptions } from './ignored-options.js'
 import { parseAndValidateJson, parseJson, type StandardSchema } from './json-values.js'
 import { exposeKeyRestorers } from './key-restorers.js'
 import { type Lease, openLease } from './lease.js'
@@ -32,6 +32,7 @@ import {
   type ListSettings,
   lazyCallLabel,
   listEntries,
+  toDeletedRange,
   toKeyRange,
   toReadableRange,
 } from './list.js'
@@ -127,8 +128,11 @@ export class Etcd {
       typeof target === 'string' || isList(target) ? { endpoints: target } : (target ?? {})
     // biome-ignore lint/complexity/noArguments: a setting that is missing is no default.
     const isMissing = target === undefined ? arguments.length > 0 : 'endpoints' in options
-    if (isMissing && options.endpoints === undefined) warnAboutDefaultEndpoint()
-    warnAboutIgnoredOptions(options)
+    if (isMissing && options.endpoints === undefined)
+      throw new TypeError(
+        `the endpoints are undefined; name them, or omit them for ${defaultEndpoint}`,
+      )
+    refuseIgnoredOptions(options)
     this.#link = createLink(options)
     exposeKeyRestorers(this, () => this.#link.keyRestorers)
     this.#prefix = toBuffer(prefix)
@@ -241,9 +245,13 @@ export class Etcd {
     )
   }
 
-  /** Deletes all keys with a prefix or in a range, and returns how many were deleted. */
+  /**
+   * Deletes all keys with a prefix or in a range, and returns how many were deleted. `{ from: '' }`
+   * deletes every key. An empty prefix does so only in a client from `prefix()`, and throws otherwise.
+   */
   async deletePrefix(keys: Keys, settings: DeleteSettings = {}): Promise<number> {
-    return deleteKeys(this.#writeContext('delete', keys), toKeyRange(this.#prefix, keys), settings)
+    const range = toDeletedRange(this.#prefix, keys)
+    return deleteKeys(this.#writeContext('delete', keys), range, settings)
   }
 
   /**
@@ -310,7 +318,6 @@ export class Etcd {
 
   /** Grants a lease and keeps it alive until it is revoked or this program exits. */
   lease(ttl: Duration, settings: CallSettings = {}): Promise<Lease> {
-    warnAboutIgnoredOptions(settings)
     return openLease(this.#link, ttl, settings)
   }
 
@@ -420,21 +427,6 @@ const createPrefixed = (client: Etcd, prefix: Data): Etcd => new Etcd(client, pr
 /** Wraps Array.isArray, which does not narrow readonly arrays. */
 const isList = (value: unknown): value is readonly string[] => Array.isArray(value)
 
-let hasWarned = false
-
-/**
- * Warns once about undefined endpoints, as in `new Etcd(process.env.ETCD_URL)` when the variable is
- * not set.
- */
-function warnAboutDefaultEndpoint(): void {
-  if (hasWarned) return
-  hasWarned = true
-  const problem = 'Etcd was given `undefined` in place of endpoints'
-  process.emitWarning(`${problem}; using the default, ${defaultEndpoint}`, {
-    code: 'TSCTL_NO_ENDPOINTS',
-  })
-}
-
 const readRequestFields = ({ revision, serializable }: GetSettings) => ({
   ...(revision && { revision: String(toRevisionNumber(revision)) }),
   ...(serializable && { serializable }),
@@ -476,4 +468,5 @@ function checkEndpoints(endpoints: readonly string[], tls: TlsSettings): void {
   if (endpoints.length === 0) throw new TypeError('a client needs at least one endpoint')
   const [problem] = parseEndpoints(endpoints, tls).problems
   if (problem !== undefined) throw new TypeError(`${problem}; write it as ${defaultEndpoint}`)
+  checkTlsIsUsed(endpoints, tls)
 }

@@ -1,5 +1,5 @@
-// This module warns about options that `Etcd` ignores although the caller relies on them, which are
-// mostly those of the package etcd3. TypeScript does not report them if the options are in a
+// This module refuses options that `Etcd` would ignore although the caller relies on them, which
+// are mostly those of the package etcd3. TypeScript does not report them if the options are in a
 // variable.
 
 interface IgnoredOption {
@@ -9,12 +9,17 @@ interface IgnoredOption {
   readonly counterpart?: string
   /** What the caller should do, if there is more to say than the name of the counterpart. */
   readonly advice?: string
+  /**
+   * Whether a value of a call's option requests anything. By default, only a truthy one does:
+   * `ignoreLease: false` describes what the call does anyway.
+   */
+  readonly isRequest?: (value: unknown) => boolean
 }
 
 const withNames = (names: readonly string[], option: Omit<IgnoredOption, 'name'>) =>
   names.map((name): IgnoredOption => ({ name, ...option }))
 
-/** The warning about an option also covers the options inside it. */
+/** An option comes before the options inside it, because its advice covers them. */
 const ignoredOptions: readonly IgnoredOption[] = [
   ...withNames(['hosts', 'host', 'endpoint', 'url'], { counterpart: 'endpoints' }),
   { name: 'auth', counterpart: 'user', advice: 'use `user` and `password`' },
@@ -29,12 +34,23 @@ const ignoredOptions: readonly IgnoredOption[] = [
   { name: 'dialTimeout', counterpart: 'timeout' },
   { name: 'defaultCallOptions', counterpart: 'timeout' },
   { name: 'grpcOptions', advice: 'remove it, and see `tls.serverName` and `maxRequestBytes`' },
-  { name: 'autoKeepAlive', advice: 'lease() always renews, so use put() with `ttl`' },
   { name: 'faultHandling', advice: 'remove it, because the client retries and fails over itself' },
 ]
 
-/** The options of single calls: the methods of etcd3's builders, and the fields of its requests. */
+const conditionAdvice = 'only put() of a client takes it, so use txn().if() or transact()'
+
+/**
+ * The options of single calls: the methods of etcd3's builders, the fields of its requests, and the
+ * conditions of `Etcd.put()`, which removes them before this check.
+ */
 const ignoredCallOptions: readonly IgnoredOption[] = [
+  ...withNames(['ifValue', 'ifRevision'], { advice: conditionAdvice, isRequest: () => true }),
+  { name: 'ifAbsent', advice: conditionAdvice },
+  {
+    name: 'autoKeepAlive',
+    advice: 'lease() always renews, so use put() with `ttl`',
+    isRequest: (value) => value === false,
+  },
   ...withNames(['ignoreLease', 'ignore_lease'], {
     counterpart: 'lease',
     advice: 'pass `lease`, or use update() or transact(), which keep the lease of a key',
@@ -63,38 +79,21 @@ const ignoredCallOptions: readonly IgnoredOption[] = [
 
 const ignoredCallOptionNames = new Set(ignoredCallOptions.map(({ name }) => name))
 
-const emittedWarnings = new Set<string>()
-
-/** Warns about each ignored option once in a process. */
-export function warnAboutIgnoredOptions(options: object): void {
-  emitOnce(describeIgnoredOptions(options))
+/** Throws a TypeError for the first ignored option. It quotes no value, which may be secret. */
+export function refuseIgnoredOptions(options: object, ignored = ignoredOptions): void {
+  const lost = ignored.find((option) => isLost(option, options))
+  if (lost === undefined) return
+  const { name, counterpart, advice = `use \`${counterpart}\`` } = lost
+  throw new TypeError(`the option \`${name}\` would have no effect; ${advice}`)
 }
 
-/** Like `warnAboutIgnoredOptions`, for the options of a call. It is cheap enough for every call. */
-export function warnAboutIgnoredCallOptions(options: object): void {
+/** Like `refuseIgnoredOptions`, for the options of a call. It is cheap enough for every call. */
+export function refuseIgnoredCallOptions(options: object): void {
   if (!Object.keys(options).some((name) => ignoredCallOptionNames.has(name))) return
-  // A flag that is off, such as `ignoreLease: false`, requests what the call does anyway.
-  const requested = Object.entries(options).filter(([, value]) => value)
-  emitOnce(describeIgnoredOptions(Object.fromEntries(requested), ignoredCallOptions))
-}
-
-function emitOnce(warnings: readonly string[]): void {
-  for (const warning of warnings) {
-    if (emittedWarnings.has(warning)) continue
-    emittedWarnings.add(warning)
-    process.emitWarning(warning, { code: 'TSCTL_IGNORED_OPTION' })
-  }
-}
-
-/** Returns a sentence for each ignored option. It quotes no values, because they may be secret. */
-export function describeIgnoredOptions(options: object, ignored = ignoredOptions): string[] {
-  const found = ignored.filter((option) => isLost(option, options))
-  return found
-    .filter(({ name }) => !found.some((parent) => name.startsWith(`${parent.name}.`)))
-    .map(
-      ({ name, counterpart, advice = `use \`${counterpart}\`` }) =>
-        `Etcd ignores the option \`${name}\`; ${advice}`,
-    )
+  const requested = ignoredCallOptions.filter(({ name, isRequest = Boolean }) =>
+    isRequest(Reflect.get(options, name)),
+  )
+  refuseIgnoredOptions(options, requested)
 }
 
 /** A name counts even if it is undefined, as in `hosts: process.env.ETCD_URL` without a value. */

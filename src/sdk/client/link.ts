@@ -21,7 +21,7 @@ import {
   toClientError,
   withUnknownOutcomeAdvice,
 } from './errors.js'
-import { warnAboutIgnoredCallOptions } from './ignored-options.js'
+import { refuseIgnoredCallOptions } from './ignored-options.js'
 import { type CallDeadline, KeyQueue } from './key-queue.js'
 import type { KeyRestorers } from './key-restorers.js'
 
@@ -159,7 +159,7 @@ export class ClientLink {
     settings: CallSettings,
     run: (connection: Connection, options: CallDeadline) => Promise<T>,
   ): Promise<T> {
-    warnAboutIgnoredCallOptions(settings)
+    refuseIgnoredCallOptions(settings)
     const { timeout, signal: callerSignal } = settings
     const signal = toCallSignal(callerSignal)
     if (signal !== undefined) prepareSignal(signal)

@@ -14,7 +14,7 @@ import { keyAfter, openEnd } from '../../protocol/etcd/key-order.js'
 import { fromKeyRange, type KeyRange, prefixRange } from '../../protocol/etcd/key-range.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { type Data, Entry, type StoredKey, toBuffer, toStoredKey } from './entry.js'
-import { warnAboutIgnoredCallOptions } from './ignored-options.js'
+import { refuseIgnoredCallOptions } from './ignored-options.js'
 import type { CallSettings, ClientLink } from './link.js'
 
 /**
@@ -80,6 +80,17 @@ export function toKeyRange(prefix: Buffer, keys: Keys): KeyRange {
   return { key: bound, range_end: bound }
 }
 
+/** Like `toKeyRange`, but throws for a selection that an unset variable may have widened. */
+export function toDeletedRange(prefix: Buffer, keys: Keys): KeyRange {
+  if (!isKeyInterval(keys)) {
+    if (prefix.length + toBuffer(keys).length === 0)
+      throw new TypeError("the prefix is empty; to delete every key, pass { from: '' }")
+  } else if (keys.to === undefined && Object.keys(keys).length > 1) {
+    throw new TypeError('`to` is undefined; to delete up to the last key, pass only `from`')
+  }
+  return toKeyRange(prefix, keys)
+}
+
 /** Returns whether a range from `toKeyRange` can contain no key. */
 const isEmptyRange = ({ key, range_end }: KeyRange): boolean =>
   key.equals(range_end) && !range_end.equals(openEnd)
@@ -119,7 +130,7 @@ export async function* listEntries(
   keys: Keys,
   { hasTotalTimeout, ...settings }: ListSettings & { hasTotalTimeout: boolean },
 ): AsyncGenerator<Entry, void, undefined> {
-  warnAboutIgnoredCallOptions(settings)
+  refuseIgnoredCallOptions(settings)
   const { timeout, after, keysOnly } = settings
   const signal = toCallSignal(settings.signal)
   const timeoutMs = link.resolveTimeoutMs(timeout)

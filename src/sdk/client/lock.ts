@@ -25,7 +25,7 @@ import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { type Duration, parseDurationMs } from './duration.js'
 import { type Data, toBuffer } from './entry.js'
 import { isTransient, TimeoutError } from './errors.js'
-import { warnAboutIgnoredCallOptions } from './ignored-options.js'
+import { refuseIgnoredCallOptions } from './ignored-options.js'
 import { type HeldSession, holdSession } from './lease.js'
 import type { CallSettings, ClientLink } from './link.js'
 import { createDisposer, releaseIfKeyIsGone, releaseInBackground } from './releasing.js'
@@ -188,7 +188,7 @@ async function acquire(
   claim: Claim,
   settings: LockSettings,
 ): Promise<AcquiredClaim> {
-  warnAboutIgnoredCallOptions(settings)
+  refuseIgnoredCallOptions(settings)
   const { ttl = defaultTtl, timeout, signal: callerSignal } = settings
   const signal = toCallSignal(callerSignal)
   signal?.throwIfAborted()

@@ -10,7 +10,7 @@ import { ifLease, ifModRevision } from '../../protocol/etcd/comparisons.js'
 import type { RangeResponse, TxnResponse } from '../../protocol/etcd/gen/rpc.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { type Data, type StoredKey, toBuffer, toStoredKey } from './entry.js'
-import { warnAboutIgnoredCallOptions } from './ignored-options.js'
+import { refuseIgnoredCallOptions } from './ignored-options.js'
 import { parseJson } from './json-values.js'
 import { type Lease, leaseIdToDecimal } from './lease.js'
 import { afterWrite, type ClientLink } from './link.js'
@@ -149,7 +149,7 @@ class TransactionAttempt implements Transacting {
   }
 
   put(key: Data, value: Data, options: { lease?: Lease | string } = {}): void {
-    warnAboutIgnoredCallOptions(options)
+    refuseIgnoredCallOptions(options)
     const { lease } = options
     const id = lease === undefined ? undefined : leaseIdToDecimal(lease)
     this.#writes.set(this.#toMapKey(key), { value: toBuffer(value), lease: id })
@@ -159,7 +159,8 @@ class TransactionAttempt implements Transacting {
     this.put(key, JSON.stringify(value), options)
   }
 
-  delete(key: Data): void {
+  delete(key: Data, options: object = {}): void {
+    refuseIgnoredCallOptions(options)
     this.#writes.set(this.#toMapKey(key), { value: undefined, lease: undefined })
   }
 

@@ -6,9 +6,10 @@ import type { Compare, DeepPartial, RequestOp, TxnResponse } from '../../protoco
 import { prefixRange } from '../../protocol/etcd/key-range.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { type Data, Entry, toBuffer, toStoredKey } from './entry.js'
-import { warnAboutIgnoredCallOptions } from './ignored-options.js'
+import { refuseIgnoredCallOptions } from './ignored-options.js'
 import { type Lease, leaseIdToDecimal } from './lease.js'
 import { afterWrite, type CallSettings, type ClientLink } from './link.js'
+import { type Keys, toDeletedRange } from './list.js'
 
 /**
  * The field of a key that a condition compares. `version` and `createRevision` are 0 for a key that
@@ -27,7 +28,7 @@ export interface Operations {
   get(key: Data): Operations
   getPrefix(prefix: Data): Operations
   delete(key: Data): Operations
-  deletePrefix(prefix: Data): Operations
+  deletePrefix(keys: Keys): Operations
 }
 
 /** The result of a committed transaction. */
@@ -178,7 +179,7 @@ export class Transaction {
     }
     const operations: Operations = {
       put: (key, value, options = {}) => {
-        warnAboutIgnoredCallOptions(options)
+        refuseIgnoredCallOptions(options)
         const { lease } = options
         const leaseField = lease === undefined ? {} : { lease: leaseIdToDecimal(lease) }
         return add({
@@ -187,8 +188,14 @@ export class Transaction {
       },
       get: (key) => add({ request_range: { key: this.#fullKey(key) } }),
       getPrefix: (prefix) => add({ request_range: prefixRange(this.#fullKey(prefix)) }),
-      delete: (key) => add({ request_delete_range: { key: this.#fullKey(key) } }),
-      deletePrefix: (prefix) => add({ request_delete_range: prefixRange(this.#fullKey(prefix)) }),
+      delete: (key, options: object = {}) => {
+        refuseIgnoredCallOptions(options)
+        return add({ request_delete_range: { key: this.#fullKey(key) } })
+      },
+      deletePrefix: (keys, options: object = {}) => {
+        refuseIgnoredCallOptions(options)
+        return add({ request_delete_range: toDeletedRange(this.#prefix, keys) })
+      },
     }
     return operations
   }

@@ -52,14 +52,24 @@ export interface WriteContext {
 export async function putKey(
   { link, label, prefixLength }: WriteContext,
   { key, value }: { key: Buffer; value: Data },
-  settings: PutSettings,
+  putSettings: PutSettings,
 ): Promise<boolean> {
+  const { ifAbsent, ifRevision, ifValue, ...settings } = putSettings
+  for (const name of ['ifValue', 'ifRevision'] as const) {
+    if (!(name in putSettings) || putSettings[name] !== undefined) continue
+    const advice = 'use `ifAbsent` for a key that does not exist, or omit the option'
+    throw new TypeError(`${label()}: \`${name}\` is undefined; ${advice}`)
+  }
   const { ttl, lease, previous: wantsPrevious = false, retry } = settings
   if (ttl !== undefined && lease !== undefined) {
     throw new TypeError(`${label()}: give \`ttl\` or \`lease\`, not both: a key has one lease`)
   }
   const seconds = ttl === undefined ? undefined : parseTtlSeconds(ttl)
-  const compare = buildConditions(key, settings)
+  const compare = putConditions(key, {
+    isAbsent: ifAbsent,
+    revision: ifRevision === undefined ? undefined : toRevisionNumber(ifRevision),
+    value: ifValue === undefined ? undefined : toBuffer(ifValue),
+  })
   if (retry && compare.length > 0) {
     const problem = '`retry` cannot be combined with a condition'
     throw new TypeError(`${label()}: ${problem}; use update() or transact()`)
@@ -105,7 +115,7 @@ async function sendPut(
   {
     request,
     compare,
-  }: { request: DeepPartial<PutRequest>; compare: ReturnType<typeof buildConditions> },
+  }: { request: DeepPartial<PutRequest>; compare: ReturnType<typeof putConditions> },
   options: CallOptions,
 ) {
   if (compare.length === 0) {
@@ -162,10 +172,3 @@ export async function deleteKeys(
     return Number(count)
   })
 }
-
-const buildConditions = (key: Buffer, { ifAbsent, ifRevision, ifValue }: PutSettings) =>
-  putConditions(key, {
-    isAbsent: ifAbsent,
-    revision: ifRevision === undefined ? undefined : toRevisionNumber(ifRevision),
-    value: ifValue === undefined ? undefined : toBuffer(ifValue),
-  })

@@ -2,7 +2,7 @@
 // `etcd3` package, which the user must install. Each is loaded lazily.
 import type { Etcd3, IOptions } from 'etcd3'
 import type { Etcd, EtcdOptions } from '../client/client.js'
-import { warnAboutIgnoredOptions } from '../client/ignored-options.js'
+import { refuseIgnoredOptions } from '../client/ignored-options.js'
 import { type KeyRestorers, keyRestorersOf } from '../client/key-restorers.js'
 
 /** The address and credentials that a client needs to connect to a test server. */
@@ -49,7 +49,7 @@ export class ClientSet {
   ): Promise<Etcd> {
     const { Etcd } = await import('../client/client.js')
     // `Etcd` would take the defaults below for the caller's, and miss that `auth` is ignored.
-    warnAboutIgnoredOptions(options)
+    refuseIgnoredOptions(options)
     const client = new Etcd({
       endpoints: hosts,
       ...(rootPassword !== undefined && { user: 'root', password: rootPassword }),

@@ -94,7 +94,7 @@ onBothServers((on) => {
         ['settings', '{"port":80}'],
       ]),
     )
-    expect(await etcd.deletePrefix('')).toBe(2)
+    expect(await etcd.deletePrefix({ from: '' })).toBe(2)
   })
 
   test('an entry behaves as a plain object when printed, copied or compared', async () => {

@@ -1,11 +1,12 @@
-// These tests cover the warnings about options that `Etcd` ignores. No client makes a call, so none
-// connects to the default endpoint.
-import { describe, expect, onTestFinished, test, vi } from 'vitest'
+// These tests cover the options that `Etcd` refuses, because they would have no effect. No client
+// connects.
+import { expect, test } from 'vitest'
+import { connect } from '../../../src/sdk/client/connect.js'
 import { Etcd } from '../../../src/sdk/client/etcd.js'
-import { describeIgnoredOptions } from '../../../src/sdk/client/ignored-options.js'
 import { ClientSet } from '../../../src/sdk/test-server/client.js'
 
-const url = 'http://etcd.invalid:1'
+const url = 'https://etcd.invalid:1'
+const plainUrl = 'http://etcd.invalid:1'
 const auth = { username: 'ann', password: 'secret' }
 const credentials = { rootCertificate: Buffer.from('secret') }
 
@@ -30,83 +31,78 @@ test.each<[string, object, string]>([
   ['defaultCallOptions', { defaultCallOptions: () => ({}) }, '`timeout`'],
   ['grpcOptions', { grpcOptions: {} }, '`tls.serverName`'],
   ['faultHandling', { faultHandling: {} }, 'remove it'],
-])('%s causes one warning with advice and without its value (%#)', (name, options, advice) => {
-  const warnings = describeIgnoredOptions(options)
-  expect(warnings).toEqual([expect.stringContaining(`ignores the option \`${name}\``)])
-  expect(warnings[0]).toContain(advice)
-  expect(warnings[0]).not.toMatch(/secret|invalid/)
+])('%s is refused with advice and without its value (%#)', (name, options, advice) => {
+  const create = () => new Etcd(options)
+  expect(create).toThrow(TypeError)
+  expect(create).toThrow(`the option \`${name}\` would have no effect`)
+  expect(create).toThrow(advice)
+  expect(create).not.toThrow(/secret|invalid/)
 })
 
 test.each<object>([
   {},
   { hosts: url, endpoint: url, endpoints: url },
   { auth, user: 'ann', password: 'secret' },
-  { credentials, tls: { ...credentials, ca: 'ca.pem' } },
-  { credentials: null, tls: { ca: 'ca.pem' } },
+  { credentials, endpoints: url, tls: { ...credentials, ca: 'ca.pem' } },
+  { credentials: null, endpoints: url, tls: { ca: 'ca.pem' } },
   { dialTimeout: 1000, timeout: '1s' },
   { endpoints: url, settingOfTheProgram: true },
-])('there is no warning if nothing is lost (%#)', (options) => {
-  expect(describeIgnoredOptions(options)).toEqual([])
+  { endpoints: plainUrl, tls: { ca: undefined, cert: '' } },
+  { endpoints: 'etcd.invalid:1', tls: { ca: 'ca.pem' } },
+])('options are accepted if nothing is lost (%#)', (options) => {
+  expect(() => new Etcd(options)).not.toThrow()
 })
 
-// A process emits each warning once, so these tests use different options.
-describe('the warnings of a client', () => {
-  function recordWarnings(): string[] {
-    const warnings: string[] = []
-    const spy = vi.spyOn(process, 'emitWarning')
-    spy.mockImplementation((text) => void warnings.push(String(text)))
-    onTestFinished(() => spy.mockRestore())
-    return warnings
-  }
+test('undefined endpoints are refused, and omitted ones are not', () => {
+  expect(() => new Etcd(undefined)).toThrow('the endpoints are undefined')
+  expect(() => new Etcd({ endpoints: undefined })).toThrow('the endpoints are undefined')
+  expect(() => new Etcd()).not.toThrow()
+})
 
-  test('appear once for each option', async () => {
-    const warnings = recordWarnings()
-    const optionsOfClients: object[] = [{ hosts: url }, { hosts: url, credentials }]
-    for (const options of optionsOfClients) await new Etcd(options).close()
-    expect(warnings.map((warning) => warning.split('`')[1])).toEqual(['hosts', 'credentials'])
-  })
+test.each(['ca', 'cert', 'key', 'serverName'])('tls.%s is refused with http://', (name) => {
+  for (const endpoints of [plainUrl, [plainUrl, url]])
+    expect(() => new Etcd({ endpoints, tls: { [name]: 'x' } })).toThrow('use https://')
+})
 
-  test('name autoKeepAlive of a lease', async () => {
-    const warnings = recordWarnings()
-    const etcd = new Etcd(url)
-    await etcd.close()
-    await expect(etcd.lease('5s', { autoKeepAlive: false })).rejects.toThrow('closed')
-    expect(warnings).toEqual([expect.stringContaining('`autoKeepAlive`')])
-  })
+test('connect() refuses TLS settings with http:// too', async () => {
+  const tls = { cacert: 'ca.pem', insecureSkipVerify: false, insecureTransport: true }
+  await expect(connect({ endpoints: [plainUrl], tls })).rejects.toThrow('use https://')
+})
 
-  test.each<[string, (etcd: Etcd, options: object) => unknown]>([
-    ['ignoreLease', (etcd, options) => etcd.put('a', '1', options)],
-    [
-      'ignore_lease',
-      (etcd, options) =>
-        etcd
-          .txn()
-          .else((t) => t.put('a', '1', options))
-          .commit(),
-    ],
-    ['prevKv', (etcd, options) => etcd.delete('a', options)],
-    ['minModRevision', (etcd, options) => etcd.getAll('a', options)],
-    ['max_create_revision', (etcd, options) => etcd.get('a', options)],
-    ['startRevision', (etcd, options) => etcd.watch('a', options).next()],
-    ['only', (etcd, options) => etcd.cache('a', options)],
-    ['deadline', (etcd, options) => etcd.lock('a', options)],
-  ])('name %s of a call, unless it is off', async (name, call) => {
-    const warnings = recordWarnings()
-    const etcd = new Etcd(url)
-    await etcd.close()
-    const callWith = async (value: unknown) => void (await call(etcd, { [name]: value }))
-    await Promise.allSettled([callWith(false), callWith(undefined)])
-    expect(warnings).toEqual([])
-    await Promise.allSettled([callWith(true), callWith(true)])
-    expect(warnings).toEqual([expect.stringContaining(`ignores the option \`${name}\`; `)])
-  })
+const commit = (etcd: Etcd, add) => etcd.txn().else(add).commit()
 
-  test('name auth even if a test server supplies its own user', async () => {
-    const warnings = recordWarnings()
-    const clients = new ClientSet()
-    const options: object = { auth }
-    await clients.openEtcd({ hosts: url, ca: undefined, rootPassword: 'root' }, options)
-    await clients.close()
-    expect(warnings).toEqual([expect.stringContaining('`auth`')])
-  })
+/** Returns the error of a call on a closed client, which checks its options first. */
+async function errorOf(call: (etcd: Etcd) => unknown): Promise<string> {
+  const etcd = new Etcd(url)
+  await etcd.close()
+  const run = async () => void (await call(etcd))
+  return run().then(() => '', String)
+}
+
+test.each<[string, (etcd: Etcd, options: object) => unknown]>([
+  ['ignoreLease', (etcd, options) => etcd.put('a', '1', options)],
+  ['ignore_lease', (etcd, options) => commit(etcd, (t) => t.put('a', '1', options))],
+  ['prevKv', (etcd, options) => etcd.delete('a', options)],
+  ['ifAbsent', (etcd, options) => etcd.register('a', '1', options)],
+  ['minModRevision', (etcd, options) => etcd.getAll('a', options)],
+  ['max_create_revision', (etcd, options) => etcd.get('a', options)],
+  ['startRevision', (etcd, options) => etcd.watch('a', options).next()],
+  ['only', (etcd, options) => etcd.cache('a', options)],
+  ['deadline', (etcd, options) => etcd.lock('a', options)],
+])('%s of a call is refused, unless it is off', async (name, call) => {
+  const errorWith = (value: unknown) => errorOf((etcd) => call(etcd, { [name]: value }))
+  expect(await errorWith(false)).not.toContain('TypeError')
+  expect(await errorWith(undefined)).not.toContain('TypeError')
+  expect(await errorWith(true)).toContain(`TypeError: the option \`${name}\``)
+})
+
+test('a lease refuses autoKeepAlive only if it is off', async () => {
+  const errorWith = (autoKeepAlive) => errorOf((etcd) => etcd.lease('5s', { autoKeepAlive }))
+  expect(await errorWith(false)).toContain('`autoKeepAlive`')
+  expect(await errorWith(true)).toContain('closed')
+})
+
+test('auth is refused even if a test server supplies its own user', async () => {
+  const info = { hosts: url, ca: undefined, rootPassword: 'root' }
+  await expect(new ClientSet().openEtcd(info, { auth })).rejects.toThrow('`auth`')
 })

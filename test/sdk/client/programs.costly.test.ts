@@ -192,10 +192,8 @@ onBundledServerFirst((on) => {
   })
 })
 
-test('reports misuse: undefined endpoints, a client of another build, conflicting options', async () => {
-  const warned = new Promise<Error>((resolve) => process.once('warning', resolve))
-  await using etcd = new Etcd(undefined)
-  expect((await warned).message).toContain('undefined')
+test('reports misuse: a client of another build, conflicting options', async () => {
+  await using etcd = new Etcd('http://etcd.invalid:1')
   const foreign = { services() {} } as unknown as Etcd
   expect(() => new Etcd(foreign, 'a/')).toThrow(/another copy of tsctl/)
   await expect(etcd.put('a', '1', { ttl: '30s', lease: 'ff' })).rejects.toThrow(/not both/)

@@ -26,7 +26,7 @@ onBothServers((on) => {
     const changes = etcd.watch('', { initial: true })
     await changes.ready()
     await putAll('def')
-    await etcd.deletePrefix('')
+    await etcd.deletePrefix({ from: '' })
     await putAll('z')
     const all = await readUntil(changes, 'z')
     expect(all.map(({ key }) => key).join('')).toBe('abcdefabcdefz')

@@ -35,7 +35,7 @@ async function tsctl(line: string, options: RunOptions = {}) {
 const listKeys = async (flags = '') => (await tsctl(`get /j/ --prefix --columns key${flags}`)).lines
 
 async function store(values: readonly unknown[]): Promise<void> {
-  await etcd.deletePrefix('')
+  await etcd.deletePrefix({ from: '' })
   await Promise.all(values.map((value, index) => etcd.put(`/j/${index}`, textOf(value))))
 }
 
@@ -113,7 +113,7 @@ test('every column, JSON type and operator deletes what the manual says', async 
   )
 
   async function check(column: string, operator: string, drawn, other: unknown, isOwn: boolean) {
-    await etcd.deletePrefix('')
+    await etcd.deletePrefix({ from: '' })
     const rows = []
     for (const [index, { f, isLeased }] of drawn.entries()) {
       const row = { key: `/j/${index}`, value: JSON.stringify({ f }), 'value.f': f, version: 1 }

@@ -41,7 +41,7 @@ const tsctl = liveTsctl(() => server)
 const exportedKeys = { 'app/a': '1', 'app/b/c': 'two\nlines', 'app/b/d': '4', application: '9' }
 const currentKeys = { 'app/a': '7', 'app/b/d': '4', 'app/z': 'new', application: '9', other: 'x' }
 beforeEach(async () => {
-  await etcd.deletePrefix('')
+  await etcd.deletePrefix({ from: '' })
   for (const [key, value] of Object.entries(currentKeys)) await etcd.put(key, value)
 })
 

@@ -30,7 +30,7 @@ afterAll(async () => {
   await server[Symbol.asyncDispose]()
 })
 beforeEach(async () => {
-  await etcd.deletePrefix('')
+  await etcd.deletePrefix({ from: '' })
   folder = path.join(dir, String(++count))
 })
 
@@ -51,13 +51,13 @@ test('arbitrary keys and values survive export and import byte for byte', async 
     fc.asyncProperty(
       fc.array(fc.tuple(fc.oneof(bytes, text), value), { minLength: 1, maxLength: 12 }),
       async (entries) => {
-        await etcd.deletePrefix('')
+        await etcd.deletePrefix({ from: '' })
         for (const [key, one] of entries) await etcd.put(key, one)
         const before = await allKeys()
         expect(await tsctl('export', '--to-dir', folder)).toBe(
           `0 | ${before.length} keys in ${folder}`,
         )
-        await etcd.deletePrefix('')
+        await etcd.deletePrefix({ from: '' })
         expect(await tsctl('import', folder)).toBe(`0 | ${before.length} written, 0 deleted`)
         expect(await allKeys()).toEqual(before)
         expect(await tsctl('import', folder)).toBe('0 | nothing to change')
@@ -224,7 +224,7 @@ describe('an exported folder', () => {
     await writeFile(inFolder('README.md'), 'x')
     const prune = (prefix: string) => tsctl('export', prefix, '--to-dir', folder, '--prune')
     expect(await prune('app/b')).toMatch(/^1 .*no complete export of this prefix/)
-    await etcd.deletePrefix('')
+    await etcd.deletePrefix({ from: '' })
     expect(await prune('app')).toMatch(/^1 .*there are no keys/)
     expect(listFiles()).toBe('README.md a b b/c pem')
   })

@@ -23,7 +23,7 @@ afterAll(async () => {
   await server[Symbol.asyncDispose]()
 })
 beforeEach(async () => {
-  await etcd.deletePrefix('')
+  await etcd.deletePrefix({ from: '' })
   for (const key of ['a', 'db', 'db-2', 'db/host', 'db/port']) await etcd.put(key, 'old')
   folder = path.join(await fs.mkdtemp(path.join(dir, 'run-')), 'out')
   await exportKeys()

@@ -32,7 +32,7 @@ async function tsctl(args: string[], stdin = '') {
 }
 
 async function setKeys(entries: Iterable<readonly [string | Buffer, string | Buffer]>) {
-  await etcd.deletePrefix('')
+  await etcd.deletePrefix({ from: '' })
   for (const [key, value] of entries) await etcd.put(key, value)
 }
 

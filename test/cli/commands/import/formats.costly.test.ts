@@ -23,7 +23,7 @@ afterAll(async () => {
   await etcd.close()
   await server[Symbol.asyncDispose]()
 })
-beforeEach(() => etcd.deletePrefix(''))
+beforeEach(() => etcd.deletePrefix({ from: '' }))
 
 const tsctl = liveTsctl(() => server)
 
@@ -231,7 +231,7 @@ test.each([
 
 test('whatever a YAML library writes is imported unchanged, also with --prune', async () => {
   const property = fc.asyncProperty(libraryFiles, fc.boolean(), async (file, isPruned) => {
-    await etcd.deletePrefix('')
+    await etcd.deletePrefix({ from: '' })
     if (isPruned) await putAll('/app/stale/key')
     const flags = isPruned ? prune('/app') : ['--to-prefix', '/app']
     const args = ['import', write('a.yaml', file.text), ...flags]

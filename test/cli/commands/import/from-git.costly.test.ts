@@ -22,7 +22,7 @@ afterAll(async () => {
   await server[Symbol.asyncDispose]()
 })
 beforeEach(async () => {
-  await etcd.deletePrefix('')
+  await etcd.deletePrefix({ from: '' })
   const keys = { '/app': 'own', '/app/db/host': 'old', '/app/stale': '1', '/apple': 'other' }
   for (const [key, value] of Object.entries(keys)) await etcd.put(key, value)
 })
@@ -156,7 +156,7 @@ describe('an ordinary folder', () => {
   })
 
   test('keeps names, binary files and text of several lines as they are', async () => {
-    await etcd.deletePrefix('')
+    await etcd.deletePrefix({ from: '' })
     const contents = { '100%': '', bin: Buffer.of(0xff, 0x0a), member: 'a\nb\n', win: 'a\r\nb\r\n' }
     expect(await tsctl('import', await writeFolder(contents), '--files')).toMatch(
       /^0 \| 4 written.*win is saved with CRLF line endings/,

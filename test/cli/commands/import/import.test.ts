@@ -25,7 +25,7 @@ afterAll(async () => {
   await etcd.close()
   await server[Symbol.asyncDispose]()
 })
-beforeEach(() => etcd.deletePrefix(''))
+beforeEach(() => etcd.deletePrefix({ from: '' }))
 
 const tsctl = liveTsctl(() => server)
 
@@ -55,11 +55,11 @@ test('arbitrary keys and values survive export and import byte for byte', async 
       fc.array(entry, { maxLength: 20 }),
       fc.constantFrom('jsonl', 'yaml'),
       async (entries, format) => {
-        await etcd.deletePrefix('')
+        await etcd.deletePrefix({ from: '' })
         for (const [key, value] of entries) await etcd.put(key, value)
         const before = await allKeys()
         const file = await writeTempFile('all', await runExport('--format', format))
-        await etcd.deletePrefix('')
+        await etcd.deletePrefix({ from: '' })
         expect(await tsctl('import', file)).toMatch(
           before.length === 0 ? /nothing to change/ : /^0 /,
         )
@@ -127,7 +127,7 @@ describe('import accepts', () => {
     const env = { ETCDCTL_ENDPOINTS: server.endpoint }
     const args = ['get', '', '--prefix', '-w', format]
     const { stdout } = await run(args, { env, connection: 'real' })
-    await etcd.deletePrefix('')
+    await etcd.deletePrefix({ from: '' })
     expect(await tsctl('import', await writeTempFile('get', stdout))).toMatch(/^0 /)
     expect(await allKeys()).toEqual(['a=\0\xff', 'b=1'])
   })

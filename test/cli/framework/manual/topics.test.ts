@@ -53,8 +53,6 @@ test('help exit-codes describes every code, with its cases', async () => {
 const otherNames = [
   // tsctl passes these to its own child processes.
   ...['TSCTL_ASKS_PASSWORD', 'COMP_LINE', 'PATH'],
-  // These are the codes of the client library's warnings.
-  ...['TSCTL_IGNORED_OPTION', 'TSCTL_NO_ENDPOINTS'],
   // Comments use these as examples.
   ...['ETCDCTL_ENDPOINT', 'ETCD_URL'],
 ]

@@ -26,7 +26,7 @@ afterAll(async () => {
 
 /** Stores each value under /j/a, /j/b and so on. A value that is no string is stored as JSON. */
 async function store(values: readonly unknown[]): Promise<void> {
-  await etcd.deletePrefix('')
+  await etcd.deletePrefix({ from: '' })
   for (const [index, value] of values.entries()) {
     const text = typeof value === 'string' ? value : JSON.stringify(value)
     await etcd.put(`/j/${String.fromCharCode(97 + index)}`, text)
@@ -62,7 +62,7 @@ test.each([
 })
 
 test('keys and other columns are read as before', async () => {
-  await etcd.deletePrefix('')
+  await etcd.deletePrefix({ from: '' })
   for (const name of ['96s', '290s']) await etcd.put(`/j/${name}`, 'x'.repeat(100))
   expect(await tsctl(`${get} --sort-by name`)).toEqual(silently('290s 96s'))
   expect(await tsctl(`${get} --where size<1m`)).toEqual(silently('290s 96s'))
