@@ -23,13 +23,15 @@ import type {
   TokenCheckOptions,
 } from './contracts/calls.js'
 import { pendingConfirmation } from './contracts/lease-signal.js'
-import { convertCallError, withFailedCall, withUnknownOutcome } from './errors.js'
+import { convertCallError, isTokenMissing, withFailedCall, withUnknownOutcome } from './errors.js'
 import { chooseRecovery, mayHaveBeenApplied } from './failure-rules.js'
 import { withRetry } from './retry.js'
 
 interface CallerDeps extends Pick<ConnectDeps, 'signal' | 'onError'> {
   readonly transport: Transport
   readonly tokens: TokenSource
+  /** Replaces the server's error for a call without a login. */
+  readonly createNoLoginError?: (() => Error) | undefined
 }
 
 /** The values that all attempts of a unary call share. */
@@ -58,15 +60,17 @@ export class Caller implements Calls {
   readonly #transport: Transport
   readonly #tokens: TokenSource
   readonly #onError: CallerDeps['onError']
+  readonly #createNoLoginError: CallerDeps['createNoLoginError']
   readonly #closeController: AbortController
   #lastStreamFailure: RecoveredFailure | undefined
 
-  constructor({ transport, tokens, signal, onError }: CallerDeps) {
+  constructor({ transport, tokens, signal, onError, createNoLoginError }: CallerDeps) {
     this.clock = transport.clock
     this.random = transport.random
     this.#transport = transport
     this.#tokens = tokens
     this.#onError = onError
+    this.#createNoLoginError = createNoLoginError
     this.#closeController = new LinkedAbortController(signal)
   }
 
@@ -216,7 +220,8 @@ export class Caller implements Calls {
   }
 
   convertError(error: unknown, { signal }: CallOptions = {}): unknown {
-    const converted = convertCallError(error, {
+    const noLoginError = isTokenMissing(error) ? this.#createNoLoginError?.() : undefined
+    const converted = convertCallError(noLoginError ?? error, {
       aborted: toCallSignal(signal)?.aborted === true || this.#transport.signal?.aborted === true,
       lastConnectError: this.#transport.channel?.lastConnectError,
     })

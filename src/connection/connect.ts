@@ -16,6 +16,7 @@ import { EtcdError } from '../protocol/etcd/rpc-errors.js'
 import { isValidFieldValue } from '../protocol/grpc/h2/field.js'
 import { createAbilities } from './abilities.js'
 import { FixedTokenSource } from './auth/fixed-token-source.js'
+import { LoginWithheldError, withholdsLogin } from './auth/plain-text-login.js'
 import type { TokenSource } from './auth/token-source.js'
 import { Caller } from './calls.js'
 import { createChannel, type OpenedChannel } from './channel/channel.js'
@@ -37,11 +38,18 @@ export type * from './connection.js'
  * Creates a connection. Throws a ConnectionError in the cases in which etcdctl exits before its
  * first call.
  */
-export async function connect(options: ConnectOptions, deps: ConnectDeps): Promise<Connection> {
+export async function connect(given: ConnectOptions, deps: ConnectDeps): Promise<Connection> {
+  const isWithheld = withholdsLogin(given)
+  const options = isWithheld ? { ...given, user: undefined, token: undefined } : given
   const createTokenSource = await loadTokenSource(options, deps)
   const channel = await createChannel(options, deps)
   const transport = new Transport(channel, deps)
-  const unguardedCalls = new Caller({ ...deps, transport, tokens: createTokenSource(transport) })
+  const unguardedCalls = new Caller({
+    ...deps,
+    transport,
+    tokens: createTokenSource(transport),
+    createNoLoginError: isWithheld ? () => new LoginWithheldError(options.endpoints) : undefined,
+  })
   const { guard, calls } = await applyGuard(unguardedCalls, options)
   const { dialTimeoutMs, tls, user } = options
   const { seenRevision } = deps

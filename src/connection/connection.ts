@@ -84,6 +84,12 @@ export interface ConnectOptions {
   /** An existing auth token. If it is set, `user` is ignored. */
   token?: Secret | undefined
   /**
+   * The endpoints for which `user` or `token` was given, if they use TLS. Other endpoints then get
+   * the login only through TLS or a Unix socket.
+   * @internal
+   */
+  loginEndpoints?: readonly string[] | undefined
+  /**
    * Restrictions that the client enforces before sending a request: read-only access and protected
    * keys.
    */

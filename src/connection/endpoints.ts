@@ -14,7 +14,7 @@
 
 import { withoutUserInfo } from '../platform/user-info.js'
 import type { Address } from '../protocol/grpc/client/channel.js'
-import type { TlsSettings } from './connection.js'
+import type { ConnectOptions, TlsSettings } from './connection.js'
 import { ConnectionError } from './errors.js'
 
 export interface ParsedEndpoints {
@@ -36,6 +36,9 @@ export function parseEndpoints(texts: readonly string[], tls: TlsSettings): Pars
   }
   return { addresses, problems, secure: first.secure ?? isTlsSet(tls) }
 }
+
+export const usesTls = ({ endpoints, tls }: Pick<ConnectOptions, 'endpoints' | 'tls'>): boolean =>
+  endpoints.length > 0 && parseEndpoints(endpoints, tls).secure
 
 /**
  * Returns whether any TLS setting is given, in which case endpoints without a scheme, and unix:

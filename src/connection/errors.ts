@@ -188,7 +188,10 @@ export const isTokenRejected = (error: unknown): boolean => tokenErrorCode(error
 
 /** Returns whether the call had a token that has expired, is outdated or was never valid. */
 export const isTokenInvalid = (error: unknown): boolean =>
-  isTokenRejected(error) && tokenErrorCode(error) !== 'userEmpty'
+  isTokenRejected(error) && !isTokenMissing(error)
+
+/** Returns whether the server needs a login, and the call had none. */
+export const isTokenMissing = (error: unknown): boolean => tokenErrorCode(error) === 'userEmpty'
 
 function tokenErrorCode(error: unknown): string | undefined {
   if (!(error instanceof RpcError)) return undefined

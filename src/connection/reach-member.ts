@@ -34,6 +34,8 @@ export interface ReachDeps {
   readonly timeoutMs: number
   /** Whether a closed port has that time to open. Otherwise it is a failure at once. */
   readonly waitsForPort?: boolean
+  /** Whether there is a login that `open` sends only through TLS. */
+  readonly needsTls?: boolean
 }
 
 export interface ReachedMember {
@@ -75,7 +77,8 @@ const roundCountMax = 4
  * @throws NoRouteError, or the error with which its URL or else another endpoint has failed
  */
 export async function reachMember(target: MemberTarget, deps: ReachDeps): Promise<ReachedMember> {
-  const { member, members, endpoints } = target
+  const { members, endpoints } = target
+  const member = withUsableUrls(target.member, deps)
   const own: Attempt[] = []
   for (const url of ownUrlsOf(member, members)) {
     own.push(await attempt(url, target, { ...deps, confirmationCount: 0 }))
@@ -84,7 +87,7 @@ export async function reachMember(target: MemberTarget, deps: ReachDeps): Promis
   const direct = own.find(isReached)
   // Clusters of one member with etcd's default flags all have the same IDs and URL, so a server on
   // this machine could pass for the one behind a tunnel. The given endpoints are then more certain.
-  if (direct && members.length > 1) return direct
+  if (direct && members.length > 1 && !lacksLogin(direct.endpoint, deps)) return direct
   const settled = own.filter(({ responder }) => direct || responder === undefined)
   const candidates = [...endpoints, ...member.clientURLs].filter(
     (endpoint, index, all) =>
@@ -105,6 +108,18 @@ export async function reachMember(target: MemberTarget, deps: ReachDeps): Promis
   const failure = own[0] ?? others.find(hasResponse) ?? others[0]
   const message = failure ? `another server responds at ${failure.endpoint}` : 'it has no URL'
   throw failure?.error ?? new NoRouteError(`${message}; ${routeAdvice}`)
+}
+
+type TlsNeed = Pick<ReachDeps, 'needsTls'>
+
+/** Returns whether a connection to a member's `url` would be anonymous, although there is a login. */
+export const lacksLogin = (url: string, { needsTls = false }: TlsNeed): boolean =>
+  needsTls && url.startsWith('http://')
+
+/** Removes the URLs at which the login is not sent, unless the member has no others. */
+export function withUsableUrls<M extends Addressed>(member: M, need: TlsNeed): M {
+  const clientURLs = member.clientURLs.filter((url) => !lacksLogin(url, need))
+  return clientURLs.length === 0 ? member : { ...member, clientURLs }
 }
 
 /** Returns the URLs that no other member advertises. Any member may respond at the others. */

@@ -17,6 +17,7 @@ import {
 import { ConnectionError } from '../connection/errors.js'
 import {
   isSameAddress,
+  lacksLogin,
   type MemberTarget,
   NoRouteError,
   type OpenConnection,
@@ -24,6 +25,7 @@ import {
   reachMember,
   routeAdvice,
   withoutScheme,
+  withUsableUrls,
 } from '../connection/reach-member.js'
 import { isTimeout } from '../platform/abort/context-error.js'
 import { errorMessage } from '../platform/error-message.js'
@@ -173,7 +175,7 @@ async function queryMember(
   { members, endpointViews }: { members: readonly Member[]; endpointViews: EndpointViews },
   deps: StatusQueryDeps,
 ): Promise<MemberView> {
-  const ownUrls = ownUrlsOf(member, members)
+  const ownUrls = ownUrlsOf(withUsableUrls(member, deps), members)
   const advertisedViews = ownUrls.map(
     async (url) => endpointViews.get(withoutScheme(url)) ?? queryEndpoint(url, deps),
   )
@@ -188,12 +190,17 @@ async function queryMember(
   // An endpoint cannot mix the responses of several members if there is only one.
   const isSole = hasNoId(member) || members.length === 1
   const headStart = { clock: deps.clock, ms: ownUrlHeadStartMs }
-  const early = isSole ? undefined : await waitAtMost(advertised, headStart).catch(() => undefined)
+  const isAnonymous = ownUrls.some((url) => lacksLogin(url, deps))
+  const isPreferred = !isSole && !isAnonymous
+  const early = isPreferred && (await waitAtMost(advertised, headStart).catch(() => undefined))
   const otherViews = [...(early ? [] : endpointViews.values())].map(async (view) =>
     isSole ? view : queryThrough(await view, { member, members }, deps),
   )
   try {
-    const found = await Promise.any([advertised, ...otherViews.map(accept)])
+    const indirect = Promise.any(otherViews.map(accept))
+    // Later requests use the endpoint that is found here, and may need the login.
+    const preferred = isAnonymous ? advertised.finally(() => indirect.catch(() => {})) : advertised
+    const found = await Promise.any([preferred, indirect])
     return { member, ...found, problem: undefined, isResponding: true }
   } catch {
     const views = await Promise.all(advertisedViews)

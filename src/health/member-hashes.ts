@@ -1,6 +1,7 @@
 // This module reads hashes of the members' keys that can be compared. A hash covers the revisions
 // between the member's last compaction and the requested revision, so both must be the same.
 
+import { LoginWithheldError } from '../connection/auth/plain-text-login.js'
 import type { StatusQueryDeps } from '../connection/diagnosis/endpoint-query.js'
 import { type MemberTarget, reachMember } from '../connection/reach-member.js'
 import { unnamedErrorCode } from '../connection/unnamed-errors.js'
@@ -66,7 +67,8 @@ async function readOnce(views: readonly MemberView[], deps: StatusQueryDeps) {
     } catch (error) {
       const code = error instanceof EtcdError ? error.code : unnamedErrorCode(error)
       isTransient ||= code === 'futureRevision' || code === 'compacted'
-      const isDenied = code === 'permissionDenied' || code === 'userEmpty'
+      const isAnonymous = code === 'userEmpty' && !(error instanceof LoginWithheldError)
+      const isDenied = code === 'permissionDenied' || isAnonymous
       gaps.push(isDenied ? 'hashing needs the role root' : `${name}: ${errorMessage(error)}`)
     }
   }
@@ -83,12 +85,19 @@ interface RevisionHash {
 async function readHash(
   target: MemberTarget,
   revision: string | undefined,
-  { open, clock, timeoutMs, slowLoginTimeoutMs: dialTimeoutMs = timeoutMs }: StatusQueryDeps,
+  {
+    open,
+    clock,
+    timeoutMs,
+    slowLoginTimeoutMs: dialTimeoutMs = timeoutMs,
+    needsTls = false,
+  }: StatusQueryDeps,
 ): Promise<RevisionHash> {
   const { connection } = await reachMember(target, {
     open: (options) => open({ ...options, dialTimeoutMs }),
     clock,
     timeoutMs,
+    needsTls,
   })
   try {
     const { hash, header, compact_revision } = await connection.maintenance.hashKV(

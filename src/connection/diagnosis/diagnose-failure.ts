@@ -28,6 +28,7 @@ import {
   type TlsOptions,
 } from '../../protocol/grpc/client/channel.js'
 import { RpcError } from '../../protocol/grpc/status.js'
+import { LoginWithheldError } from '../auth/plain-text-login.js'
 import { queueRangeOf } from '../concurrency/lease-queue.js'
 import type { TlsSettings } from '../connection.js'
 import { parseEndpoints } from '../endpoints.js'
@@ -288,7 +289,7 @@ const symptomsByErrorCode: Readonly<Partial<Record<EtcdErrorCode, Symptom>>> = {
 /** Returns what an error and its causes reveal without any probing. The result may be empty. */
 export function diagnoseError(error: unknown, facts: Observation['facts']): readonly Observation[] {
   for (let next = error; next instanceof Error; next = next.cause) {
-    if (addsNamelessUser(next)) break
+    if (addsNamelessUser(next) || next instanceof LoginWithheldError) break
     const observations = diagnoseSingleError(next, facts)
     const member = listedMemberOf(next)
     if (observations.length > 0) return observations.map((it) => atListedMember(it, member))

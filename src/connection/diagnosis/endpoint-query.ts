@@ -34,6 +34,8 @@ export interface StatusQueryDeps {
   readonly slowLoginTimeoutMs?: number
   /** If set, a voter that names a leader also gets a linearizable read. */
   readonly readCheck?: ReadCheck
+  /** See `ReachDeps.needsTls`. */
+  readonly needsTls?: boolean
 }
 
 /** The member responds, but a login there has timed out. */

@@ -29,15 +29,15 @@ export interface OwnWrites {
 export async function findPuts(
   { lastPut, newestKeys }: OwnWrites,
   target: MemberTarget,
-  { open, clock, timeoutMs }: StatusQueryDeps,
+  deps: StatusQueryDeps,
 ): Promise<FoundPuts> {
   if (lastPut === undefined) return { kind: 'plausible' }
+  const { timeoutMs } = deps
   let connection: Connection | undefined
   try {
     const reached = await reachMember(target, {
-      open: (options) => open({ ...options, dialTimeoutMs: timeoutMs }),
-      clock,
-      timeoutMs,
+      ...deps,
+      open: (options) => deps.open({ ...options, dialTimeoutMs: timeoutMs }),
     })
     connection = reached.connection
     const { kv } = connection

@@ -14,7 +14,7 @@ import type {
   ConnectOptions as InternalOptions,
   TlsSettings,
 } from '../../connection/connection.js'
-import { parseEndpoints } from '../../connection/endpoints.js'
+import { usesTls } from '../../connection/endpoints.js'
 import { ProxyUrl, parseProxyUrl, proxyUrlRule } from '../../connection/proxy/proxy-url.js'
 import { systemEnvironment } from '../../platform/process/environment.js'
 import { systemRandom } from '../../platform/random.js'
@@ -53,7 +53,7 @@ export async function connect(options: ClientOptions): Promise<Connection> {
 /** @internal Throws a TypeError if `tls` has a value, but the connection would be plain text. */
 export function checkTlsIsUsed(endpoints: readonly string[], tls: TlsSettings): void {
   const hasValue = tls.cacert || tls.cert || tls.key || tls.serverName
-  if (!hasValue || parseEndpoints(endpoints, tls).secure) return
+  if (!hasValue || usesTls({ endpoints, tls })) return
   throw new TypeError('`tls` has no effect on an http:// endpoint; use https://, or remove `tls`')
 }
 

@@ -43,7 +43,7 @@ export async function startServerProcess(
   createInterface({ input: child.stderr }).on('line', (line) => log.push(line))
   const url = await new Promise<URL>((resolve, reject) => {
     createInterface({ input: child.stdout }).on('line', (line) => {
-      const [, urlText] = /^serving clients on (https?:\S+)$/.exec(line) ?? []
+      const [, urlText] = /^serving clients on (https?:[^\s,]+)/.exec(line) ?? []
       if (urlText !== undefined) resolve(new URL(urlText))
     })
     child.on('error', reject)

@@ -7,6 +7,7 @@ import {
   NoRouteError,
   type ReachedMember,
   reachMember,
+  withUsableUrls,
 } from '../../../connection/reach-member.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import type { MemberListResponse } from '../../../protocol/etcd/gen/rpc.js'
@@ -15,7 +16,7 @@ import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { type CommandContext, CommandError } from '../command.js'
 import { ownExitCodeOf } from '../errors.js'
 import { shortTimeoutMs } from './connect-options.js'
-import { memberTimeoutMs } from './member-timeout.js'
+import { memberAccessOf, memberTimeoutMs } from './member-timeout.js'
 
 /** An endpoint to query, and with --cluster the member that must respond. */
 export interface EndpointTarget {
@@ -33,7 +34,9 @@ export async function listMemberEndpoints(
 ): Promise<readonly EndpointTarget[]> {
   const { members, header } = await fetchMemberList(ctx)
   const given = await ctx.endpoints()
-  return members.flatMap(({ ID, clientURLs, peerURLs }): EndpointTarget[] => {
+  const access = memberAccessOf(ctx)
+  return members.flatMap((listed): EndpointTarget[] => {
+    const { ID, clientURLs, peerURLs } = withUsableUrls(listed, access)
     if (clientURLs.length === 0 && includesUnstarted) {
       const target = { member: { ID, clientURLs }, members, endpoints: [] }
       return [{ endpoint: peerURLs[0] ?? hexId(ID), target }]
@@ -79,7 +82,7 @@ export async function connectToMember(
   const nearMs = Math.min(commandTimeoutMs, shortTimeoutMs(ctx.globals))
   const timeout = { timeoutMs: nearMs, ignoresCommandTimeout: true }
   const timeoutMs = Math.min(commandTimeoutMs, memberTimeoutMs(ctx, timeout))
-  const deps = { open: ctx.connect, clock: ctx.clock, timeoutMs }
+  const deps = { ...memberAccessOf(ctx), timeoutMs }
   const fail = (error: unknown) => throwAtListedMember(hexId(target.member.ID), error)
   try {
     return await reachMember(target, deps)

@@ -2,9 +2,10 @@
 // limit is short, so that a dead member is reported quickly, and grows if the cluster is distant.
 
 import type { StatusQueryDeps } from '../../../connection/diagnosis/endpoint-query.js'
+import { usesTls } from '../../../connection/endpoints.js'
 import type { CommandContext, CommandLine } from '../command.js'
 import { originOf } from '../flags/settings.js'
-import { transportFromFlags } from './connect-options.js'
+import { tlsSettingsFromFlags, transportFromFlags } from './connect-options.js'
 
 export interface MemberTimeout {
   /** The limit for a cluster that is near. */
@@ -61,6 +62,15 @@ export function slowMemberTimeoutMs(ctx: CommandContext, timeout: MemberTimeout)
   return Math.max(timeoutMs, slowMemberTimeoutMsMin, ctx.globals.dialTimeoutMs)
 }
 
+/** Returns how a command opens connections to single members. */
+export function memberAccessOf({ connect, clock, globals, isDropIn }: CommandContext) {
+  const hasLogin = !globals.user.isEmpty || !globals.authJwtToken.isEmpty
+  const mayUseTls = (): boolean =>
+    globals.discoverySrv !== '' ||
+    usesTls({ endpoints: globals.endpoints, tls: tlsSettingsFromFlags(globals) })
+  return { open: connect, clock, needsTls: hasLogin && !isDropIn && mayUseTls() }
+}
+
 /**
  * Returns the dependencies of `queryEndpoint` for a command that may not have measured a round trip
  * yet. Their `timeoutMs` is a getter, so a copy of the object no longer follows the measurements.
@@ -71,8 +81,7 @@ export function createQueryDeps(ctx: CommandContext, timeout: MemberTimeout) {
   const measured = new AbortController()
   const isMeasured = (): boolean => ctx.roundTripMs() !== undefined
   return {
-    open: ctx.connect,
-    clock,
+    ...memberAccessOf(ctx),
     get timeoutMs() {
       return memberTimeoutMs(ctx, timeout)
     },

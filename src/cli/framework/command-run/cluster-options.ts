@@ -2,11 +2,17 @@
 // cluster's options are resolved once, so that the user is prompted for its password only once.
 
 import type { ConnectOptions } from '../../../connection/connect.js'
+import { usesTls } from '../../../connection/endpoints.js'
+import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import type { ParsedArgs } from '../arguments/parse.js'
-import { resolveConnectOptions, transportFromFlags } from '../cluster/connect-options.js'
+import {
+  resolveConnectOptions,
+  tlsSettingsFromFlags,
+  transportFromFlags,
+} from '../cluster/connect-options.js'
 import type { SrvRecord } from '../cluster/discovery.js'
 import type { CommandContext, SecondCluster } from '../command.js'
-import { findUnknownVariables } from '../flags/settings.js'
+import { findUnknownVariables, resolveSettings } from '../flags/settings.js'
 import { refuseEmptySelector } from '../mistakes/empty-selectors.js'
 import type { Io } from './io.js'
 import { once, onceForEach } from './once.js'
@@ -74,21 +80,46 @@ export function createClusterOptions(
     return contextConnectOptions(other, { ...connectDeps, password, env })
   }
 
-  const resolve = onceForEach(async (cluster: SecondCluster | undefined) => {
+  const resolve = onceForEach(async (cluster?: SecondCluster): Promise<ConnectOptions> => {
     const options = await (cluster === undefined ? resolveCurrent() : resolveOther(cluster))
     const { user } = (cluster ? await settingsOf(cluster) : settings()).options
     const logsIn = options.token !== undefined || options.user?.password.isEmpty === false
     loginOf(cluster).lacksPassword = !user.isEmpty && !logsIn
-    return options
+    if (!logsIn || deps.isDropIn) return options
+    const isUrl = cluster !== undefined && 'endpoints' in cluster && !('access' in cluster)
+    const loginEndpoints = isUrl
+      ? await loginEndpointsOfFlags()
+      : [options].find(usesTls)?.endpoints
+    return { ...options, loginEndpoints }
   })
+
+  /**
+   * A second cluster that is given as a URL gets the login of the flags and variables. That login is
+   * meant for TLS if any cluster of the command uses TLS.
+   */
+  async function loginEndpointsOfFlags(): Promise<ConnectOptions['loginEndpoints']> {
+    const { options: flags } = resolveSettings({ parsed, env })
+    const tls = tlsSettingsFromFlags(flags)
+    const clusters = [
+      { endpoints: await endpointsOf(), tls: tlsSettingsFromFlags(settings().options) },
+      { endpoints: flags.endpoints, tls },
+      // The cast is safe, because `parseSourceFlag` parses both flags.
+      ...([parsed.values.from, parsed.values.to] as (SourceSpec | undefined)[]).flatMap((spec) =>
+        spec?.kind === 'cluster' && spec.endpoints ? { endpoints: spec.endpoints, tls } : [],
+      ),
+    ]
+    return clusters.some(usesTls) ? flags.endpoints : undefined
+  }
+
+  async function endpointsOf(cluster?: SecondCluster): Promise<readonly string[]> {
+    if (cluster === undefined) await checkEnvironment()
+    const { discoverySrv, endpoints } = (cluster ? await settingsOf(cluster) : settings()).options
+    return discoverySrv === '' ? endpoints : (await resolve(cluster)).endpoints
+  }
 
   return {
     resolve,
-    async endpoints(cluster) {
-      if (cluster === undefined) await checkEnvironment()
-      const { discoverySrv, endpoints } = (cluster ? await settingsOf(cluster) : settings()).options
-      return discoverySrv === '' ? endpoints : (await resolve(cluster)).endpoints
-    },
+    endpoints: endpointsOf,
     settingsOf,
     hasContext: async (name) => (await loadContextSupport()).hasContext(name, env),
     isPasswordMissing: (cluster) => loginOf(cluster).lacksPassword,

@@ -8,7 +8,7 @@ import { formatExplanation, type Observation } from '../../../connection/diagnos
 import { type EndpointView, isLoginTimeout } from '../../../connection/diagnosis/endpoint-query.js'
 import { failedCallOf, isOutcomeUnknown } from '../../../connection/errors.js'
 import { routeThrough } from '../../../connection/proxy/tunnel.js'
-import { withoutPeerUrls } from '../../../connection/reach-member.js'
+import { withoutPeerUrls, withUsableUrls } from '../../../connection/reach-member.js'
 import {
   assessCluster,
   type ClusterHealth,
@@ -31,7 +31,7 @@ import { findDiagnosedUser } from '../cluster/caller.js'
 import { contextForCluster } from '../cluster/cluster-context.js'
 import { hasTwoPasswords, transportFromFlags, userNameOf } from '../cluster/connect-options.js'
 import { readMemberMetrics } from '../cluster/member-metrics.js'
-import { memberTimeoutMs } from '../cluster/member-timeout.js'
+import { memberAccessOf, memberTimeoutMs } from '../cluster/member-timeout.js'
 import { type CommandContext, CommandExit } from '../command.js'
 import { describeOrigin, originOf } from '../flags/settings.js'
 import type { ClusterSettings } from './cluster-args.js'
@@ -57,8 +57,7 @@ const probeTimeoutMs = 500
 
 /** The command has already used up its --command-timeout, so only the distance extends a probe. */
 const probeDepsOf = (ctx: CommandContext, timeoutMs = probeTimeoutMs) => ({
-  open: ctx.connect,
-  clock: ctx.clock,
+  ...memberAccessOf(ctx),
   timeoutMs: memberTimeoutMs(ctx, { timeoutMs, ignoresCommandTimeout: true }),
 })
 
@@ -211,7 +210,7 @@ async function addDetails(
   if (symptom.symptom === 'noSpace')
     return diagnoseFullDatabase(endpoints, ctx).catch(() => symptom)
   if (symptom.symptom === 'learnerOnly')
-    return withLearnerAndVoter(symptom, endpoints, await probeMembers(endpoints, ctx))
+    return withLearnerAndVoter(symptom, endpoints, await probeMembers(endpoints, ctx), ctx)
   return withGrantCommands(symptom, ctx)
 }
 
@@ -220,6 +219,7 @@ function withLearnerAndVoter(
   symptom: Observation,
   endpoints: readonly string[],
   views: readonly MemberView[],
+  ctx: CommandContext,
 ): Observation {
   const learners = views
     .filter(({ member }) => member.isLearner)
@@ -227,7 +227,8 @@ function withLearnerAndVoter(
   const where = learners.find((it) => endpoints.includes(it)) ?? learners[0]
   const [voter] = views
     .filter(isVoter)
-    .flatMap(({ member }) => withoutPeerUrls(member.clientURLs, member.peerURLs))
+    .map(({ member }) => withUsableUrls(member, memberAccessOf(ctx)))
+    .flatMap(({ clientURLs, peerURLs }) => withoutPeerUrls(clientURLs, peerURLs))
   return {
     ...symptom,
     facts: { ...symptom.facts, ...(where && { where }), ...(voter && { voter }) },
