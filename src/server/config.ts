@@ -14,6 +14,7 @@ import {
   initialMembers,
 } from '../storage/initial-cluster.js'
 import type { MemberRecord } from '../storage/schema.js'
+import { normalizeOrigin } from './http/origin.js'
 import type { Setting } from './setting.js'
 import { defaultConfig, type ServerConfig, settings } from './settings.js'
 
@@ -80,10 +81,11 @@ function normalizeConfig(rawConfig: ServerConfig): ServerConfig {
     // `settings` and `ServerConfig` have the same keys.
     const value = rawConfig[name as keyof ServerConfig]
     if (setting.isZeroDefault && Number(value) <= 0) return [name, setting.value]
-    const isUrlList = setting.kind === 'urls' || (name === 'cors' && String(value) !== '*')
+    const isUrlList = setting.kind === 'urls'
     return [name, isUrlList ? normalizeUrls(setting, value as readonly string[]) : value]
   })
   const config: ServerConfig = { ...rawConfig, ...Object.fromEntries(entries) }
+  config.cors = normalizeCors(config.cors)
   const { watchProgressNotifyIntervalMs: interval, maxRequestBytes } = config
   config.watchProgressNotifyIntervalMs = Math.max(interval, progressIntervalMinMs)
   if (maxRequestBytes <= 0)
@@ -159,6 +161,12 @@ function normalizeUrls({ flag, isEmptyDefault }: Setting, urls: readonly string[
   } catch (error) {
     throw new ConfigError(`--${flag}: ${errorMessage(error)}`, { cause: error })
   }
+}
+
+/** A value that is no web origin must be a URL that etcd accepts, and matches no request. */
+function normalizeCors(origins: readonly string[]): readonly string[] {
+  if (String(origins) === '*') return origins
+  return origins.flatMap((it) => normalizeOrigin(it) ?? normalizeUrls(settings.cors, [it]))
 }
 
 function checkTiming(config: ServerConfig): void {

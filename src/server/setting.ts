@@ -12,11 +12,8 @@ export interface SettingValues {
   names: readonly string[]
   /** A list of certificate common names, or one comma-separated string. */
   commonNames: string | readonly string[]
-  /**
-   * The origins or host names that a browser or another HTTP client may send. An empty string is a
-   * valid element.
-   */
-  origins: readonly string[]
+  /** The host names that an HTTP client may send. An empty string is a valid element. */
+  hosts: readonly string[]
   /** A non-negative integer. */
   int: number
   /** An integer that may be negative. */
@@ -144,7 +141,7 @@ export const rowFactories: { readonly [K in keyof SettingValues]: RowFactory<Set
   urls: kind('urls'),
   names: kind('names'),
   commonNames: kind('commonNames'),
-  origins: kind('origins'),
+  hosts: kind('hosts'),
   int: kind('int'),
   signed: kind('signed'),
   ms: kind('ms'),

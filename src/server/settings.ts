@@ -1,7 +1,7 @@
-// This module lists every setting of the server, with etcd's names and defaults. Everything else is
-// derived from these tables: the configuration type, the flags and their environment variables, the
-// keys of configuration files, the help, the manual page and the configuration that is logged at
-// startup.
+// This module lists every setting of the server, with etcd's names and, except for `--cors`, its
+// defaults. Everything else is derived from these tables: the configuration type, the flags and
+// their environment variables, the keys of configuration files, the help, the manual page and the
+// configuration that is logged at startup.
 //
 // A row has the form `key: kind(default value, help text, options)`. Unless its options name the
 // flag, the flag name follows from the key: `heartbeatIntervalMs` is `--heartbeat-interval`.
@@ -21,7 +21,7 @@ import {
 } from './setting.js'
 
 const { commonNames, directory, duration, file, int, json, level, ms, names } = rowFactories
-const { origins, retention, signed, text, toggle, token, urls, version } = rowFactories
+const { hosts, retention, signed, text, toggle, token, urls, version } = rowFactories
 
 const peerUrl = 'http://localhost:2380'
 const clientUrl = 'http://localhost:2379'
@@ -257,8 +257,8 @@ export const portTlsSettings = withFlags({
 
 const access = withFlags({
   ...portTlsSettings,
-  cors: origins(['*'], 'origins allowed to make cross-origin requests; *: all', logged),
-  hostWhitelist: origins(['*'], 'host names accepted in HTTP requests without TLS; *: all', logged),
+  cors: names([], 'origins of the websites that may send requests; *: all', logged),
+  hostWhitelist: hosts(['*'], 'host names accepted in HTTP requests without TLS; *: all', logged),
   authToken: token({ kind: 'simple' }, 'kind of token: simple, or jwt,sign-method=...'),
   authTokenTtlSeconds: int(300, 'seconds until an unused simple token expires', zeroIsDefault),
   /**
@@ -326,9 +326,7 @@ export const settingGroups: Readonly<Record<string, Settings>> = {
   Log: logSettings,
 }
 
-/**
- * The settings of one member. Every setting has a value, and `defaultConfig` holds etcd's defaults.
- */
+/** The settings of one member. Every setting has a value, and `defaultConfig` has the defaults. */
 export type ServerConfig = ConfigOf<typeof settings>
 export type LogSettings = ConfigOf<typeof logSettings>
 

@@ -113,7 +113,7 @@ async function openFileLoader({ load, auth }: StartOptions): Promise<FileLoader 
 }
 
 function createConfig(options: StartOptions): ServerConfig {
-  const { port = 0, host = '127.0.0.1', storage = 'memory', tls, limits = {} } = options
+  const { port = 0, host = '127.0.0.1', storage = 'memory', tls, cors, limits = {} } = options
   const scheme = tls ? 'https' : 'http'
   const url = `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}`
   const { requestBytes, txnOps, quotaBytes } = limits
@@ -125,6 +125,7 @@ function createConfig(options: StartOptions): ServerConfig {
     // A test may change the working directory while the server runs.
     dataDir: storage === 'memory' ? undefined : absolutePath(storage.dir),
     listenClientUrls: [url],
+    ...(cors !== undefined && { cors }),
     ...(requestBytes !== undefined && { maxRequestBytes: requestBytes }),
     ...(txnOps !== undefined && { maxTxnOps: txnOps }),
     ...(quotaBytes !== undefined && { quotaBackendBytes: quotaBytes }),

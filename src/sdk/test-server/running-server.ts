@@ -57,6 +57,11 @@ export interface StartOptions {
   tls?: boolean | ServerTls
   /** Enables authentication and creates the user root with this password. */
   auth?: { rootPassword: string }
+  /**
+   * The origins of the web pages that may call the JSON gateway, such as http://localhost:5173.
+   * `['*']` allows every website. Default: none.
+   */
+  cors?: readonly string[]
   /** Loads keys, users and roles from files. `reset()` returns to that state. */
   load?: LoadOptions
   limits?: {

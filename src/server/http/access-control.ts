@@ -1,18 +1,21 @@
-// This module decides which non-gRPC HTTP requests the client port accepts. The rules are etcd's
-// and apply to every path, including the JSON gateway:
+// This module decides which non-gRPC HTTP requests the client port accepts. The rules apply to
+// every path, including the JSON gateway and its WebSockets:
 //
 //   --host-whitelist   Without TLS, the Host header must be in the list. A web page can
 //                      point its own name at localhost ("DNS rebinding"), but cannot make
 //                      the browser send a different Host header.
-//   --cors             Pages from these origins are allowed to read the response.
+//   --cors             A request with an Origin header must come from one of these origins. etcd
+//                      only omits the CORS headers, which stops neither a write nor a WebSocket.
 //
 // With --client-cert-auth, a certificate's common name identifies the user. The gateway cannot pass
 // that identity on, so once authentication is enabled, a gateway request is rejected if its
 // certificate has a common name.
+import { isIP } from 'node:net'
+import { normalizeOrigin } from './origin.js'
 import { type Reply, textError } from './reply.js'
 
 interface AccessRules {
-  /** The allowed origins, such as http://app.example:8080. `*` allows all. */
+  /** The allowed origins, as `normalizeOrigin` returns them. `*` allows all. */
   cors: readonly string[]
   /** The allowed host names, without ports. `*` allows all. */
   hostWhitelist: readonly string[]
@@ -26,6 +29,7 @@ interface AccessRules {
 interface AccessRequest {
   /** The host of the request, including its port if it has one. */
   host: string
+  /** The Origin header, or '' if there is none. */
   origin: string
   isTls: boolean
   /** The common name of the verified client certificate, or '' if there is none. */
@@ -52,7 +56,31 @@ export function checkAccess(rules: AccessRules, request: AccessRequest): AccessD
     return { rejection: textError(400, commonNameIgnoredMessage), headers: {} }
   }
   if (rules.cors.includes('*')) return { headers: corsHeaders('*') }
-  return { headers: rules.cors.includes(origin) ? corsHeaders(origin) : {} }
+  if (origin === '') return { headers: {} }
+  const normalized = normalizeOrigin(origin)
+  if (normalized !== undefined) {
+    if (rules.cors.includes(normalized)) return { headers: corsHeaders(origin) }
+    if (isOwnOrigin(normalized, request)) return { headers: {} }
+  }
+  return { rejection: forbiddenOriginReply(normalized), headers: {} }
+}
+
+/**
+ * Returns whether `origin` is that of the server, which some WebSocket libraries send. Without TLS,
+ * a matching host name is not enough, because DNS rebinding makes a website's own name match.
+ */
+function isOwnOrigin(origin: string, { host, isTls }: AccessRequest): boolean {
+  if (origin !== normalizeOrigin(`${isTls ? 'https' : 'http'}://${host}`)) return false
+  const { hostname } = new URL(origin)
+  return isTls || hostname === 'localhost' || isIP(hostname.replace(/^\[|\]$/g, '')) !== 0
+}
+
+function forbiddenOriginReply(origin: string | undefined): Reply {
+  const remedy =
+    origin === undefined
+      ? "only --cors='*' allows it, together with every website"
+      : `to allow it, start the server with --cors='${origin}'`
+  return textError(403, `the origin of this request is not allowed; ${remedy}`)
 }
 
 const isAllowed = (list: readonly string[], name: string): boolean =>

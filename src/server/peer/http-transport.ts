@@ -229,7 +229,9 @@ export class HttpTransport implements PeerTransport {
     response.on('error', () => {})
     const path = (request.url ?? '').split('?', 1)[0] ?? ''
     const route = findMemberRoute(path)
-    if (route !== undefined) await route(this.#memberRouteDeps, request, response)
+    // Only browsers send this header, and DNS rebinding would let a website act as a member.
+    if (request.headers.origin !== undefined) sendError(response, 403, 'websites are not allowed')
+    else if (route !== undefined) await route(this.#memberRouteDeps, request, response)
     else if (path === '/raft') await serveMessage(this.#raftRouteDeps, request, response)
     else if (path === '/raft/snapshot') await serveSnapshot(this.#raftRouteDeps, request, response)
     else if (path === '/raft/probing') serveProbing(this.#deps, response)

@@ -1,6 +1,6 @@
 // Tests --cors and --host-whitelist. The rules are tested as tables; then the same raw requests go
 // to a real etcd and to our server, started with the same flags, and the responses must have equal
-// status, headers and body.
+// status, headers and body. gateway-origins.costly.test.ts covers the rejected origins.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { resolveServerConfig } from '../../../src/server/config.js'
 import { checkAccess, stripPort } from '../../../src/server/http/access-control.js'
@@ -47,7 +47,8 @@ describe('admission', () => {
 
 test.each([
   ['a', 'URL scheme must be http, https, unix, or unixs: a'],
-  ['http://a', 'URL address does not have the form "host:port": http://a'],
+  ['null', 'URL scheme must be http, https, unix, or unixs: null'],
+  ['http://a:1/app', 'URL must not contain a path: http://a:1/app'],
   ['*,http://a:1', 'URL scheme must be http, https, unix, or unixs: *'],
 ])("--cors=%s is rejected with etcd's message", (text, reason) => {
   expect(() => resolveServerConfig({ cors: text.split(',') })).toThrow(`--cors: ${reason}`)
@@ -84,14 +85,9 @@ const requests: readonly (readonly [what: string, bytes: string])[] = [
     'an allowed origin',
     `GET /none HTTP/1.1\r\nHost: good\r\nOrigin: https://b.example:2\r\n${close}`,
   ],
-  ['another origin', `GET /none HTTP/1.1\r\nHost: good\r\nOrigin: https://b.example\r\n${close}`],
   [
     'a preflight request from an allowed origin',
     `OPTIONS /v3/kv/put HTTP/1.1\r\nHost: good\r\nOrigin: http://a.example:1\r\nAccess-Control-Request-Method: POST\r\n${close}`,
-  ],
-  [
-    'a preflight request from another origin',
-    `OPTIONS /none HTTP/1.1\r\nHost: good\r\nOrigin: http://c.example:1\r\n${close}`,
   ],
   [
     'an allowed origin, to the gateway',

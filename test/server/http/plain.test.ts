@@ -102,7 +102,7 @@ describe('other paths', () => {
   ])('%s %s returns %d', async (method, path, status, body) => {
     const result = await send(path, method)
     expect(result).toMatchObject({ status, body })
-    expect(result.headers['access-control-allow-origin']).toBe('*')
+    expect(result.headers['access-control-allow-origin']).toBeUndefined()
     if (status === 405) expect(result.headers.allow).toBe('GET')
   })
 

@@ -38,7 +38,7 @@ const kinds: {
   urls: ['urls', parseList],
   names: ['names', parseList],
   commonNames: ['names', parseList],
-  origins: ['names', (text) => text.split(',').map((item) => item.trim())],
+  hosts: ['names', (text) => text.split(',').map((item) => item.trim())],
   int: ['int', parseSafeUint],
   signed: ['int', parseSafeInt],
   ms: ['ms', parseSafeUint],

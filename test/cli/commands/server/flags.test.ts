@@ -54,6 +54,7 @@ const cases: readonly (readonly [flag: string, text: string, config: Partial<Ser
   ],
   ['listen-metrics-urls', '', { listenMetricsUrls: [] }],
   ['cors', '*', { cors: ['*'] }],
+  ['cors', '', { cors: [] }],
   ['cors', 'http://a:1, https://b:2', { cors: ['http://a:1', 'https://b:2'] }],
   ['host-whitelist', 'a,b', { hostWhitelist: ['a', 'b'] }],
   // This matches etcd's behavior rather than its help text: the list then contains only the empty
