@@ -15,7 +15,8 @@ import { commandInput, contextCommands, shortCommands } from './typical-commands
 export async function codeOrders(executable, folder) {
   const env = { HOME: folder, PATH: process.env.PATH ?? '' }
   const listenFlags = ['--listen-client-urls=http://127.0.0.1:0', '--listen-peer-urls=']
-  const args = ['server', '--data-dir=', '--log-level=error', ...listenFlags]
+  const dataDir = path.join(folder, 'server.etcd')
+  const args = ['server', `--data-dir=${dataDir}`, '--log-level=error', ...listenFlags]
   const server = spawn(executable, args, { env, stdio: ['ignore', 'pipe', 'inherit'] })
   const stopped = once(server, 'exit')
   let recordCount = 0

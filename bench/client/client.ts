@@ -24,11 +24,9 @@ const cacheDatasets = [
 const inMemoryServer = {
   program: tsctl,
   args: ({ port }: { port: number }) => [
-    'server',
-    '--data-dir=',
-    `--listen-client-urls=http://127.0.0.1:${port}`,
-    '--listen-peer-urls=',
-    '--log-level=warn',
+    ...['run', `--port=${port}`, '--'],
+    // The command lasts as long as the server, which the harness kills.
+    ...['sh', '-c', 'while kill -0 $PPID; do sleep 1; done'],
   ],
 }
 

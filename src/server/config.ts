@@ -59,8 +59,7 @@ export function resolveServerConfig(overrides: Partial<ServerConfig>): ServerCon
   }
   if (config.dataDir === undefined && initialClusterMembers(config).length > 1) {
     throw new ConfigError(
-      '--data-dir is set to "": ' +
-        'a member without a data directory must be the only member of its cluster',
+      'a member without a data directory must be the only member of its cluster',
     )
   }
   return config

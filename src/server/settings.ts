@@ -33,11 +33,8 @@ const experimental = { wasExperimental: true } as const
 
 const member = withFlags({
   name: text('default', 'name of this member', logged),
-  dataDir: directory(
-    'default.etcd',
-    'data directory of this member; empty: keep data in memory only',
-    logged,
-  ),
+  /** Only the test server leaves this undefined, which keeps the data in memory. */
+  dataDir: directory('default.etcd', 'data directory of this member', nonEmptyAndLogged),
   walDir: directory(undefined, 'directory of the write-ahead log', logged),
   listenClientUrls: urls(
     [clientUrl],

@@ -156,7 +156,8 @@ test('notifies systemd when it is ready to serve clients', async () => {
   const script = `#!/bin/sh\necho "$@" "$NOTIFY_SOCKET" > ${argsFile}\n`
   await writeFile(path.join(dir, 'systemd-notify'), script, { mode: 0o755 })
   const env = { PATH: `${dir}:${process.env.PATH}`, NOTIFY_SOCKET: '/run/notify' }
-  const args = ['--data-dir=', '--listen-peer-urls=', '--listen-client-urls=http://127.0.0.1:0']
+  const listenFlags = ['--listen-peer-urls=', '--listen-client-urls=http://127.0.0.1:0']
+  const args = [`--data-dir=${dir}/data`, ...listenFlags]
   const [program = '', ...first] = programArgv()
   const child = spawn(program, [...first, 'server', ...args], {
     env,
@@ -172,7 +173,7 @@ test('notifies systemd when it is ready to serve clients', async () => {
 })
 
 test('SIGHUP does not stop a server without a terminal, as under nohup', async () => {
-  await using server = await startServerProcess(['--data-dir='])
+  await using server = await startServerProcess([])
   process.kill(server.pid, 'SIGHUP')
   const health = await fetch(`http://${server.endpoint}/health`)
   expect(await health.json()).toMatchObject({ health: 'true' })

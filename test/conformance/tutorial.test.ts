@@ -174,7 +174,7 @@ describeWithEtcd('the tutorial with users of a real etcd', () => {
 
 describe('the real processes', () => {
   test('the built server and client behave as the tutorial describes', async () => {
-    await using server = await startServerProcess(['--data-dir='])
+    await using server = await startServerProcess([])
     const env = { ETCDCTL_ENDPOINTS: server.endpoint }
     const run = (...args: string[]) => runTsctl(args, { env })
     expect(await run('put', 'mykey', 'myvalue')).toEqual({ code: 0, stdout: 'OK\n', stderr: '' })

@@ -145,8 +145,8 @@ test('a command that has limited the growth of its heap still uses the caches', 
 })
 
 test('the server uses the caches', async () => {
-  const args = ['--data-dir=', '--listen-client-urls=http://127.0.0.1:0', '--listen-peer-urls=']
-  const chunks = await recordChunks(script, ['server', ...args], {
+  const args = ['--listen-client-urls=http://127.0.0.1:0', '--listen-peer-urls=']
+  const chunks = await recordChunks(script, ['server', `--data-dir=${testDir()}`, ...args], {
     onOutput: (child) => child.kill('SIGINT'),
   })
   expect(chunks.some(({ chunk }) => chunk.startsWith('server-'))).toBe(true)

@@ -5,7 +5,7 @@ import { outcomeOf, TokenClient } from '../support/clients/token-client.js'
 import { startServerProcess } from '../support/servers/server-process.js'
 
 test('concurrent logins get their own results, and no thread fails or outlives the server', async () => {
-  await using server = await startServerProcess(['--data-dir=', '--bcrypt-cost=8'])
+  await using server = await startServerProcess(['--bcrypt-cost=8'])
   await using client = new TokenClient(server.port)
   await client.call('UserAdd', { name: 'root', password: 'secret' })
   await client.call('UserGrantRole', { user: 'root', role: 'root' })

@@ -37,8 +37,7 @@ const invalidConfigs: readonly (readonly [given: Partial<ServerConfig>, problem:
   ],
   [
     { dataDir: undefined, initialCluster: 'default=http://localhost:2380,b=http://127.0.0.1:2390' },
-    '--data-dir is set to "": ' +
-      'a member without a data directory must be the only member of its cluster',
+    'a member without a data directory must be the only member of its cluster',
   ],
 ]
 

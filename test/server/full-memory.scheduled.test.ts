@@ -87,7 +87,7 @@ test('a server at its container memory limit survives, restarts, and accepts wri
 })
 
 test('watchers and connections are refused before they fill the heap', needsNode, async () => {
-  await using server = await startServerProcess(['--data-dir='], { heapMb: 40 })
+  await using server = await startServerProcess([], { heapMb: 40 })
   await using client = new TokenClient(server.port)
   const key = Buffer.from('k')
   const request = WatchRequest.encode(
@@ -120,7 +120,7 @@ test('watchers and connections are refused before they fill the heap', needsNode
 const needsBinary = skipWhen(binary === undefined, 'TSCTL_BINARY names no single executable')
 
 test('a machine with enough memory accepts 600 MB of key names', needsBinary, async () => {
-  await using server = await startServerProcess(['--data-dir='])
+  await using server = await startServerProcess([])
   await using client = await connected(server.endpoint)
   const rest = 'x'.repeat(1_400_000)
   for (let at = 0; at < 430; at++) await put(client, `${at} ${rest}`)

@@ -119,11 +119,6 @@ function parseServerOptions(flagLookup: FlagLookup, unknownKeys: readonly string
   const { overrides, log, ignored } = parseServerSettings(flagLookup, { logLevel: 'info' })
   const config = resolveServerConfig(overrides)
   const warnings = [
-    // With an empty --data-dir, etcd uses its default directory, but this server keeps its data in
-    // memory. Warn in case a variable was left empty by mistake.
-    ...(config.dataDir === undefined
-      ? ['--data-dir is an empty string, so data is kept in memory only']
-      : []),
     ...ignored.map((name) => etcdWarningFor(name) ?? `--${name} has no effect in this server`),
     ...unknownKeys.map((key) => `${key} in the configuration file is not a server setting`),
   ]
@@ -215,6 +210,7 @@ class StoppedError extends OperatingError {
 
 async function runServer(ctx: CommandContext, options: ServerOptions, opened: OpenLog) {
   const { config, log, warnings } = options
+  const { name, dataDir = '' } = config
   const platform = { files: systemFiles, clock: systemClock, random: systemRandom, log: opened.log }
   ctx.catchInterrupts()
   platform.log.info(
@@ -234,14 +230,14 @@ async function runServer(ctx: CommandContext, options: ServerOptions, opened: Op
     const sharesOutputWithLog = log.isToStdout || (log.isToStderr && ctx.isOneOutput)
     if (!sharesOutputWithLog)
       await ctx.out.write(`serving clients on ${server.endpoints.join(', ')}\n`)
-    if (opened.isInteractive) ctx.writeStderr(formatReadyMessage(server.endpoints, config.dataDir))
+    if (opened.isInteractive) ctx.writeStderr(formatReadyMessage(server.endpoints, dataDir))
     await notifySystemd(ctx.env, platform.log)
     const failure = await Promise.race([server.failed, waitForAbort(ctx.signal)])
     if (failure !== undefined) throw new StoppedError(failure.message, { cause: failure })
     platform.log.info('received signal; shutting down')
   } finally {
     headroomTimer.cancel()
-    const fields = { name: config.name, 'data-dir': config.dataDir ?? '' }
+    const fields = { name, 'data-dir': dataDir }
     platform.log.info('closing etcd server', fields)
     await server.close()
     platform.log.info('closed etcd server', fields)
@@ -275,14 +271,10 @@ async function notifySystemd(env: Environment, log: Log): Promise<void> {
 }
 
 /** Returns the line that shows an interactive user the server's endpoints and data directory. */
-export function formatReadyMessage(
-  endpoints: readonly string[],
-  dataDir: string | undefined,
-): string {
+export function formatReadyMessage(endpoints: readonly string[], dataDir: string): string {
   const urls = endpoints.map((endpoint) =>
     /^\w+:\/\//.test(endpoint) ? endpoint : `http://${endpoint}`,
   )
-  const needsDotPrefix = dataDir !== undefined && !/^[./~]|^\w:/.test(dataDir)
-  const dataLocation = dataDir === undefined ? 'memory' : needsDotPrefix ? `./${dataDir}` : dataDir
+  const dataLocation = /^[./~]|^\w:/.test(dataDir) ? dataDir : `./${dataDir}`
   return `Ready at ${urls.join(', ')}, data in ${dataLocation}. Press Ctrl-C to stop.\n`
 }

@@ -20,7 +20,7 @@ test.each([
   [['get', 'a', '--context', `--user=root:${mark}`], 'no context --user=***'],
   [['get', 'a', '-w', `--password=${mark}`], '--password=***'],
   [['get', 'a', `-user=root:${mark}`], 'in -user=***'],
-  [['server', '--data-dir=', `--discovery-endpoints=${url}`], 'is not supported by this server'],
+  [['server', `--discovery-endpoints=${url}`], 'is not supported by this server'],
   [['copy', '/app', '--to', url.replace('http', 'grpc')], '"grpc://127.0.0.1:1"'],
   [['copy', '/app', '--to', 's3://bucket/a@14:05'], 'cannot be written'],
   [['get', 'a', '--debug', `--key=${btoa(keyText)}`], 'ETCDCTL_KEY=***'],

@@ -27,7 +27,7 @@ export const serverUrlFlags = [
 
 /** Lines for the commands and the locations that the conformance cases do not have. */
 const ownLines: readonly Line[] = [
-  `server --data-dir= ${serverUrlFlags.join(' ')}`,
+  `server --data-dir=HOME/server ${serverUrlFlags.join(' ')}`,
   'run -- true',
   ...['hashkv', 'status', 'verify'].map((name) => `snapshot ${name} DIR/snapshot.db`),
   'snapshot restore DIR/snapshot.db --data-dir HOME/restored',

@@ -26,7 +26,7 @@ describe('the built program, in a deleted working directory,', needsLinuxShell, 
     'context set a --endpoints=127.0.0.1:1 --backup=backups',
     'snapshot save file.db',
     'server --data-dir=data --listen-peer-urls= --listen-client-urls=http://127.0.0.1:0',
-    'server --data-dir= --log-outputs=logs/a.log --enable-log-rotation --listen-peer-urls= --listen-client-urls=http://127.0.0.1:0',
+    'server --data-dir=$HOME/data --log-outputs=logs/a.log --enable-log-rotation --listen-peer-urls= --listen-client-urls=http://127.0.0.1:0',
   ])('refuses the relative path in %s', async (line) => {
     const { stdout } = await runInDeleted(`tsctl ${line} 2>&1 |
       grep -Eom1 'working directory was deleted|no such file or directory'; echo $PIPESTATUS`)
@@ -79,7 +79,7 @@ describe('the built program', needsLinuxShell, () => {
     async (TZ) => {
       const script = `minute() { date +%H:%M; }
         before=$(minute)
-        logged=$(script -qfc 'echo $$ >pid; exec tsctl server --data-dir= --listen-peer-urls= \\
+        logged=$(script -qfc 'echo $$ >pid; exec tsctl server --listen-peer-urls= \\
           --listen-client-urls=http://127.0.0.1:0' /dev/null </dev/null |
           { grep -aom1 '^[0-9][0-9]:[0-9][0-9]'; kill $(cat pid); cat >/dev/null; })
         [[ $logged == $before || $logged == $(minute) ]] && echo equal || echo $logged $before`

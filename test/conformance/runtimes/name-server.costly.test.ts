@@ -37,7 +37,7 @@ describe('the built program, with a DNS server that does not respond,', options,
 
   test('uses another endpoint, whose name is in /etc/hosts', async () => {
     const stdout = await run(`
-      tsctl server --data-dir= --listen-client-urls=http://127.0.0.1:2379 &>log &
+      tsctl server --listen-peer-urls= --listen-client-urls=http://127.0.0.1:2379 &>log &
       tsctl get k --endpoints=127.0.0.1:2379 --command-timeout=60s
       first_line tsctl put k v --endpoints=etcd.test:2379,localhost:2379 --command-timeout=10s`)
     expect(stdout).toBe('OK\nend\n')

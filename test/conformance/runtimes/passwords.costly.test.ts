@@ -13,7 +13,7 @@ import { startServerProcess } from '../../support/servers/server-process.js'
 
 /** This is the lowest cost for which the server uses worker threads. */
 const cost = 8
-const serverFlags = ['--data-dir=', `--bcrypt-cost=${cost}`]
+const serverFlags = [`--bcrypt-cost=${cost}`]
 const ownHasher = new PasswordHasher(cost, systemRandom)
 const passwords = ['', 'a', 'a\0b', 'пароль 密码 🔑', 'x'.repeat(71), 'ä'.repeat(36)]
 

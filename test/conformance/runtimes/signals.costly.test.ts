@@ -65,7 +65,7 @@ function newEvent() {
 }
 
 async function startServer(runtime: Runtime): Waiting {
-  const flags = '--data-dir= --listen-peer-urls= --listen-client-urls=http://127.0.0.1:0'
+  const flags = '--listen-peer-urls= --listen-client-urls=http://127.0.0.1:0'
   const script = startScript(runtime, `exec tsctl server ${flags}`)
   await script.waitForOutput('\n')
   const endpoint = script.output.stdout.trim().split(' ').at(-1) ?? ''

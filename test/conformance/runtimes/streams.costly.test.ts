@@ -186,7 +186,7 @@ describe('the built program', needsLinuxShell, () => {
 
   /** Prints the log on a terminal up to the line that etcd's test harness waits for. */
   const readyLine = (size: string, command: string): string => `
-    script -qfc "stty ${size}; echo \\$\\$ >pid; exec ${command} --data-dir= --listen-peer-urls= \\
+    script -qfc "stty ${size}; echo \\$\\$ >pid; exec ${command} --listen-peer-urls= \\
       --listen-client-urls=http://127.0.0.1:0" /dev/null </dev/null |
       { grep -am1 'ready to serve client requests'; kill $(cat pid); cat >/dev/null; } | tr 0-9 0`
 

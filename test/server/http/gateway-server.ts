@@ -1,7 +1,6 @@
 // Starts the server for the tests of the gateway. They depend on the runtime's HTTP server, so they
 // use the executable if TSCTL_BINARY names one. Otherwise the server runs in this process.
 import type { ServerConfig } from '../../../src/server/config.js'
-import { temporaryDir } from '../../support/disks/temporary-dir.js'
 import { binary } from '../../support/programs/program.js'
 import { eventually } from '../../support/servers/cluster.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
@@ -15,18 +14,13 @@ export async function startGateway(config: Partial<ServerConfig> = {}): Promise<
   // Only a server with a data directory listens for peers.
   const storage = config.listenPeerUrls === undefined ? 'memory' : 'disk'
   if (binary === undefined) return startEmbedded({ storage, config })
-  const { dir: dataDir, removeDir } = temporaryDir('gateway-')
-  const flags = Object.entries({ dataDir, bcryptCost: 4, ...config }).map(
+  const flags = Object.entries({ bcryptCost: 4, ...config }).map(
     ([name, value]) => `--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}=${value}`,
   )
   const server = await startServerProcess(flags)
   return {
     ...server,
     stop: async () => void (await server.stop('SIGTERM')),
-    async [Symbol.asyncDispose]() {
-      await server[Symbol.asyncDispose]()
-      await removeDir()
-    },
   }
 }
 

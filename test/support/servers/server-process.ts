@@ -3,6 +3,7 @@ import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import path from 'node:path'
 import { createInterface } from 'node:readline'
+import { temporaryDir } from '../disks/temporary-dir.js'
 import type { ControlGroup } from '../programs/control-group.js'
 import { programArgv } from '../programs/program.js'
 
@@ -30,15 +31,19 @@ export interface ProcessLimits {
   group?: ControlGroup
 }
 
-/** Resolves when the server accepts clients. Rejects with its log if the process exits first. */
+/**
+ * Resolves when the server accepts clients. Rejects with its log if the process exits first. Without
+ * a `--data-dir` in `flags`, the server gets a directory that is removed when the process exits.
+ */
 export async function startServerProcess(
   flags: readonly string[],
   limits: ProcessLimits = {},
 ): Promise<ServerProcess> {
   const listen = ['--listen-client-urls=http://127.0.0.1:0', '--listen-peer-urls=']
-  const child = spawnServer([...listen, ...flags], limits)
+  const { dir, removeDir } = temporaryDir('server-')
+  const child = spawnServer([...listen, `--data-dir=${dir}`, ...flags], limits)
   /** Resolves when the process has exited and its whole log has been read. */
-  const closed = once(child, 'close').catch(() => {})
+  const closed = once(child, 'close').then(removeDir, removeDir)
   const log: string[] = []
   createInterface({ input: child.stderr }).on('line', (line) => log.push(line))
   const url = await new Promise<URL>((resolve, reject) => {

@@ -149,12 +149,13 @@ Runs one member of an etcd-compatible cluster, with nothing else to install. It 
 flags, their ETCD_ environment variables, and --config-file. The data directory has etcd's format,
 so etcd and \`tsctl server\` can each start on the other's directory.
 
-By default, it serves clients on localhost:2379 and stores its data in ./default.etcd.
+By default, it serves clients on localhost:2379 and stores its data in ./default.etcd. For a
+temporary server that keeps nothing, use \`run\`.
 - run a single member
 $ tsctl server
 ! runs until interrupted
-- run on a free port, with the data in memory
-$ tsctl server --data-dir= --listen-client-urls=http://127.0.0.1:0
+- run a second server, on a free port
+$ tsctl server --name second --listen-client-urls=http://127.0.0.1:0 --listen-peer-urls=
 ! runs until interrupted
 - use the configuration of an existing etcd
 $ tsctl server --config-file /etc/etcd/etcd.conf.yml

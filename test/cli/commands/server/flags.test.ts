@@ -19,7 +19,6 @@ const cases: readonly (readonly [flag: string, text: string, config: Partial<Ser
   ['max-learners', '3', { maxLearners: 3 }],
   ['strict-reconfig-check', 'false', { strictReconfigCheck: false }],
   ['data-dir', '/data', { dataDir: '/data' }],
-  ['data-dir', '', { dataDir: undefined }],
   ['wal-dir', '/log', { walDir: '/log' }],
   [
     'listen-client-urls',
@@ -116,10 +115,9 @@ describe('the configuration is set by', () => {
   })
 })
 
-test('an empty --data-dir gives a warning that nothing is kept on disk', () => {
-  const work = resolveServerAction({ dataDir: '' }, [], { env: {} })
-  const warnings = ['--data-dir is an empty string, so data is kept in memory only']
-  expect(work).toMatchObject({ kind: 'serve', options: { warnings } })
+test('an empty --data-dir selects the default directory', () => {
+  const work = resolveServerAction({ name: 'm1', dataDir: '' }, [], { env: {} })
+  expect(work).toMatchObject({ options: { config: { dataDir: 'm1.etcd' }, warnings: [] } })
 })
 
 test('an empty variable counts as unset', () => {

@@ -70,9 +70,9 @@ test('every line is JSON, the configuration comes first, and the messages match 
 })
 
 test('an error that stops the server is logged last, at the fatal level', async () => {
-  await using other = await startServerProcess(['--data-dir='])
+  await using other = await startServerProcess([])
   const flags = [`--listen-client-urls=http://${other.endpoint}`, '--listen-peer-urls=']
-  const { lines, code } = await runToEnd([...flags, '--data-dir=', '--log-level=fatal'])
+  const { lines, code } = await runToEnd([...flags, `--data-dir=${testDir()}`, '--log-level=fatal'])
   expect(code).toBe(1)
   expect(lines).toMatchObject([
     { level: 'fatal', error: expect.stringContaining('address already in use') },

@@ -73,7 +73,7 @@ test('the console format separates the parts of a line with tabs', () => {
 test('a server writes its log to a file, and nothing to standard error', async () => {
   const dir = testDir()
   const file = path.join(dir, 'logs', 'etcd.log')
-  const flags = ['--data-dir=', '--log-level=info', '--log-format=console', '--enable-log-rotation']
+  const flags = ['--log-level=info', '--log-format=console', '--enable-log-rotation']
   await using server = await startServerProcess([...flags, `--log-outputs=${file}`])
   await server.stop('SIGTERM')
   expect(server.log).toEqual([])

@@ -77,8 +77,8 @@ The tables below use this notation:
 
 An empty variable selects the default. So does an empty value in the configuration file.
 
-An empty flag does not always select the default. For example, \`--snapshot-count=\` is an error,
-and \`--data-dir=\` keeps the data in memory only. To get the default, omit the flag.
+An empty flag does not always select the default. For example, \`--data-dir=\` does, as in etcd, but
+\`--snapshot-count=\` is an error. To get the default, omit the flag.
 
 For these flags, 0 also selects the default:
 ${quoted(zeroIsDefault, 'conjunction')}.

@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import { formatReadyMessage } from '../../../../src/cli/commands/server.js'
 import { formatTerminalLogLine } from '../../../../src/cli/framework/log/terminal-log.js'
 import { liveRun } from '../../../support/cli/live-run.js'
+import { testDir } from '../../../support/disks/test-dirs.js'
 import { freePorts } from '../../../support/network/free-ports.js'
 
 test('formats a log line in the short form', () => {
@@ -21,7 +22,7 @@ test('the ready message names the address and the data directory', () => {
   expect(formatReadyMessage(['127.0.0.1:2379'], 'default.etcd')).toBe(
     'Ready at http://127.0.0.1:2379, data in ./default.etcd. Press Ctrl-C to stop.\n',
   )
-  expect(formatReadyMessage(['https://h:1'], undefined)).toContain('https://h:1, data in memory. ')
+  expect(formatReadyMessage(['https://h:1'], '/data')).toContain('https://h:1, data in /data. ')
 })
 
 test.each([true, false])(
@@ -33,10 +34,10 @@ test.each([true, false])(
       f,
       urls[0] ?? '',
     ])
-    const peerFlags = ['--listen-peer-urls', urls[1] ?? '', '--data-dir=']
+    const peerFlags = ['--listen-peer-urls', urls[1] ?? '', `--data-dir=${testDir()}`]
     const server = liveRun(['server', ...clientFlags, ...peerFlags], {}, { isTerminal })
     await server.waitForOutput(
-      isTerminal ? /^Ready at .*, data in memory\. Press Ctrl-C to stop\.$/m : /^serving clients/m,
+      isTerminal ? /^Ready at .*, data in .+\. Press Ctrl-C to stop\.$/m : /^serving clients/m,
     )
     server.interrupt()
     expect(await server.code).toBe(0)
