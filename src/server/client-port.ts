@@ -42,6 +42,8 @@ export interface EmbedOptions {
   stopGraceMs?: number
   /** TLS material to use instead of the files that the configuration names. */
   tls?: ServerTls
+  /** If true, a port that cannot check certificates gets etcd's warnings instead of an error. */
+  allowsPlainPorts?: boolean
   /** Aborts the startup, during which a member may otherwise wait for a leader forever. */
   signal?: AbortSignal
   /** If true, the listeners do not keep the process alive. */

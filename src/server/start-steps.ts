@@ -29,6 +29,7 @@ import {
   readMember,
 } from './recovery/recover.js'
 import { defragmentAtStart } from './recovery/state-files.js'
+import { refusePlainPorts, warnAboutPlainUrls } from './tls/plain-urls.js'
 import { loadClientTls, loadPeerTls, type PortTls } from './tls/port.js'
 
 interface StartDeps {
@@ -66,6 +67,8 @@ async function acquire({ config, platform, options, track }: StartDeps): Promise
   const { dataDir: dir, walDir = `${dir}/member/wal` } = config
   const peerTls = await loadPeerTls(config, platform)
   const clientTls = options.tls ? { listen: options.tls } : await loadClientTls(config, platform)
+  if (options.allowsPlainPorts) warnAboutPlainUrls(config, log)
+  else refusePlainPorts(config)
   const tokens = await createTokenProvider(config, platform)
   // Wrong flags must not create a directory. With a WAL, the members are read from disk instead.
   if (dir === undefined || !(await mayHaveWal(walDir, files)))
