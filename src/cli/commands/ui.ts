@@ -44,7 +44,7 @@ export const uiCommand = defineCommand({
       const { methods } = await sessions.get(undefined)
       methods.start({ includeRows: true }).catch(() => undefined)
       if (ctx.isInteractive) ctx.hint('press Ctrl-C to stop')
-      if (!options.noOpen && ctx.isInteractive) openBrowser(server.url, ctx.env)
+      if (!options.noOpen && ctx.isInteractive) openBrowser(server.createOneTimeUrl(), ctx.env)
       await waitForAbort(ctx.signal)
     } finally {
       await server.close()

@@ -2,6 +2,7 @@
 //
 //     request                     purpose
 //     GET  / and /page.js         the application itself, which contains no data
+//     POST /token                 exchanges a one-time code for the token
 //     POST /ask/NAME              calls the method NAME; request and response are JSON
 //     POST /stream/NAME           calls a streaming method; each result is a line of JSON
 //
@@ -11,6 +12,9 @@
 // need a token that appears only in the printed URL and is sent in a header that other sites cannot
 // set. The Host header is checked to reject an external name that resolves to this machine (DNS
 // rebinding).
+//
+// Other users of the machine can read the URL with which the browser is started, so that URL has a
+// one-time code instead of the token.
 
 import { timingSafeEqual } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
@@ -28,6 +32,8 @@ import type { WebAssets } from '../../ui/web/assets.js'
 export interface WebUiServer {
   /** The URL to open in the browser, including the token. */
   readonly url: string
+  /** Returns a URL that works only once. It replaces any earlier one. */
+  createOneTimeUrl(): string
   close(): Promise<void>
 }
 
@@ -87,17 +93,26 @@ export async function serveWebUi(
   { random, clock }: Pick<CommandContext, 'random' | 'clock'>,
   { sessions, page, port }: WebUiOptions,
 ): Promise<WebUiServer> {
-  const token = random.bytes(18).toString('base64url')
+  const createSecret = (): string => random.bytes(18).toString('base64url')
+  const token = createSecret()
+  let oneTimeCode: string | undefined
   const shutdown = new AbortController()
   // Every open stream adds a listener to this signal, so disable Node's warning about too many
   // listeners.
   setMaxListeners(0, shutdown.signal)
   const inFlight = { ask: 0, stream: 0 }
 
+  function redeemCode(request: IncomingMessage, response: ServerResponse): void {
+    checkToken(request, oneTimeCode)
+    oneTimeCode = undefined
+    response.writeHead(200, { ...headers, 'content-type': 'text/plain' }).end(token)
+  }
+
   async function handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { pathname, searchParams } = new URL(request.url ?? '/', 'http://localhost')
     checkHostAndOrigin(request)
     if (request.method === 'GET') return sendPage(response, page, pathname)
+    if (request.method === 'POST' && pathname === '/token') return redeemCode(request, response)
     const [, kind, name = ''] = /^\/(ask|stream)\/(\w+)$/.exec(pathname) ?? []
     if (kind !== 'ask' && kind !== 'stream') throw new Refusal(404, 'page not found')
     if (request.method !== 'POST') throw new Refusal(405, 'method not allowed; use POST')
@@ -121,8 +136,13 @@ export async function serveWebUi(
   })
   await listen(server, port)
   const { port: boundPort } = server.address() as AddressInfo
+  const pageUrl = `http://127.0.0.1:${boundPort}/`
   return {
-    url: `http://127.0.0.1:${boundPort}/#token=${token}`,
+    url: `${pageUrl}#token=${token}`,
+    createOneTimeUrl() {
+      oneTimeCode = createSecret()
+      return `${pageUrl}#code=${oneTimeCode}`
+    },
     async close() {
       shutdown.abort()
       server.closeAllConnections()
@@ -235,10 +255,11 @@ function checkHostAndOrigin({ headers: { host = '', origin } }: IncomingMessage)
     throw new Refusal(403, 'cross-origin requests are not allowed')
 }
 
-function checkToken({ headers: requestHeaders }: IncomingMessage, token: string): void {
+/** Rejects every request if `token` is undefined. */
+function checkToken({ headers: requestHeaders }: IncomingMessage, token: string | undefined): void {
   const actual = Buffer.from(String(requestHeaders['x-tsctl-token'] ?? ''))
-  const expected = Buffer.from(token)
-  if (actual.length === expected.length && timingSafeEqual(actual, expected)) return
+  const expected = token === undefined ? undefined : Buffer.from(token)
+  if (actual.length === expected?.length && timingSafeEqual(actual, expected)) return
   throw new Refusal(401, 'invalid token; open the URL that `tsctl ui` printed')
 }
 

@@ -98,6 +98,8 @@ $ tsctl ui --from backup.db
 $ ssh -L 8379:127.0.0.1:8379 server tsctl ui --port 8379
 ! needs another machine
 * The URL is printed to standard output. It contains a token and is valid until the command exits.
+* The browser is started with another URL, which works only once, because other users of the machine
+can see it in the process list.
 
 # history
 Prints every change to a key, oldest first. With a trailing slash, prints the changes to all keys

@@ -1,17 +1,35 @@
 // This module is the web UI's HTTP client for the `tsctl ui` process that serves it. The access
 // token arrives in the fragment of the URL that the command prints. It is removed from the URL
-// immediately, so that a copied URL does not contain it.
+// immediately, so that a copied URL does not contain it. A browser that the command has started gets
+// a one-time code instead, which this module exchanges for the token.
 import { OperatingError } from '../../../platform/operating-error.js'
 import type { Methods, StreamMethods } from '../model/protocol.js'
 
 const tokenStorageKey = 'tsctl-token'
 
-/** Moves the access token from the URL to session storage. */
+/** The exchange of a one-time code, for which every other request waits. */
+let codeExchange: Promise<void> | undefined
+
+/** Moves the access token from the URL to session storage, or fetches it with a one-time code. */
 export function storeToken(): void {
-  const [, token] = /^#token=([\w-]+)$/.exec(location.hash) ?? []
-  if (token === undefined) return
-  sessionStorage.setItem(tokenStorageKey, token)
+  const [, kind, secret] = /^#(token|code)=([\w-]+)$/.exec(location.hash) ?? []
+  if (secret === undefined) return
   history.replaceState(null, '', location.pathname)
+  if (kind === 'token') sessionStorage.setItem(tokenStorageKey, secret)
+  // If the exchange fails, the next request fails too, and the page shows that error.
+  else codeExchange = exchangeCode(secret).catch(() => undefined)
+}
+
+async function exchangeCode(code: string): Promise<void> {
+  const response = await fetch('/token', { method: 'POST', headers: { 'x-tsctl-token': code } })
+  if (response.ok) sessionStorage.setItem(tokenStorageKey, await response.text())
+}
+
+/** Loads the page again if the user pastes the printed URL, which changes only the fragment. */
+export function reloadOnNewToken(): void {
+  addEventListener('popstate', () => {
+    if (location.hash.startsWith('#token=')) location.reload()
+  })
 }
 
 /**
@@ -44,6 +62,8 @@ export const isRetryable = (error: Error): boolean =>
 export const retryDelayMs = 3000
 
 async function post(path: string, params: unknown, signal?: AbortSignal): Promise<Response> {
+  // An unconditional `await` would delay `prefetchStart()` until the whole script has run.
+  if (codeExchange !== undefined) await codeExchange
   const headers = {
     'content-type': 'application/json',
     'x-tsctl-token': sessionStorage.getItem(tokenStorageKey) ?? '',

@@ -2,9 +2,10 @@
 // so that the server handles the request while the browser is still evaluating the rest of the
 // script.
 
-import { prefetchStart, setRequestSource, storeToken } from './api-client.js'
+import { prefetchStart, reloadOnNewToken, setRequestSource, storeToken } from './api-client.js'
 import { parseRoute } from './route.js'
 
 storeToken()
+reloadOnNewToken()
 setRequestSource(parseRoute(location.hash).of)
 prefetchStart()
