@@ -11,15 +11,15 @@
 #   docker compose create tsctl
 #   docker compose cp tsctl:/data/snapshot.db .
 #
-# The members have no volumes, so `snapshot restore` does not reach them. To put keys back, run
-# `rollback PREFIX --from snapshot.db` instead.
+# Each member has a volume of its own, which `snapshot restore` does not reach from there. To put
+# keys back, run `rollback PREFIX --from snapshot.db` instead.
 #
-# `down` discards etcd's keys. It keeps the working folder, unless you add --volumes:
+# `down` keeps the keys and the working folder, unless you add --volumes:
 #
 #   docker compose down
 #
-# To run the bundled server instead of etcd, export ETCD_IMAGE with the tag of tsctl's image. A
-# change of that variable also discards the keys.
+# To run the bundled server instead of etcd, export ETCD_IMAGE with the tag of tsctl's image. The
+# members keep their keys.
 #
 # Each tsctl waits until its etcd is healthy, unless you use `run --no-deps`. Only the first
 # arrangement can be reached from this machine, at 127.0.0.1:2379, and none from another one. The
@@ -27,6 +27,9 @@
 
 x-etcd: &etcd
   image: ${ETCD_IMAGE:-quay.io/coreos/etcd:v3.7.1}
+  # Each image must be able to open the other's files. In etcd's image, only root may write to a new
+  # volume.
+  user: "0:0"
   restart: unless-stopped
   healthcheck: &health
     test: ["CMD", "etcdctl", "endpoint", "health"]
@@ -58,7 +61,10 @@ services:
       ETCD_LISTEN_CLIENT_URLS: http://0.0.0.0:2379
       ETCD_ADVERTISE_CLIENT_URLS: http://etcd:2379
       ETCD_DATA_DIR: /etcd-data
+      # etcd's JSON gateway would let any website in a browser on this machine change the keys.
+      ETCD_ENABLE_GRPC_GATEWAY: "false"
     ports: ["127.0.0.1:2379:2379"]
+    volumes: ["etcd:/etcd-data"]
 
   tsctl:
     <<: *tsctl
@@ -74,6 +80,7 @@ services:
       ETCD_NAME: etcd1
       ETCD_ADVERTISE_CLIENT_URLS: http://etcd1:2379
       ETCD_INITIAL_ADVERTISE_PEER_URLS: http://etcd1:2380
+    volumes: ["etcd1:/etcd-data"]
 
   etcd2:
     <<: *member
@@ -82,6 +89,7 @@ services:
       ETCD_NAME: etcd2
       ETCD_ADVERTISE_CLIENT_URLS: http://etcd2:2379
       ETCD_INITIAL_ADVERTISE_PEER_URLS: http://etcd2:2380
+    volumes: ["etcd2:/etcd-data"]
 
   etcd3:
     <<: *member
@@ -90,6 +98,7 @@ services:
       ETCD_NAME: etcd3
       ETCD_ADVERTISE_CLIENT_URLS: http://etcd3:2379
       ETCD_INITIAL_ADVERTISE_PEER_URLS: http://etcd3:2380
+    volumes: ["etcd3:/etcd-data"]
 
   tsctl-cluster:
     <<: *tsctl
@@ -114,7 +123,7 @@ services:
       ETCDCTL_ENDPOINTS: https://localhost:2379
       ETCDCTL_CACERT: /tls/ca.crt
       ETCDCTL_USER: root:compose
-    volumes: ["./fixtures/tls:/tls:ro"]
+    volumes: ["etcd-secure:/etcd-data", "./fixtures/tls:/tls:ro"]
 
   # Makes the user root and turns authentication on. Where that is done already it changes nothing.
   enable-auth:
@@ -140,3 +149,8 @@ services:
 
 volumes:
   work:
+  etcd:
+  etcd1:
+  etcd2:
+  etcd3:
+  etcd-secure:

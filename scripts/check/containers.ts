@@ -134,6 +134,9 @@ async function checkCompose(server: string, env: Record<string, string>): Promis
   await composeRun(`tsctl put /server ${server}`)
   const getFromHost = `--endpoints ${sandbox.address} get /server --print-value-only`
   assert.equal(await run(`docker run --rm --network host ${image} ${getFromHost}`), `${server}\n`)
+  const wget = `/bin/wget -O- --post-data '{"key":"YQ=="}' http://${sandbox.address}/v3/kv/range`
+  const callGateway = `docker run --rm --network host ${image} ${wget} 2>&1`
+  assert.match(await run(callGateway, { exitCode: 1 }), / 404 /)
   await composeRun('tsctl-secure put /message hello')
   // The set-up of the users can be repeated, and passwords are checked after it.
   await composeRun('enable-auth')
@@ -147,13 +150,25 @@ async function checkCompose(server: string, env: Record<string, string>): Promis
   assert.match(output, /^\/message\nhello$/m)
   assert.equal(await readRestoredKey('/server'), `${server}\n`)
 
-  // The last command was `down`, which discards the keys and keeps the working folder.
-  assert.equal(await composeRun('tsctl get mykey'), '')
+  // The last command was `down`, which keeps the keys and the working folder.
+  assert.equal(await composeRun('tsctl get mykey'), 'mykey\nmyvalue\n')
   for (const service of ['tsctl', 'tsctl-cluster', 'tsctl-secure']) {
     const get = 'get --snapshot snapshot.db mykey --print-value-only'
     assert.equal(await composeRun(`${service} ${get}`), 'myvalue\n')
   }
   await run('docker compose down', { env })
+}
+
+/** Each arrangement must still have the key that the server of the other image has stored. */
+async function checkImageChange(from: Record<string, string>, to: Record<string, string>) {
+  const value = from.ETCD_IMAGE ?? 'etcd'
+  for (const service of ['tsctl', 'tsctl-cluster', 'tsctl-secure']) {
+    const tsctl = `docker compose run --rm ${service}`
+    await run(`${tsctl} put image ${value}`, { env: from })
+    await run('docker compose down', { env: from })
+    assert.equal(await run(`${tsctl} get image --print-value-only`, { env: to }), `${value}\n`)
+    await run('docker compose down', { env: to })
+  }
 }
 
 async function checkFailover(env: Record<string, string>): Promise<void> {
@@ -183,6 +198,8 @@ await tagServiceImages()
 await checkGuide()
 await checkEntryPoint()
 await checkCompose('etcd', {})
+await checkImageChange({}, { ETCD_IMAGE: image })
 await checkCompose('bundled', { ETCD_IMAGE: image })
+await checkImageChange({ ETCD_IMAGE: image }, {})
 await checkFailover({ ETCD_IMAGE: image })
 console.log('The image and docker-compose.yml work.')

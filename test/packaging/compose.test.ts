@@ -5,8 +5,17 @@ import path from 'node:path'
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 
+interface Service {
+  image?: string
+  build?: string
+  user?: string
+  environment?: Record<string, string>
+  ports?: string[]
+  volumes?: string[]
+}
+
 interface ComposeFile {
-  services: Record<string, { image?: string; build?: string; ports?: string[]; volumes?: string[] }>
+  services: Record<string, Service>
   volumes: Record<string, unknown>
 }
 
@@ -22,6 +31,21 @@ test('publishes ports only on loopback, and every mounted directory or volume ex
   const exists = (source: string): boolean =>
     source.startsWith('.') ? existsSync(path.join(checkout, source)) : source in namedVolumes
   expect(mounted.filter((source) => !exists(source))).toEqual([])
+})
+
+const members = Object.entries(services).filter(([, { image }]) => image !== undefined)
+
+test.each(members)(
+  '%s keeps its data in its own volume, as root in both images',
+  (name, member) => {
+    expect(member.volumes).toContain(`${name}:${member.environment?.ETCD_DATA_DIR}`)
+    expect(member.user).toBe('0:0')
+  },
+)
+
+test('the published member has no JSON gateway', () => {
+  const published = Object.values(services).filter(({ ports }) => ports !== undefined)
+  expect(published).toMatchObject([{ environment: { ETCD_ENABLE_GRPC_GATEWAY: 'false' } }])
 })
 
 test('no two services build the same tag', () => {
