@@ -79,7 +79,8 @@ test.each([
 ])('`run %s` responds to a website with %j', needsLinuxShell, async (flags, expected) => {
   const env = {
     PUT: `fetch(process.env.TSCTL_SERVER_URL + '/v3/kv/put', {
-      method: 'POST', headers: { origin: 'http://site.example' }, body: '{"key":"aw==","value":"dg=="}',
+      method: 'POST', headers: { origin: 'http://site.example' },
+      body: '{"key":"aw==","value":"dg=="}',
     }).then(({ status }) => console.log(String(status)))`,
   }
   const script = `tsctl run ${flags} -- sh -c 'node -e "$PUT"; tsctl get k'`

@@ -71,7 +71,8 @@ describeWithEtcd('the same messages get the same responses from etcd', () => {
   let fresh: GatewayServer
   beforeAll(async () => {
     etcd = await startRealEtcd()
-    fresh = await startGateway()
+    // This is etcd's default, which adds CORS headers to every response.
+    fresh = await startGateway({ cors: ['*'] })
     for (const { endpoint } of [etcd, fresh]) {
       await post(endpoint, 'kv/put', put('a', '1'))
       await post(endpoint, 'kv/put', put('a', '2'))

@@ -32,8 +32,8 @@ export interface ProcessLimits {
 }
 
 /**
- * Resolves when the server accepts clients. Rejects with its log if the process exits first. Without
- * a `--data-dir` in `flags`, the server gets a directory that is removed when the process exits.
+ * Resolves when the server accepts clients. Rejects with its log if the process exits first.
+ * Without a `--data-dir` in `flags`, the server gets a directory that is removed when it exits.
  */
 export async function startServerProcess(
   flags: readonly string[],

@@ -1,7 +1,7 @@
 // This module is the web UI's HTTP client for the `tsctl ui` process that serves it. The access
 // token arrives in the fragment of the URL that the command prints. It is removed from the URL
-// immediately, so that a copied URL does not contain it. A browser that the command has started gets
-// a one-time code instead, which this module exchanges for the token.
+// immediately, so that a copied URL does not contain it. A browser that the command has started
+// gets a one-time code instead, which this module exchanges for the token.
 import { OperatingError } from '../../../platform/operating-error.js'
 import type { Methods, StreamMethods } from '../model/protocol.js'
 
