@@ -63,8 +63,10 @@ export interface AccessPlan {
 }
 
 export interface CheckedAccessPlan extends AccessPlan {
-  /** Whether the cluster is known to differ from the file, even if no change can correct that. */
+  /** Whether there are changes, or passwords are missing that no change can add. */
   readonly hasDrift: boolean
+  /** Why the plan must not be applied: it would leave a password that the file rules out. */
+  readonly refusal: string | undefined
 }
 
 interface PlanInput {
@@ -92,7 +94,7 @@ export function planAccess(
   const roles = planRoles(input)
   const users = planUsers(input)
   const unlisted = planUnlisted(input)
-  const passwordRemovals = planPasswordRemovals(input)
+  const keptPasswords = describeKeptPasswords(input)
   const isEnabled = file.enabled?.value ?? current.isEnabled
   const isEnabling = isEnabled && !current.isEnabled
   if (isEnabling) checkRootCanLogIn(input)
@@ -107,26 +109,26 @@ export function planAccess(
     ...users.removals,
     ...roles.removals,
     ...unlisted.changes,
-    ...passwordRemovals.changes,
+    ...planPasswordRemovals(input),
     ...resets.filter(({ user }) => !mayBeCaller(user, input)),
     ...(current.isEnabled && !isEnabled ? [{ kind: 'disable' } as const] : []),
     ...resets.filter(({ user }) => mayBeCaller(user, input)),
     ...recreations,
     ...(isEnabling ? [{ kind: 'enable' } as const] : []),
   ]
-  const { missingPasswords = [], unwantedPasswords } = rules
+  const { missingPasswords = [] } = rules
   const notices = [
     ...unlisted.notices,
-    ...passwordRemovals.notices,
+    ...(current.isEnabled || keptPasswords === undefined ? [] : [keptPasswords]),
     ...missingPasswords.map(
       (user) =>
         `despite passwordFrom, user ${user} has no password, and etcd cannot add one; ` +
         'delete the user and import the file again',
     ),
   ]
-  const hasUnwantedPassword = current.isEnabled && Boolean(unwantedPasswords?.users.length)
-  const hasDrift = changes.length > 0 || missingPasswords.length > 0 || hasUnwantedPassword
-  return { changes, notices, hasDrift }
+  const refusal = current.isEnabled ? keptPasswords : undefined
+  const hasDrift = changes.length > 0 || missingPasswords.length > 0
+  return { changes, notices, hasDrift, refusal }
 }
 
 export const lineError = (file: AccessFile, line: number, problem: string): InputError =>
@@ -277,17 +279,26 @@ function describeUnlisted(noun: string, { length }: readonly string[]): string[]
     : [`${length} ${noun}s are not in the file, but are kept (--prune removes them)`]
 }
 
+/** While authentication is on, the import would lock itself out by recreating such a user. */
+const isIrreplaceable = (user: string, input: PlanInput): boolean =>
+  input.current.isEnabled && (user === root || mayBeCaller(user, input))
+
 /** etcd cannot remove a password, so the user is deleted and created again without one. */
-function planPasswordRemovals(input: PlanInput): AccessPlan {
-  const { current, file, rules } = input
+function planPasswordRemovals(input: PlanInput): AccessChange[] {
+  const { users = [], areRemoved = false } = input.rules.unwantedPasswords ?? {}
+  return users
+    .filter((user) => areRemoved && !isIrreplaceable(user, input))
+    .map((user) => {
+      const roles = [...(input.file.users?.get(user)?.roles.keys() ?? [])]
+      return { kind: 'recreateUser', user, roles, hasPassword: false }
+    })
+}
+
+/** Describes the unwanted passwords that the plan does not remove, and how to remove them. */
+export function describeKeptPasswords(input: PlanInput): string | undefined {
+  const { current, rules } = input
   const { users = [], areRemoved = false } = rules.unwantedPasswords ?? {}
-  const isProtected = (user: string): boolean =>
-    current.isEnabled && (user === root || mayBeCaller(user, input))
-  const removable = users.filter((user) => !isProtected(user))
-  const changes = (areRemoved ? removable : []).map((user): AccessChange => {
-    const roles = [...(file.users?.get(user)?.roles.keys() ?? [])]
-    return { kind: 'recreateUser', user, roles, hasPassword: false }
-  })
+  const removable = users.filter((user) => !isIrreplaceable(user, input))
   const problem = current.isEnabled
     ? 'can still log in with a password'
     : 'may still have a password, which cannot be checked while authentication is off'
@@ -296,15 +307,15 @@ function planPasswordRemovals(input: PlanInput): AccessPlan {
     if (names.length === 0) return []
     return [`despite certificateOnly, ${subject} ${names.join(', ')} ${problem}; ${remedy}`]
   }
-  const notices = [
+  const sentences = [
     ...describe(areRemoved ? [] : removable, '--reset-passwords removes it'),
     ...describe(
-      users.filter(isProtected),
+      users.filter((user) => isIrreplaceable(user, input)),
       'for root and for the user who runs the command, ' +
         '--reset-passwords removes it only while authentication is off',
     ),
   ]
-  return { changes, notices }
+  return sentences.join('; ') || undefined
 }
 
 /** Throws if nobody could administer the cluster once authentication is enabled. */

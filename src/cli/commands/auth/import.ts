@@ -5,7 +5,7 @@ import path from 'node:path'
 import type { Connection } from '../../../connection/connect.js'
 import { isPasswordRejected } from '../../../connection/unnamed-errors.js'
 import { describePatterns, parseAccessFile } from '../../../data/access/access-file.js'
-import { type AccessChange, planAccess } from '../../../data/access/access-plan.js'
+import { type AccessChange, describeKeptPasswords, planAccess } from '../../../data/access/access-plan.js'
 import {
   applyAccessChange,
   findUsersWithPasswords,
@@ -69,20 +69,23 @@ export async function importAccess(ctx: CommandContext, options: AuthImportOptio
     current.isEnabled && options.exitCode ? await findUsersWithoutPasswords(ctx, passwordUsers) : []
   // An unknown caller is safe: the plan then protects every user who has the role root.
   const certificateUser = await readCertificateUser(ctx)
-  const { changes, notices, hasDrift } = planAccess(current, file, {
+  const rules = {
     prune: options.prune,
     passwordResets,
     unwantedPasswords: { users: passwordHolders, areRemoved: options.resetPasswords },
     missingPasswords,
     caller: findCaller(ctx, certificateUser),
     certificateUser,
-  })
+  }
+  const { changes, notices, hasDrift, refusal } = planAccess(current, file, rules)
   if (options.dryRun) {
     await printChanges(ctx, changes)
     printNotices(ctx, notices)
+    refuse('without --dry-run, this would fail', refusal)
     if (options.exitCode && hasDrift) throw new CommandExit(ExitCode.conditionNotMet)
     return
   }
+  refuse('nothing changed', refusal)
   printNotices(ctx, notices)
   if (changes.length === 0) {
     return ctx.out.format.isText ? ctx.out.write('nothing to change\n') : printChanges(ctx, [])
@@ -96,11 +99,24 @@ export async function importAccess(ctx: CommandContext, options: AuthImportOptio
   if (!options.yes) await confirmLosses(ctx, changes)
   await applyChanges(ctx, connection, changes, new Map([...resetPasswords, ...newPasswords]))
   await printChanges(ctx, changes)
-  if (file.enabled?.value ?? current.isEnabled)
-    await verifyPasswords(
-      ctx,
-      [...resetPasswords].filter(([user]) => passwordResets.has(user)),
-    )
+  if (!(file.enabled?.value ?? current.isEnabled)) return
+  await verifyPasswords(
+    ctx,
+    [...resetPasswords].filter(([user]) => passwordResets.has(user)),
+  )
+  if (current.isEnabled || options.resetPasswords || certificateUsers.length === 0) return
+  // The import has enabled authentication, so these users can be tested only now.
+  const { auth } = await connectForLogins(ctx)
+  const users = await findUsersWithPasswords(auth, certificateUsers, call)
+  const unwantedPasswords = { users, areRemoved: false }
+  const input = { current: { ...current, isEnabled: true }, file }
+  const problem = describeKeptPasswords({ ...input, rules: { ...rules, unwantedPasswords } })
+  refuse('the import is incomplete', problem)
+}
+
+function refuse(outcome: string, reason: string | undefined): void {
+  if (reason !== undefined)
+    throw new CommandError(`${outcome}: ${reason}`, { code: 'conditionNotMet' })
 }
 
 const connectForLogins = (ctx: CommandContext): Promise<Connection> =>

@@ -78,6 +78,7 @@ export const exitCodeDescriptions: Readonly<
       "`snapshot save --keep` found that the cluster's revision is lower than in an earlier " +
         'snapshot.',
       '`snapshot save --salvage` could not make an exact copy.',
+      '`auth import` would leave a working password to a `certificateOnly` user.',
       'A mirror cannot continue until you decide what to do.',
       'A change needed a confirmation, and did not get it.',
       'The context [forbids the change](../guides/contexts.md#guard-a-cluster), because it is ' +

@@ -205,11 +205,16 @@ function declareTests(
     expect(await auth(reset, { stdin })).toMatch(/^1.*user old cannot log in/s)
   })
 
-  test('the password of a user who becomes certificateOnly is reported, and removed on request', async () => {
+  test('the password of a user who becomes certificateOnly stops the import, and is removed on request', async () => {
     await importText(firstFile)
     const text = firstFile.replace('passwordFrom: { env: SHOP }', 'certificateOnly: true')
     const asShop = { env: { ETCDCTL_USER: `shop:${secrets.SHOP}` } }
-    expect(await importText(text)).toMatch(/^0.*user shop can still log in.*--reset-passwords/s)
+    const refusal = /^7.*user shop can still log in.*--reset-passwords/s
+    const before = await auth(['export'])
+    expect(await importText(text)).toMatch(refusal)
+    expect(await importText(text, '--dry-run')).toMatch(refusal)
+    expect(await importText(text.replace('roles:\n', 'roles:\n  added: []\n'))).toMatch(refusal)
+    expect(await auth(['export'])).toBe(before)
     expect(await auth(['can-i', 'write', '/shop/a'], asShop)).toMatch(/^0/)
     const checkDrift = (file: string) => importText(file, '--dry-run', '--exit-code')
     expect(await checkDrift(text)).toMatch(/^7.*user shop can still log in/s)
@@ -219,10 +224,23 @@ function declareTests(
     expect(await checkDrift(text)).toMatch(/^0/)
     expect(await checkDrift(firstFile)).toMatch(/^7.*user shop has no password/s)
     expect(await auth(['can-i', 'write', '/shop/a'], asShop)).toMatch(/^[12].*no password user/s)
+    expect(await importText(text)).toBe('0\nnothing to change\n')
     expect(await importText(text, '--reset-passwords')).toBe('0\nnothing to change\n')
     const forRoot = text.replace('passwordFrom: { env: ROOT }', 'certificateOnly: true')
     expect(await importText(forRoot, '--reset-passwords')).toMatch(
-      /^0.*user root can still log in.*only while authentication is off/s,
+      /^7.*user root can still log in.*only while authentication is off/s,
+    )
+  })
+
+  test.each([
+    [{ password: 'x' }, /^7.*incomplete.*user old can still log in.*--reset-passwords/s],
+    [{ options: { no_password: true } }, /^0/],
+  ])('an import that enables authentication then tests a user with %j', async (login, output) => {
+    await admin.auth.userAdd({ name: 'old', ...login })
+    expect(await importText(firstFile)).toMatch(output)
+    expect(await importText(firstFile, '--reset-passwords')).toMatch(/^0/)
+    expect(await auth(['can-i', 'read', 'k'], { env: { ETCDCTL_USER: 'old:x' } })).toMatch(
+      /^[12].*no password user/s,
     )
   })
 
