@@ -90,12 +90,12 @@ async function loadTokenSource(
 
 async function applyGuard(
   calls: Calls,
-  { guard: rules }: ConnectOptions,
+  { guards = [] }: ConnectOptions,
 ): Promise<{ calls: Calls; guard?: Guard }> {
-  if (rules === undefined) return { calls }
+  if (guards.length === 0) return { calls }
   const { withGuard, createGuard } = await import('./guard.js')
-  const guard = createGuard(rules)
-  return { calls: withGuard(calls, guard, rules.onWrite), guard }
+  const guard = createGuard(guards)
+  return { calls: withGuard(calls, guard), guard }
 }
 
 interface ConnectionSettings {

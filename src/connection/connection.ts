@@ -93,7 +93,7 @@ export interface ConnectOptions {
    * Restrictions that the client enforces before sending a request: read-only access and protected
    * keys.
    */
-  guard?: GuardRules | undefined
+  guards?: readonly GuardRules[] | undefined
 }
 
 /**
@@ -303,7 +303,7 @@ export interface Connection {
   /** @internal The last failure after which a watch or a keep-alive opened a new stream. */
   readonly lastStreamFailure?: RecoveredFailure | undefined
   /**
-   * The guard that checks every request against the rules in `ConnectOptions.guard`, if there are
+   * The guard that checks every request against the rules in `ConnectOptions.guards`, if there are
    * any. Callers that plan many writes can consult it before the first one.
    * @internal
    */

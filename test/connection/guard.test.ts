@@ -199,6 +199,51 @@ describe('protected keys', () => {
     expect(await inContext('kube', line.split(' '))).toMatchObject({ code: 0, stderr: '' })
   })
 
+  describe('and leases', () => {
+    const grant = async (): Promise<string> =>
+      BigInt((await connection.lease.leaseGrant({ TTL: '600' })).ID).toString(16)
+    const read = async (key: string) =>
+      (await connection.kv.range({ key: Buffer.from(key) })).kvs[0]
+    const countLeases = async () => (await connection.lease.leaseLeases()).leases.length
+
+    test.each([
+      ['put /one 2 --ttl 600'],
+      ['put /one 2 --ttl 600 --if-value 1'],
+      ['put /one 2 --lease LEASE'],
+      ['put /one --ignore-value --lease LEASE'],
+      ['txn', '\nput /one 2 --lease LEASE\n\n\n'],
+      ['txn', 'ver("/one") = "0"\n\n\nput /one 2 --lease LEASE\n\n'],
+      ['txn', 'ver("/none") = "0"\n\nput /one 2 --lease LEASE\n\n\n'],
+      ['txn', 'ver("/one") > "0"\n\nput /one 2 --lease LEASE\n\n\n'],
+      ['copy /leased /one --leases keep --yes'],
+      ['copy /leased /one --leases renew --yes'],
+      ['copy /leased /one --leases keep --dry-run'],
+    ])('a key without a lease gets none from %s %j', async (line, stdin = '') => {
+      const lease = await grant()
+      await runUnguarded('put', '/leased', '2', '--lease', lease)
+      const leaseCount = await countLeases()
+      const args = line.replace('LEASE', lease).split(' ')
+      const { code, stderr } = await inContext('kube', args, stdin.replace('LEASE', lease))
+      expect([code, stderr]).toEqual([7, expect.stringContaining('/one would expire')])
+      expect(await read('/one')).toMatchObject({ lease: '0', value: Buffer.from('1') })
+      expect(await countLeases()).toBe(leaseCount)
+    })
+
+    test('a new key, a leased key and an unprotected key can get one', async () => {
+      for (const key of ['/registry/instance', '/registry/instance', '/onerous']) {
+        const before = (await read(key))?.lease ?? '0'
+        const result = await inContext('kube', ['put', key, '2', '--ttl', '600'])
+        expect(result).toMatchObject({ code: 0, stderr: '' })
+        expect((await read(key))?.lease ?? before).not.toBe(before)
+      }
+    })
+
+    test('a put that needs a missing key fails on its own condition', async () => {
+      const result = await inContext('kube', 'put /one 2 --ttl 600 --if-absent'.split(' '))
+      expect([result.code, result.stderr]).toEqual([7, expect.stringContaining('already exists')])
+    })
+  })
+
   test('cause a whole plan to be rejected, so that nothing is written', async () => {
     await put('/new/1', '1')
     const before = await keys()

@@ -73,9 +73,6 @@ const login = {
   authOff: 'You have named a user, but authentication is off.',
   permissionDenied: 'The user lacks a permission.',
   rootNeeded: 'A request needs the role root, which the user does not have.',
-  literalProtection:
-    'A protected prefix of the context looks like a pattern or a list, such as `/registry/*`. ' +
-    'tsctl does not expand it, so it protects only keys that begin with exactly that text.',
 }
 
 const members = {

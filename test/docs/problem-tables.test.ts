@@ -2,7 +2,7 @@
 // and `top` declare. UPDATE_GOLDEN=1 writes the tables into the page.
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { contextProblems, fileProblems } from '../../src/cli/commands/doctor/problems.js'
+import { fileProblems } from '../../src/cli/commands/doctor/problems.js'
 import { missingMeasurements, topWarnings } from '../../src/cli/commands/top/findings/problems.js'
 import {
   diagnosisTable,
@@ -18,7 +18,6 @@ const meaningsFile = 'test/docs/problem-meanings.ts'
 const declared = new Set<string>([
   ...(Object.keys(diagnosisTable) as Symptom[]).map(problemOf),
   ...fileProblems,
-  ...contextProblems,
   ...topWarnings,
   ...missingMeasurements,
 ])

@@ -1,6 +1,7 @@
 // `context set|use|list|show|remove|import` manages contexts, which are cluster configurations
 // saved under a name.
 
+import type { GuardRules } from '../../connection/contracts/guard.js'
 import { parseS3Location } from '../../data/s3/location.js'
 import { absolutePath } from '../../platform/files/absolute-path.js'
 import { listWithoutUserInfo } from '../../platform/user-info.js'
@@ -17,12 +18,9 @@ import {
 } from '../framework/command.js'
 import { type ContextFields, updateContextsFile } from '../framework/contexts/edit.js'
 import { type Contexts, readContexts } from '../framework/contexts/file.js'
+import { findGuards } from '../framework/contexts/guards.js'
 import { locateContextsFile } from '../framework/contexts/location.js'
-import {
-  findProtectionWarning,
-  printProtectionWarning,
-} from '../framework/contexts/misread-protection.js'
-import type { Settings } from '../framework/flags/global-flags.js'
+import type { ClusterContext, Settings } from '../framework/flags/global-flags.js'
 import { describeOrigin, formatSetting } from '../framework/flags/settings.js'
 import { formatSuggestedCommand } from '../framework/hints/suggested-command.js'
 import { booleanKind, type Column, listKind } from '../output/columns/column.js'
@@ -30,17 +28,21 @@ import type { SimpleRowWriter } from '../output/row-list.js'
 import { textWidth } from '../output/text/text-width.js'
 import { fieldsFromEnv, fieldsFromFlags } from './context/fields.js'
 import { kubeadmFolder, readKubeadmFields } from './context/kubeadm.js'
+import {
+  changeProtection,
+  type ProtectionChange,
+  parseProtectionChange,
+} from './context/protection.js'
 
 interface ContextFlags {
   readOnly: boolean | undefined
-  protect: readonly string[] | undefined
   passwordCommand: string | undefined
   backup: string | undefined
 }
 
-const appendPrefixes = (arg: string, previous: unknown): readonly string[] => [
+const appendValue = (arg: string, previous: unknown): readonly string[] => [
   ...(Array.isArray(previous) ? previous : []),
-  ...arg.split(',').filter((prefix) => prefix !== ''),
+  arg,
 ]
 
 const declareContextFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
@@ -48,9 +50,10 @@ const declareContextFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
     .option('--read-only', 'reject all writes to this cluster')
     .option(
       '--protect <prefix>',
-      'reject deletions under this prefix (repeatable)',
-      emptyMeans('off', appendPrefixes),
+      'also reject deletions under this prefix (repeatable)',
+      appendValue,
     )
+    .option('--unprotect <prefix>', 'lift the protection of this prefix (repeatable)', appendValue)
     .option(
       '--password-command <command>',
       'command that prints the password of the user',
@@ -65,7 +68,6 @@ const declareContextFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
 /** Persisted format: the fields of a saved context that are not global flags. */
 type StoredContextFields = {
   readonly readOnly?: string | undefined
-  readonly protect?: readonly string[] | undefined
   readonly passwordCommand?: string | undefined
   readonly backup?: string | undefined
 }
@@ -74,15 +76,9 @@ type StoredContextFields = {
  * Converts the flags that were given to stored fields. A field that the result sets to undefined is
  * removed from the saved context, whereas an omitted field keeps its saved value.
  */
-function toStoredFields({
-  readOnly,
-  protect,
-  passwordCommand,
-  backup,
-}: ContextFlags): StoredContextFields {
+function toStoredFields({ readOnly, passwordCommand, backup }: ContextFlags): StoredContextFields {
   return {
     ...(readOnly !== undefined && { readOnly: readOnly ? 'true' : undefined }),
-    ...(protect !== undefined && { protect: protect.length > 0 ? protect : undefined }),
     ...(passwordCommand !== undefined && { passwordCommand: passwordCommand || undefined }),
     ...(backup !== undefined && { backup: backup === '' ? undefined : absoluteLocation(backup) }),
     // Remove a stored password, because the password command would otherwise never run.
@@ -113,7 +109,7 @@ const loadContexts = (ctx: CommandContext): Promise<Contexts> =>
 async function saveContext(
   ctx: CommandContext,
   name: string,
-  fields: ContextFields,
+  { fields, protection }: { fields: ContextFields; protection: ProtectionChange | undefined },
 ): Promise<void> {
   const contexts = await loadContexts(ctx)
   if (!keepsCluster(contexts, name, fields)) {
@@ -123,10 +119,12 @@ async function saveContext(
       : 'pass --endpoints, or set ETCDCTL_ENDPOINTS'
     throw new UsageError(`${message}: ${advice}`)
   }
-  await updateContextsFile(ctx, { kind: 'set', name, fields })
+  await updateContextsFile(ctx, async () => {
+    if (protection === undefined) return { kind: 'set', name, fields }
+    const protect = changeProtection(ctx, (await loadContexts(ctx)).prefixesOf(name), protection)
+    return { kind: 'set', name, fields: { ...fields, protect } }
+  })
   warnOfSpaces(ctx, await loadContexts(ctx), [name])
-  const warning = findProtectionWarning(name, [fields.protect ?? []].flat())
-  if (warning !== undefined) printProtectionWarning(ctx, warning)
   await ctx.out.write(`context ${name} saved\n`)
 }
 
@@ -262,7 +260,7 @@ const effectiveColumns: readonly Column<ShowRow>[] = [
 
 async function runShow(ctx: CommandContext, { name, isEffective }: ShowOptions): Promise<void> {
   if (isEffective) {
-    const rows = buildEffectiveRows(ctx)
+    const rows = await buildEffectiveRows(ctx)
     const warning = ctx.settings.guardContext?.spaceWarning
     if (warning !== undefined) ctx.warning(warning)
     await ctx.out.printRows(effectiveColumns, [rows], (out, { setting, value, source }) =>
@@ -282,47 +280,53 @@ async function runShow(ctx: CommandContext, { name, isEffective }: ShowOptions):
       return value === undefined ? [] : [{ setting: flag.name, value: formatSetting(flag, value) }]
     }),
     ...buildContextOnlyRows(context),
+    ...buildGuardRows(context.guard),
   ]
   await ctx.out.printRows(showColumns, [rows], (out, { setting, value }) =>
     out.text(`${setting}: ${value}\n`),
   )
   warnOfSpaces(ctx, contexts, [contextName])
-  const { unknownFields } = context
-  if (unknownFields.length > 0)
-    ctx.mistake(`these fields are unknown and have no effect: ${unknownFields.join(', ')}`)
+  const damage = context.guard?.damage
+  if (damage !== undefined && damage !== context.spaceWarning)
+    ctx.mistake(`the context ${contextName} refuses every write: ${damage}`)
 }
 
-/** Returns the rows for the settings of a context that have no corresponding global flag. */
-function buildContextOnlyRows({
-  guard,
+/** Returns the rows for the settings that are neither a global flag nor a guard. */
+const buildContextOnlyRows = ({
   passwordCommand,
   backupLocation,
-}: ReturnType<Contexts['getContext']>) {
-  const protectedPrefixes = (guard?.protected ?? []).map(({ prefix }) => prefix)
+}: Pick<ClusterContext, 'passwordCommand' | 'backupLocation'>): ShowRow[] => [
+  // Mask the password command, because it may contain the password itself, as in `echo secret`.
+  ...(passwordCommand === undefined ? [] : [{ setting: 'password-command', value: '***' }]),
+  ...(backupLocation === undefined
+    ? []
+    : [{ setting: 'backup', value: backupLocation.replace(/\?endpoint=.*/, '') }]),
+]
+
+function buildGuardRows(guard: GuardRules | undefined): ShowRow[] {
+  const prefixes = (guard?.protected ?? []).map(({ prefix }) => prefix)
   return [
-    // Mask the password command, because it may contain the password itself, as in `echo secret`.
-    ...(passwordCommand === undefined ? [] : [{ setting: 'password-command', value: '***' }]),
-    ...(backupLocation === undefined
-      ? []
-      : [{ setting: 'backup', value: backupLocation.replace(/\?endpoint=.*/, '') }]),
     ...(guard?.isReadOnly ? [{ setting: 'read-only', value: 'true' }] : []),
-    ...(protectedPrefixes.length === 0
-      ? []
-      : [{ setting: 'protect', value: `[${protectedPrefixes.join(',')}]` }]),
+    ...(prefixes.length === 0 ? [] : [{ setting: 'protect', value: `[${prefixes.join(',')}]` }]),
   ]
 }
 
-function buildEffectiveRows({ settings }: CommandContext): ShowRow[] {
-  const { all, guardContext: context } = settings
-  const contextLabel = `context ${context?.name}`
+async function buildEffectiveRows({ settings, env, isDropIn }: CommandContext): Promise<ShowRow[]> {
+  const { all, options, passwordCommand, guardContext: inUse } = settings
   const rows = all.map(({ flag, value }) => ({
     setting: flag.name,
     value: formatSetting(flag, value),
     source: describeOrigin(flag.key, settings),
   }))
+  const fromContext = (name: string | undefined, ownRows: readonly ShowRow[]): ShowRow[] =>
+    ownRows.map((row) => ({ ...row, source: `context ${name}` }))
   const backupLocation = settings.context?.backupLocation
-  const extraRows = context ? buildContextOnlyRows({ ...context, ...settings, backupLocation }) : []
-  return [...rows, ...extraRows.map((row) => ({ ...row, source: contextLabel }))]
+  const guards = await findGuards(settings, { endpoints: options.endpoints, inUse, env, isDropIn })
+  return [
+    ...rows,
+    ...fromContext(inUse?.name, buildContextOnlyRows({ passwordCommand, backupLocation })),
+    ...guards.flatMap((guard) => fromContext(guard.context, buildGuardRows(guard))),
+  ]
 }
 
 export const contextCommand = defineGroup({
@@ -330,18 +334,19 @@ export const contextCommand = defineGroup({
     declareArgs: (command) => declareContextFlags(command.argument('<name>', 'context')),
     options(flags, args, line) {
       const fields: ContextFields = { ...fieldsFromFlags(line), ...toStoredFields(flags) }
-      return { name: parseNewContextName(args), fields }
+      return { name: parseNewContextName(args), fields, protection: parseProtectionChange(flags) }
     },
     formats: 'any',
-    async run(ctx, { name, fields }) {
+    async run(ctx, { name, fields, protection }) {
       const isNew = !(await loadContexts(ctx)).names.includes(name)
       const hasEndpoints = fields.endpoints !== undefined || fields.discoverySrv !== undefined
-      const usesEnv = isNew ? !hasEndpoints : Object.keys(fields).length === 0
+      const hasFlags = Object.keys(fields).length > 0 || protection !== undefined
+      const usesEnv = isNew ? !hasEndpoints : !hasFlags
       const newFields = usesEnv ? { ...fieldsFromEnv(ctx.env), ...fields } : fields
-      if (!isNew && Object.keys(newFields).length === 0) {
+      if (!isNew && !hasFlags && Object.keys(newFields).length === 0) {
         throw new UsageError('nothing to change: pass flags or set ETCDCTL_ environment variables')
       }
-      await saveContext(ctx, name, newFields)
+      await saveContext(ctx, name, { fields: newFields, protection })
     },
   }),
   use: subcommand('Sets the default context', {
@@ -415,12 +420,19 @@ export const contextCommand = defineGroup({
       }
       // Protect /registry/ by default, because a careless `del` there destroys the Kubernetes
       // cluster.
-      const fields = { protect: ['/registry/'], ...toStoredFields(flags) }
-      return { name: parseNewContextName([name]), folder, fields }
+      const { added = [], removed = [] } = parseProtectionChange(flags) ?? {}
+      const protection = { added: ['/registry/', ...added], removed }
+      return {
+        name: parseNewContextName([name]),
+        folder,
+        fields: toStoredFields(flags),
+        protection,
+      }
     },
     formats: 'any',
-    async run(ctx, { name, folder, fields }) {
-      await saveContext(ctx, name, { ...(await readKubeadmFields(folder, ctx)), ...fields })
+    async run(ctx, { name, folder, fields, protection }) {
+      const found = await readKubeadmFields(folder, ctx)
+      await saveContext(ctx, name, { fields: { ...found, ...fields }, protection })
     },
   }),
 })

@@ -17,7 +17,6 @@ import {
   UsageError,
   whereFlag,
 } from '../framework/command.js'
-import { loadDeletionCheck } from '../framework/contexts/deletion-check.js'
 import {
   checkRangeFlags,
   declareRangeArgs,
@@ -92,7 +91,6 @@ export const delCommand = defineCommand({
       const count = await printKeys(ctx, range)
       return count === 0 ? explainNoDeletion(ctx, options) : undefined
     }
-    if (!isConfirmed) await (await loadDeletionCheck(ctx))?.confirm([range], { yes: isConfirmed })
     if (prompts) {
       const { confirmDeletion } = await import('./del/many-keys.js')
       await confirmDeletion(ctx, range, { isDoubtful })

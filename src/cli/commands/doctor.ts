@@ -20,7 +20,6 @@ import { checkBackup } from './doctor/backup.js'
 import { checkClientCertificate, checkPeerCertificates } from './doctor/certificates.js'
 import { addMemberCopy, asksForRecovery, type CheckedPaths } from './doctor/checked-paths.js'
 import { checkCluster } from './doctor/cluster.js'
-import { checkProtectedPrefixes } from './doctor/context.js'
 import { checkEndpoint } from './doctor/endpoint.js'
 import {
   type Finding,
@@ -104,9 +103,7 @@ export const doctorCommand = defineCommand({
   async run(ctx, options) {
     const { strict, printsAll, paths, checks } = options
     const findings: readonly FindingRow[] =
-      paths === undefined
-        ? [...(await runAllChecks(ctx, checks)), ...checkProtectedPrefixes(ctx)]
-        : await checkSource(ctx, paths)
+      paths === undefined ? await runAllChecks(ctx, checks) : await checkSource(ctx, paths)
     await reportFindings(ctx, findings, {
       strict,
       printsAll,

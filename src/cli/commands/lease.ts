@@ -14,7 +14,6 @@ import {
   subcommand,
   UsageError,
 } from '../framework/command.js'
-import { loadDeletionCheck } from '../framework/contexts/deletion-check.js'
 
 interface LeaseOptions {
   /** The lease ID in decimal. */
@@ -78,7 +77,6 @@ export const leaseCommand = defineGroup({
     options: (_flags, args) => parseLeaseOptions(args, 'lease revoke command needs 1 argument'),
     outcome: { kind: 'leaseRevoke' },
     async run(ctx, { leaseId }) {
-      await checkRevocation(ctx, leaseId)
       const budget = ctx.startCommandTimeout()
       const { lease } = await ctx.connect()
       const response = await withErrorPrefix('failed to revoke lease', () =>
@@ -107,18 +105,6 @@ export const leaseCommand = defineGroup({
     },
   }),
 })
-
-/** Warns before revoking a lease whose keys the context was probably meant to protect. */
-async function checkRevocation(ctx: CommandContext, leaseId: string): Promise<void> {
-  const check = await loadDeletionCheck(ctx)
-  if (check === undefined) return
-  const { lease } = await ctx.connect()
-  // The guard sends the same request, so the revocation reports its failure.
-  const { keys } = await lease
-    .leaseTimeToLive({ ID: leaseId, keys: true }, ctx.commandTimeout())
-    .catch(() => ({ keys: [] }))
-  await check.confirm(keys.map((key) => ({ key, range_end: Buffer.alloc(0) })))
-}
 
 /**
  * Runs `call` and prefixes any error message, as etcdctl does for `lease grant` and `lease revoke`.

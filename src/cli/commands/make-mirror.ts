@@ -34,7 +34,6 @@ import {
   requireOneArg,
   UsageError,
 } from '../framework/command.js'
-import { loadDeletionCheck } from '../framework/contexts/deletion-check.js'
 import { parseSourceFlag } from '../framework/flags/source-flag.js'
 import { UserArg } from '../framework/flags/user-arg.js'
 import { reportOutages } from '../framework/hints/waiting-notice.js'
@@ -167,7 +166,7 @@ const reportIntervalMs = 30_000
  */
 async function connectToDestination(
   ctx: CommandContext,
-  { destination, credentials, mirror }: MakeMirrorOptions,
+  { destination, credentials }: MakeMirrorOptions,
 ): Promise<Connection> {
   const { endpoints, tls } = destination
   const [name = ''] = endpoints
@@ -176,12 +175,7 @@ async function connectToDestination(
   // etcdctl reads any other text as an endpoint, and reports an invalid one in its own way.
   const isOwnSyntax =
     (!hasFlags && (await ctx.hasContext(name))) || formatMoment(spec) !== undefined
-  if (isOwnSyntax) {
-    const opened = await openDestination(ctx, spec)
-    const check = await loadDeletionCheck(opened.ctx)
-    check?.warnOfKeysIn(prefixRange(mirror.destinationPrefix))
-    return opened.connection
-  }
+  if (isOwnSyntax) return (await openDestination(ctx, spec)).connection
   const prompts = { password: ctx.input.promptPassword }
   const login = await resolveCredentials(credentials, prompts, 'Destination Password: ')
   // A user without a password does not log in, but the explanation of a failure names that user.

@@ -10,7 +10,6 @@
 //   put key2 "some extra key"
 
 import { ExitCode } from '../../platform/process/exit-codes.js'
-import { DeleteRangeRequest } from '../../protocol/etcd/gen/rpc_kv.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
 import {
   type CommandContext,
@@ -18,11 +17,10 @@ import {
   defineCommand,
   UsageError,
 } from '../framework/command.js'
-import { loadDeletionCheck } from '../framework/contexts/deletion-check.js'
 import { parseCompare, parseCompareFlag } from './txn/compare.js'
 import { TxnInput } from './txn/input.js'
 import { checkCompare, createReporter } from './txn/line-checks.js'
-import { type Operation, parseOperation } from './txn/operation.js'
+import { parseOperation } from './txn/operation.js'
 
 type TxnFlags = FlagsOf<typeof declareFlags>
 
@@ -86,7 +84,6 @@ export const txnCommand = defineCommand({
       report.ignored('the failure requests can never run; each empty line ends a section')
     if (await input.hasRest())
       report.ignored('text follows the third section; each empty line ends a section')
-    await checkDeletions(ctx, request)
     // As in etcdctl, the default timeout does not apply.
     const call = ctx.globals.isCommandTimeoutSet ? ctx.commandTimeout() : {}
     await ctx.out.print({ kind: 'txn', response: await kv.txn(request, call) })
@@ -128,20 +125,8 @@ async function runFromFlags(
     success: await parseOperations(success, '--then'),
     failure: await parseOperations(failure, '--else'),
   }
-  await checkDeletions(ctx, request)
   const { kv } = await ctx.connect()
   const response = await kv.txn(request, ctx.commandTimeout())
   await ctx.out.print({ kind: 'txn', response })
   if (!response.succeeded && failure.length === 0) throw new CommandExit(ExitCode.conditionNotMet)
-}
-
-/** Like the guard, this covers both branches, because it is not known which of them will run. */
-async function checkDeletions(
-  ctx: CommandContext,
-  { success, failure }: Record<'success' | 'failure', readonly Operation[]>,
-): Promise<void> {
-  const ranges = [...success, ...failure].flatMap((it) => it.request_delete_range ?? [])
-  if (ranges.length === 0) return
-  const check = await loadDeletionCheck(ctx)
-  await check?.confirm(ranges.map((range) => DeleteRangeRequest.fromPartial(range)))
 }

@@ -13,6 +13,7 @@ import { isRegularFile } from '../../platform/files/small-file.js'
 import type { Address } from '../../protocol/grpc/address.js'
 import type { Environment } from '../framework/command.js'
 import { loadSelectedContext, selectContext } from '../framework/contexts/current.js'
+import { findDefaultGuard } from '../framework/contexts/guards.js'
 import { locateContextsFile } from '../framework/contexts/location.js'
 import type { ProgramName } from '../framework/process/program.js'
 import type { FlagName, SimpleArguments } from './arguments.js'
@@ -54,6 +55,11 @@ export async function findTarget(
   if (hasUnsupportedVariables(env)) return undefined
   const parsed = { explicitFlags: new Set(flags.keys()), values: { context: flags.get('context') } }
   const selection = selectContext({ parsed, env, program })
+  const isDropIn = program === 'etcdctl' && !isStrict && !flags.has('context')
+  // Only the full CLI enforces a guard.
+  if (!isRead && !isDropIn && (selection === undefined || selection.isGuardOnly)) {
+    if (await findDefaultGuard(endpointsOf(flags, env).split(','), env)) return undefined
+  }
   if (selection === undefined) return createTarget(flags, env)
   try {
     // The full CLI may need to read the file again, which is impossible if it is a pipe.
@@ -62,9 +68,7 @@ export async function findTarget(
     if (context === undefined) return createTarget(flags, env)
     // The full CLI refuses an empty variable that leaves the choice to this context.
     if ([env.TSCTL_CONTEXT, env.ETCDCTL_ENDPOINTS, env.ETCDCTL_USER].includes('')) return undefined
-    // Only the full CLI enforces a guard, and warns that an unknown field may be a misspelt one.
     if (!isRead && context.guard !== undefined) return undefined
-    if ((!isRead || isStrict) && context.unknownFields.length > 0) return undefined
     if (context.spaceWarning !== undefined) return undefined
     const { resolveConnectionFlags } = await import('./context-flags.js')
     const resolvedFlags = resolveConnectionFlags(context, { flags, env })
@@ -74,12 +78,14 @@ export async function findTarget(
   }
 }
 
+const endpointsOf = (flags: SimpleArguments['flags'], env: Environment): string =>
+  flags.get('endpoints') ?? (env.ETCDCTL_ENDPOINTS || defaultEndpoint)
+
 function createTarget(flags: SimpleArguments['flags'], env: Environment): Target | undefined {
   const setting = (flag: FlagName, variable: string): string | undefined =>
     flags.get(flag) ?? (env[variable] || undefined)
   const timeout = timeoutPattern.exec(flags.get('command-timeout') ?? '5s')
-  const endpoints = setting('endpoints', 'ETCDCTL_ENDPOINTS') ?? defaultEndpoint
-  const [endpoint, ...others] = parseSimpleEndpoints(endpoints)
+  const [endpoint, ...others] = parseSimpleEndpoints(endpointsOf(flags, env))
   if (timeout === null || endpoint === undefined) return undefined
   const timeoutMs = Number(timeout[1]) * 1000
   const cacert = setting('cacert', 'ETCDCTL_CACERT')

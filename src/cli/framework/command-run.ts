@@ -84,7 +84,6 @@ export function createCommandRun(
     promptPassword: input.promptPassword,
     warning,
     mistake: createMistakeHandler({ ...mistakeDeps, notify: ({ text }) => warning(text) }),
-    isStrict,
     isDropIn,
   })
   let connectProgress: ConnectProgress | undefined

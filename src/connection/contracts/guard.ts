@@ -15,10 +15,8 @@ export interface GuardRules {
   /** Where and why the rules may have been misread. Every write is then refused. */
   readonly damage?: string | undefined
   readonly protected: readonly ProtectedKeys[]
-  /** Explains how to lift the protections of these prefixes and keep the others. */
-  describeUnprotecting(prefixes: readonly string[]): string
-  /** Called before each request that would change the cluster. */
-  onWrite?(): void
+  /** Returns the command that lifts the protections of these prefixes. */
+  formatUnprotectCommand(prefixes: readonly string[]): string
 }
 
 interface ProtectedKeys {
@@ -34,17 +32,21 @@ export class GuardError extends OperatingError {
   readonly exitCode = ExitCode.conditionNotMet
   /** Describes how to lift the restriction. */
   declare readonly hint: string
+  /** The name of the context that blocks the request. */
+  readonly context: string
   /** The protected prefixes that block the request. It is empty for a read-only context. */
   readonly prefixes: readonly string[]
 
-  constructor(message: string, { hint, prefixes }: Pick<GuardError, 'hint' | 'prefixes'>) {
-    super(message, { hint })
-    this.prefixes = prefixes
+  constructor(message: string, details: Pick<GuardError, 'hint' | 'context' | 'prefixes'>) {
+    super(message, { hint: details.hint })
+    this.context = details.context
+    this.prefixes = details.prefixes
   }
 }
 
-/** Decides whether the rules of a context allow a write. */
+/** Decides whether the rules of the contexts that guard a cluster allow a write. */
 export interface Guard {
+  readonly protectedPrefixes: readonly string[]
   /**
    * Returns the error with which to reject a write, or undefined if the write is allowed. For a
    * deletion, pass the range that it would delete.
@@ -53,4 +55,6 @@ export interface Guard {
    * call. The last result then covers all of them, so its hint lifts every protection in the way.
    */
   refusal(deleted?: KeyRange, earlier?: GuardError): GuardError | undefined
+  /** Like `refusal`, for a put that gives a lease to a key that exists without one. */
+  leaseRefusal(key: Buffer, earlier?: GuardError): GuardError | undefined
 }

@@ -272,7 +272,7 @@ peer-transport-security:
         cert: path.join(folder, `pki/etcd/${name}.crt`),
         key: path.join(folder, `pki/etcd/${name}.key`),
       },
-      guard: { context: 'kubernetes', isReadOnly: false, protected: [{ prefix: '/registry/' }] },
+      guards: [{ context: 'kubernetes', isReadOnly: false, protected: [{ prefix: '/registry/' }] }],
     })
   })
 
@@ -313,6 +313,18 @@ spec:
     },
   )
 
+  test('adds to /registry/ and to the saved prefixes, and --unprotect removes any', async () => {
+    using contexts = await withContexts()
+    await createControlPlane(contexts.folder, ['pki/etcd/ca.crt', ...certAndKey('server')])
+    const importWith = async (flag: string) => {
+      await contexts.run(['context', 'import', 'kubeadm', contexts.folder, flag])
+      return /protect: (.*)/.exec(contexts.text())?.[1]
+    }
+    expect(await importWith('--protect=/a/')).toBe('[/registry/, /a/]')
+    expect(await importWith('--protect=/b/')).toBe('[/registry/, /a/, /b/]')
+    expect(await importWith('--unprotect=/registry/')).toBe('[/a/, /b/]')
+  })
+
   test('reports what it looked for if the folder has no kubeadm files', async () => {
     using contexts = await withContexts()
     const result = await contexts.run(['context', 'import', 'kubeadm', contexts.folder])
@@ -346,18 +358,14 @@ test.each([
 )
 
 test.each([
-  ['[/a/]', '`tsctl context set p --protect=` lifts the protection of /a/'],
-  [
-    '[/b/, /a/, "/c d/"]',
-    "`tsctl context set p --protect=/b/ '--protect=/c d/'` lifts the protection of /a/ and keeps the others",
-  ],
-  ['[/a/, "/b,c/"]', 'remove /a/ from the context in the configuration file'],
-])('a refused deletion under one of %s suggests lifting only that one', async (list, hint) => {
+  ['[/b/, /a/]', '/a/1', '`tsctl context set p --unprotect=/a/` lifts the protection of /a/'],
+  ['[/b/, "/c d/"]', '/c d/1', "`tsctl context set p '--unprotect=/c d/'` lifts"],
+])('a refused deletion under one of %s suggests lifting only that one', async (list, key, hint) => {
   usePlatform('linux') // The expected commands are quoted for a POSIX shell.
   using contexts = await withContexts(
     `contexts:\n  p:\n    endpoints: [127.0.0.1:1]\n    protect: ${list}\n`,
   )
-  const { code, stderr } = await contexts.run(['del', '/a/1', '--context=p'], {
+  const { code, stderr } = await contexts.run(['del', key, '--context=p'], {
     connection: 'real',
   })
   expect([code, stderr]).toEqual([7, expect.stringContaining(hint)])

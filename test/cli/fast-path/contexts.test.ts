@@ -63,6 +63,23 @@ test.each([
   expect((await parseLine(line, contexts.env))?.request.address.host).toBe(host)
 })
 
+test.each([
+  ['del k --endpoints=guarded:1', {}, 'tsctl', false],
+  ['put k v', { ETCDCTL_ENDPOINTS: 'other:1,guarded:1' }, 'tsctl', false],
+  ['del k --endpoints=guarded:1 --context=plain', {}, 'tsctl', false],
+  ['del k --endpoints=guarded:1', { TSCTL_STRICT: '1' }, 'etcdctl', false],
+  ['del k --endpoints=guarded:1', {}, 'etcdctl', true],
+  ['get k --endpoints=guarded:1', {}, 'tsctl', true],
+  ['del k --endpoints=other:1', {}, 'tsctl', true],
+] as const)(
+  'with a guarded default context, `%s` with %j as %s takes the fast path: %s',
+  async (line, variables, program, isFast) => {
+    using contexts = await withContexts(contextsText.replace('current: plain', 'current: guarded'))
+    const env = { ...contexts.env, ...variables }
+    expect((await parseFastCommand(line.split(' '), { env, program })) !== undefined).toBe(isFast)
+  },
+)
+
 test('takes the timeout from the context, unless a flag sets it', async () => {
   using contexts = await withContexts(contextsText)
   const timeoutMs = async (line: string) => (await parseLine(line, contexts.env))?.request.timeoutMs

@@ -24,7 +24,7 @@ test.each([
   ['a failed login', new ConnectionError('x'), 2],
   ['an unknown format', UnsupportedFormatError.unknownName('x'), 4],
   ['an interrupted command', new CommandError('x', { code: 'interrupted' }), 5],
-  ['a guard', new GuardError('x', { hint: 'y', prefixes: [] }), 7],
+  ['a guard', new GuardError('x', { hint: 'y', context: 'z', prefixes: [] }), 7],
   ['a refusal of a mirror', new MirrorError('x'), 7],
   ['a mirror that needs a reset', new ResetRequiredError('x'), 7],
   ['a child process', new CommandExit(42), 42],

@@ -71,7 +71,6 @@ describe('a context', () => {
 
   test.each([
     '    protect: [/a/, /b/]',
-    '    protect: [/a/, "_/b/"]',
     '    protect: [/My_App/] # a_note',
     '    protect: [/Salle_#1/, app:_x/]',
     '    protect:\n      - /Salle_#1/\n      - app:_x/',
@@ -90,11 +89,14 @@ describe('a context', () => {
     },
   )
 
-  test.each(['/a/_', '/a/\u3000', '\u3000あ/'])('protects %j, with a warning', async (item) => {
-    await writeContexts(`    protect: [/b/, ${item}]`)
-    expect(await tsctl('--context prod put k v')).toMatchObject({ code: 0, stderr: naming(6) })
-    expect((await tsctl(`--context prod del ${item} --prefix`)).stderr).toContain('protect')
-  })
+  test.each(['/a/_', '/a/\u3000', '\u3000あ/', '"_/a/"'])(
+    'with the prefix %j only reads',
+    async (item) => {
+      await writeContexts(`    protect: [/b/, ${item}]`)
+      expect((await tsctl('--context prod put k v')).stderr).toMatch(/damaged guard.*:6: /)
+      expect((await tsctl('--context prod get k')).code).toBe(0)
+    },
+  )
 
   test('in one line has a damaged guard only if the space is in the guard', async () => {
     const put = async (fields: string) => {
@@ -108,20 +110,16 @@ describe('a context', () => {
   })
 
   test.each([
-    ['    read_only: true', 'read\\u00a0 (line 6)'],
-    ['    _readOnyl: true', '\\u00a0readOnyl (line 6)'],
-    ['    "readOnly_": true\n    _user: ann', 'readOnly\\u00a0 (line 6)'],
-    ['    \u200buser: ann', '\\u200buser (line 6)'],
+    ['    read_only: true', 'read\\u00a0'],
+    ['    _readOnyl: true', '\\u00a0readOnyl'],
+    ['    "readOnly_": true\n    _user: ann', 'readOnly\\u00a0'],
+    ['    \u200buser: ann', '\\u200buser'],
+    ['    \u200breadOnly: true', '\\u200breadOnly'],
+    ['    protect\u2060: [/a/]', 'protect\\u2060'],
   ])('with %j has an unknown field', async (lines, field) => {
     await writeContexts(lines)
-    const { code, stderr } = await tsctl('--context prod del k --strict')
-    expect([code, stderr]).toEqual([1, expect.stringContaining(field)])
-  })
-
-  test.each(['\u200breadOnly: true', 'protect\u2060: [/a/]'])('with %j only reads', async (it) => {
-    await writeContexts(`    ${it}`)
-    expect((await tsctl('--context prod put k v')).stderr).toMatch(/damaged guard.*:6: .*invisible/)
-    expect((await tsctl('--context prod get k')).code).toBe(0)
+    const { code, stderr } = await tsctl('--context prod del k')
+    expect([code, stderr]).toEqual([7, expect.stringContaining(`:6: unknown field: ${field};`)])
   })
 
   test.each([
@@ -191,7 +189,7 @@ describe('a context', () => {
     expect(contexts.text()).toContain(pasted('"_a_#"'))
     expect(await tsctl('context set prod --protect /Salle_#1/')).toMatchObject(silent)
     expect((await tsctl('context set prod --protect /a/,_/b/')).stderr).toContain('start or end')
-    expect(contexts.text()).toContain(pasted('[/a/, "_/b/"]'))
+    expect(contexts.text()).toContain(pasted('["/Salle_#1/"]'))
     expect((await tsctl('--context prod put k v')).code).toBe(0)
   })
 })

@@ -5,7 +5,11 @@ import path from 'node:path'
 import type { Connection } from '../../../connection/connect.js'
 import { isPasswordRejected } from '../../../connection/unnamed-errors.js'
 import { describePatterns, parseAccessFile } from '../../../data/access/access-file.js'
-import { type AccessChange, describeKeptPasswords, planAccess } from '../../../data/access/access-plan.js'
+import {
+  type AccessChange,
+  describeKeptPasswords,
+  planAccess,
+} from '../../../data/access/access-plan.js'
 import {
   applyAccessChange,
   findUsersWithPasswords,

@@ -127,7 +127,6 @@ async function resolveWithoutPrompt(
     resolveSrv: async () => [],
     warning: () => undefined,
     mistake: () => undefined,
-    isStrict: false,
   }
   return context === undefined
     ? resolveConnectOptions(settings.options, deps)

@@ -7,7 +7,6 @@ import { requireWritePermission, summarizePlan } from '../../../data/keyspace/pl
 import { DeleteRangeResponse } from '../../../protocol/etcd/gen/rpc.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { CommandContext } from '../../framework/command.js'
-import { loadDeletionCheck } from '../../framework/contexts/deletion-check.js'
 import { checkDryRunRefusal } from '../../framework/contexts/dry-run-refusal.js'
 import { applyPlan } from '../../framework/plans/execute-plan.js'
 import { openDestination } from '../../framework/sources/destination.js'
@@ -19,8 +18,6 @@ interface SelectedDeletion {
   readonly range: KeyRange
   readonly selectors: Selectors
   readonly isDryRun: boolean
-  /** Whether --yes was given. */
-  readonly isConfirmed: boolean
   /** Whether to prompt before deleting many keys. */
   readonly prompts: boolean
   /** Whether to prompt before deleting any key. */
@@ -30,7 +27,7 @@ interface SelectedDeletion {
 /** Returns the number of selected keys. */
 export async function deleteSelected(
   ctx: CommandContext,
-  { range, selectors, isDryRun, isConfirmed, prompts, isDoubtful }: SelectedDeletion,
+  { range, selectors, isDryRun, prompts, isDoubtful }: SelectedDeletion,
 ): Promise<number> {
   const read = createSelection(ctx, range, selectors)
   const destination = await openDestination(ctx)
@@ -59,14 +56,12 @@ export async function deleteSelected(
       await ctx.out.print({ kind: 'del', response })
     }
     const plan = { destination, changes, fetchLeaseTtl: undefined, printResult }
-    const check = isConfirmed ? undefined : await loadDeletionCheck(ctx)
-    const limits = { guard: connection.guard, limit: 0, onDeletion: check?.add }
+    const limits = { guard: connection.guard, limit: 0 }
     const { deleted, guardError } = await summarizePlan(plan, limits, () => undefined)
     if (guardError !== undefined) throw guardError
     if (deleted.count === 0) await printResult({ deletedCount: 0 })
     else {
       await requireWritePermission(plan, destination)
-      await check?.confirm([], { yes: isConfirmed })
       if (prompts) await confirmSelection(ctx, deleted, { isDoubtful })
       await applyPlan(ctx, plan, { total: deleted.count, leases: 'drop' })
     }

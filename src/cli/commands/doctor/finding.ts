@@ -21,7 +21,7 @@ import {
 } from '../../framework/hints/explain-error.js'
 import { withRouteNotes } from '../../framework/hints/route-notes.js'
 import { quoteForLocalShell } from '../../framework/hints/suggested-command.js'
-import type { ContextProblem, FileProblem } from './problems.js'
+import type { FileProblem } from './problems.js'
 
 export interface Finding {
   readonly step: DiagnosisStep
@@ -115,9 +115,7 @@ export interface FileFinding extends Pick<Finding, 'result' | 'seen' | 'remedy' 
 export interface FindingRow extends Omit<Finding, 'step' | 'endpoint' | 'problem' | 'observation'> {
   readonly step: string
   readonly endpoint?: string
-  readonly problem?: DiagnosedProblem | FileProblem | ContextProblem
-  /** Set for a warning about something that can be meant, on which --strict does not fail. */
-  readonly passesStrict?: true
+  readonly problem?: DiagnosedProblem | FileProblem
 }
 
 export const okFileFinding = (step: FileFinding['step'], description: string): FileFinding => ({

@@ -42,8 +42,3 @@ export const fileProblems = [
 ] as const
 
 export type FileProblem = (typeof fileProblems)[number]
-
-/** The problems that `doctor` finds in the context that is in use. */
-export const contextProblems = ['literalProtection'] as const
-
-export type ContextProblem = (typeof contextProblems)[number]

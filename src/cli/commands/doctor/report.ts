@@ -46,7 +46,7 @@ export async function reportFindings(
 
   const failures = findings.filter(({ result }) => result === 'failure')
   const warnings = findings.filter(({ result }) => result === 'warning')
-  const failsStrict = warnings.some((row) => isRequested(row) && !row.passesStrict)
+  const failsStrict = warnings.some(isRequested)
   if (failures.length > 0 || (strict && failsStrict)) {
     const parts = [
       formatNonZero(failures.length, 'failure'),

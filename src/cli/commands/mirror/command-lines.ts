@@ -35,7 +35,7 @@ export async function findRecordedSource(
     return nameCluster(await contextForCluster(ctx, { endpoints: name.split(',') }))
   }
   const unset = { passwordCommand: undefined, backupLocation: undefined, guard: undefined }
-  const empty = { values: {}, overridesFor: () => undefined, unknownFields: [] }
+  const empty = { values: {}, overridesFor: () => undefined }
   const context = { name, isExplicit: true, ...empty, ...unset }
   const input = { parsed: { explicitFlags: new Set<string>(), values: {} }, env: {} }
   return { name, ctx: { settings: resolveSettings(input, context), env: {} }, isMissing: true }

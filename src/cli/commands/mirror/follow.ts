@@ -19,7 +19,6 @@ import { backoffMs } from '../../../platform/time/backoff.js'
 import { pause } from '../../../platform/time/pause.js'
 import { optionalText } from '../../framework/arguments/flag-values.js'
 import { type CommandContext, defineCommand } from '../../framework/command.js'
-import { loadDeletionCheck } from '../../framework/contexts/deletion-check.js'
 import { logOutages } from '../../framework/hints/waiting-notice.js'
 import { declareLogFlags, resolveAgentLog, runWithLog } from '../../framework/log/agent-log.js'
 import {
@@ -102,7 +101,6 @@ async function follow(ctx: CommandContext, options: FollowOptions, log: Log): Pr
       const problem = 'the agent has not started, because it must write and delete keys'
       throw new GuardError(`${problem}, but ${refusal.message}`, refusal)
     }
-    await (await loadDeletionCheck(destination.ctx))?.confirm(mirror.destination.ranges)
     await runMirrorAgent({
       mirror,
       log,

@@ -2,6 +2,7 @@
 // lease (--ttl). If the condition fails, nothing is written and the exit code is 7.
 
 import { revokeLease } from '../../../connection/concurrency/session.js'
+import { GuardError } from '../../../connection/contracts/guard.js'
 import { putConditions } from '../../../protocol/etcd/comparisons.js'
 import type { DeepPartial, PutRequest, PutResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { argToBytes, type CommandContext, CommandError, goQuote } from '../../framework/command.js'
@@ -42,18 +43,21 @@ export async function putConditionally(
       : (await lease.leaseGrant({ TTL: String(ttlSeconds) }, budget())).ID
   const put = { ...request, ...(leaseId !== undefined && { lease: leaseId }) }
   const compare = buildCompares(argToBytes(key), condition)
-  if (compare.length === 0) return print(await kv.put(put, budget()))
-  const response = await kv.txn(
-    {
-      compare,
-      success: [{ request_put: put }],
-      failure: [{ request_range: { key: argToBytes(key) } }],
-    },
-    budget(),
-  )
+  const revokeOwnLease = async (): Promise<void> => {
+    if (leaseId !== undefined) await revokeLease({ lease }, leaseId, budget())
+  }
+  // After any other error, the key may have been written, and must keep its lease.
+  const revokeIfRefused = async (error: unknown): Promise<never> => {
+    if (error instanceof GuardError) await revokeOwnLease()
+    throw error
+  }
+  if (compare.length === 0) return print(await kv.put(put, budget()).catch(revokeIfRefused))
+  const failure = [{ request_range: { key: argToBytes(key) } }]
+  const txn = { compare, success: [{ request_put: put }], failure }
+  const response = await kv.txn(txn, budget()).catch(revokeIfRefused)
   const [first] = response.responses
   if (first?.response_put) return print({ ...first.response_put, header: response.header })
-  if (leaseId !== undefined) await revokeLease({ lease }, leaseId, budget())
+  await revokeOwnLease()
   const [currentKv] = first?.response_range?.kvs ?? []
   if (currentKv !== undefined) hintAtNewline(ctx, condition, currentKv.value)
   const state =

@@ -7,13 +7,12 @@
 import { spawn } from 'node:child_process'
 import type { Passwords, User } from '../../../connection/auth/login.js'
 import type { ConnectOptions } from '../../../connection/connect.js'
-import type { GuardRules } from '../../../connection/contracts/guard.js'
 import { convertMarkedText, findPasswordWarning } from '../../../data/documents/file-text.js'
 import { noSecret, Secret } from '../../../platform/secret.js'
 import type { CommandContext, Environment, SecondCluster } from '../command.js'
 import { hasContextsFile, locateContextsFile } from '../contexts/location.js'
 import { PasswordCommandError } from '../errors.js'
-import type { ClusterContext, Setting, Settings } from '../flags/global-flags.js'
+import type { Setting, Settings } from '../flags/global-flags.js'
 import {
   parseEnvVariable,
   resolveOtherClusterSettings,
@@ -28,11 +27,11 @@ import {
 } from './connect-options.js'
 import { flagsOfFirstCluster } from './first-cluster-flags.js'
 
-type ContextDeps = ConnectOptionsDeps & Pick<CommandContext, 'mistake' | 'isStrict'>
+type ContextDeps = ConnectOptionsDeps & Pick<CommandContext, 'mistake'>
 
 /**
- * Returns the connection options for a context, including its guard (its read-only and
- * protected-prefix rules). The password comes from the settings, the password command or a prompt.
+ * Returns the connection options for a context, without its guard. The password comes from the
+ * settings, the password command or a prompt.
  */
 export async function contextConnectOptions(
   settings: Settings,
@@ -40,14 +39,12 @@ export async function contextConnectOptions(
 ): Promise<ConnectOptions> {
   const { options, guardContext } = settings
   if (guardContext?.spaceWarning !== undefined) deps.warning?.(guardContext.spaceWarning)
-  const guard = guardContext && guardWithWarning(guardContext, deps)
   const authJwtToken = options.authJwtToken.isEmpty
     ? await findIssuedToken(settings, deps.env)
     : options.authJwtToken
   const { password, completeUser } = createPasswordSource(settings, deps)
   const resolved = await resolveConnectOptions({ ...options, authJwtToken }, { ...deps, password })
-  const baseOptions = { ...resolved, user: completeUser(resolved.user) }
-  return guard === undefined ? baseOptions : { ...baseOptions, guard }
+  return { ...resolved, user: completeUser(resolved.user) }
 }
 
 type PasswordDeps = Pick<ConnectOptionsDeps, 'password'> &
@@ -87,28 +84,6 @@ async function findIssuedToken({ all, options }: Settings, env: Environment): Pr
   if (token.isEmpty || isCleared) return noSecret
   const { isTokenOnRecord } = await import('../contexts/issued-tokens.js')
   return isTokenOnRecord({ token, options }, env) ? token : noSecret
-}
-
-/**
- * Returns the context's guard. If the context has unknown fields, the guard also warns before the
- * first write, because such a field may be a misspelt restriction. --strict does not wait for one.
- */
-function guardWithWarning(
-  { name, guard, unknownFields }: ClusterContext,
-  { mistake, isStrict }: ContextDeps,
-): GuardRules | undefined {
-  if (unknownFields.length === 0) return guard
-  let hasWarned = false
-  const onWrite = (): void => {
-    if (hasWarned) return
-    hasWarned = true
-    const problem = `the context ${name} has unknown fields, which have no effect`
-    const hint = 'the fields that restrict writes are "readOnly" and "protect"'
-    mistake(`${problem}: ${unknownFields.join(', ')}; ${hint}`)
-  }
-  if (isStrict) onWrite()
-  const noRules = { change: '', isReadOnly: false, protected: [], describeUnprotecting: () => '' }
-  return { context: name, ...noRules, ...guard, onWrite }
 }
 
 /** Implements `CommandContext.settingsOf`. */

@@ -12,13 +12,13 @@ import {
 } from '../cluster/connect-options.js'
 import type { SrvRecord } from '../cluster/discovery.js'
 import type { CommandContext, SecondCluster } from '../command.js'
+import { findGuards } from '../contexts/guards.js'
 import { findUnknownVariables, resolveSettings } from '../flags/settings.js'
 import { refuseEmptySelector } from '../mistakes/empty-selectors.js'
 import type { Io } from './io.js'
 import { once, onceForEach } from './once.js'
 
-interface ClusterOptionsDeps
-  extends Pick<CommandContext, 'warning' | 'mistake' | 'isStrict' | 'isDropIn'> {
+interface ClusterOptionsDeps extends Pick<CommandContext, 'warning' | 'mistake' | 'isDropIn'> {
   promptPassword(prompt: string): Promise<string>
   readonly parsed: ParsedArgs
   settings(): CommandContext['settings']
@@ -34,8 +34,8 @@ export function createClusterOptions(
   { env, files, resolveSrv = (name) => resolveSrvInDns(name, files) }: Io,
   deps: ClusterOptionsDeps,
 ): ClusterOptions {
-  const { parsed, settings, promptPassword, warning, mistake, isStrict } = deps
-  const connectDeps = { password: promptPassword, resolveSrv, warning, mistake, isStrict }
+  const { parsed, settings, promptPassword, warning, mistake } = deps
+  const connectDeps = { password: promptPassword, resolveSrv, warning, mistake }
   const loadContextSupport = () => import('../cluster/other-cluster.js')
   const loginOf = onceForEach((_cluster: SecondCluster | undefined) => ({ lacksPassword: false }))
 
@@ -66,13 +66,13 @@ export function createClusterOptions(
     const { tls, proxy } = transportFromFlags(other.options)
     if ('access' in cluster) {
       const overrides = { endpoints: cluster.endpoints, ...cluster.access, proxy, token: undefined }
-      return { ...(await resolveCurrent()), ...overrides, guard: undefined }
+      return { ...(await resolveCurrent()), ...overrides }
     }
     // If no context is in use, both clusters have the same user, whose password is read only once.
     const { all, options: globals, passwordCommand } = settings()
     const usesContext = passwordCommand !== undefined || all.some((it) => it.origin === 'context')
     if ('endpoints' in cluster && !usesContext && globals.authJwtToken.isEmpty) {
-      return { ...(await resolveCurrent()), ...cluster, tls, proxy, guard: undefined }
+      return { ...(await resolveCurrent()), ...cluster, tls, proxy }
     }
     const password = (prompt: string): Promise<string> =>
       promptPassword('context' in cluster ? `Password for ${cluster.context}: ` : prompt)
@@ -82,15 +82,17 @@ export function createClusterOptions(
 
   const resolve = onceForEach(async (cluster?: SecondCluster): Promise<ConnectOptions> => {
     const options = await (cluster === undefined ? resolveCurrent() : resolveOther(cluster))
-    const { user } = (cluster ? await settingsOf(cluster) : settings()).options
+    const own = cluster ? await settingsOf(cluster) : settings()
+    const { user } = own.options
     const logsIn = options.token !== undefined || options.user?.password.isEmpty === false
     loginOf(cluster).lacksPassword = !user.isEmpty && !logsIn
-    if (!logsIn || deps.isDropIn) return options
-    const isUrl = cluster !== undefined && 'endpoints' in cluster && !('access' in cluster)
-    const loginEndpoints = isUrl
-      ? await loginEndpointsOfFlags()
-      : [options].find(usesTls)?.endpoints
-    return { ...options, loginEndpoints }
+    const { guardContext: inUse } = settings()
+    const { endpoints } = options
+    const guards = await findGuards(own, { endpoints, inUse, env, isDropIn: deps.isDropIn })
+    if (!logsIn || deps.isDropIn) return { ...options, guards }
+    if (cluster !== undefined && 'endpoints' in cluster && !('access' in cluster))
+      return { ...options, guards, loginEndpoints: await loginEndpointsOfFlags() }
+    return { ...options, guards, loginEndpoints: usesTls(options) ? endpoints : undefined }
   })
 
   /**

@@ -10,6 +10,8 @@
 //     ETCDCTL_ENDPOINTS or ETCDCTL_DISCOVERY_SRV     none
 //     invoked as etcdctl                             none
 //     otherwise                                      the one that `context use` selected
+//
+// Whichever row applies, `guards.ts` may add the guard of the default context.
 
 import type { ParsedArgs } from '../arguments/parse.js'
 import type { Environment } from '../command.js'

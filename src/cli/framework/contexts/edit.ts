@@ -126,10 +126,13 @@ function setField(
 const attemptsMax = 200
 const retryMs = 25
 
+/** Returns an edit that depends on the file, which no other command can change meanwhile. */
+type EditPlanner = () => Promise<ContextEdit>
+
 /** Reads the contexts file, applies `edit`, and replaces the file atomically. */
 export async function updateContextsFile(
   { env, clock, files }: Pick<CommandContext, 'env' | 'clock' | 'files'>,
-  edit: ContextEdit,
+  edit: ContextEdit | EditPlanner,
 ): Promise<void> {
   const { file } = locateContextsFile(env)
   if (file === undefined) {
@@ -151,7 +154,12 @@ export async function updateContextsFile(
 }
 
 /** Inside the loop, esbuild's translation of `using` would rethrow an earlier attempt's error. */
-async function editUnderClaim(file: string, edit: ContextEdit, files: Files): Promise<void> {
+async function editUnderClaim(
+  file: string,
+  edit: ContextEdit | EditPlanner,
+  files: Files,
+): Promise<void> {
   await using claim = await FileClaim.acquire(file, { files, createsParents: true })
-  await claim.replace(Buffer.from(applyContextEdit(await readContextsText(file), edit, file)))
+  const planned = typeof edit === 'function' ? await edit() : edit
+  await claim.replace(Buffer.from(applyContextEdit(await readContextsText(file), planned, file)))
 }

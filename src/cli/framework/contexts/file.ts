@@ -12,16 +12,13 @@
 //         backup: /backup/prod               # where `backup follow` writes; or s3://BUCKET/prod
 //
 // The other fields are named after the global flags. Case, `-` and `_` are ignored in field names,
-// so that writing `read-only` for `readOnly` does not silently allow writes. Unknown fields are not
-// an error, because they may come from a newer version, but a command that writes warns about them.
+// so that writing `read-only` for `readOnly` does not silently allow writes. A context with an
+// unknown field only reads, because that field may be a misspelled guard or one of a newer version.
 
 import path from 'node:path'
+import type { GuardRules } from '../../../connection/contracts/guard.js'
 import { decodeTextFile, InputError, normalizeLineEnds } from '../../../data/documents/file-text.js'
-import {
-  describeInvisible,
-  escapeInvisible,
-  withoutZeroWidth,
-} from '../../../data/documents/invisible-characters.js'
+import { escapeInvisible } from '../../../data/documents/invisible-characters.js'
 import { hasSpecialSpace } from '../../../data/documents/special-spaces.js'
 import { directoryRanges } from '../../../data/keyspace/key-directory.js'
 import { formatServerQuery, parseS3Location } from '../../../data/s3/location.js'
@@ -49,8 +46,9 @@ import {
   type PastedSpace,
 } from './content.js'
 import type { ContextsLocation } from './location.js'
-import { overridesForEndpoints } from './own-endpoints.js'
+import { listsAnyEndpoint, overridesForEndpoints } from './own-endpoints.js'
 import { parsePlainYaml } from './plain-yaml.js'
+import { describeBadPrefix } from './protected-prefix.js'
 
 /** The parsed contexts file. Each context is validated only when it is requested. */
 export interface Contexts {
@@ -66,6 +64,11 @@ export interface Contexts {
   getContext(name: string, isExplicit: boolean): ClusterContext
   /** Returns `ClusterContext.spaceWarning`, even for a context that is invalid. */
   spaceWarningOf(name: string): string | undefined
+  /**
+   * Returns the protected prefixes, even of a context that is otherwise invalid or does not exist.
+   * @throws UsageError if they may have been misread
+   */
+  prefixesOf(name: string): readonly string[]
 }
 
 /** The global flags that a context cannot set. */
@@ -98,6 +101,33 @@ export async function loadContext(
     : contexts.getContext(selectedName, name !== undefined)
 }
 
+/**
+ * Returns the guard of the current context if that context lists one of `endpoints`. If the file is
+ * invalid, that is unknown, and the result refuses every write.
+ */
+export async function loadDefaultGuard(
+  location: ContextsLocation,
+  endpoints: readonly string[],
+): Promise<GuardRules | undefined> {
+  let name = 'in the configuration file'
+  try {
+    const text = await readContextsText(location.file)
+    if (!text?.includes('current')) return undefined
+    const { currentName, names, getContext } = await parseContexts(text, location)
+    if (currentName === undefined || !names.includes(currentName)) return undefined
+    name = currentName
+    const { values, guard } = getContext(name, false)
+    return listsAnyEndpoint(values, endpoints) ? guard : undefined
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error
+    // Such a file belongs to another user, as after `sudo` with the caller's HOME.
+    if (error instanceof UnreadableFileError) return undefined
+    return createGuardRules(name, { isReadOnly: false, prefixes: [], damage: error.message })
+  }
+}
+
+class UnreadableFileError extends UsageError {}
+
 export const readContexts = async (location: ContextsLocation): Promise<Contexts> =>
   parseContexts(await readContextsText(location.file), location)
 
@@ -110,7 +140,8 @@ export async function readContextsText(file: string | undefined): Promise<string
     const { code } = error as NodeJS.ErrnoException
     if (code === 'ENOENT' || code === 'ENOTDIR') return undefined
     if (error instanceof InputError) throw new UsageError(error.message, 'failure')
-    throw new UsageError(`${file} cannot be read: ${systemErrorText(error) ?? error}`, 'failure')
+    const reason = systemErrorText(error) ?? error
+    throw new UnreadableFileError(`${file} cannot be read: ${reason}`, 'failure')
   }
 }
 
@@ -190,6 +221,13 @@ function toContexts(
     currentName: isBlank(current) ? undefined : current,
     names,
     spaceWarningOf: (name) => describeSpaces(document.spacesOf?.(name) ?? [], file),
+    prefixesOf(name) {
+      const space = document.spacesOf?.(name).find(({ isInGuard }) => isInGuard)
+      if (space !== undefined) throw createConfigError(file, space.line, space.message)
+      if (!names.includes(name)) return []
+      const fields = mappingAt(contextsByName[name], ['contexts', name])
+      return new ContextParser({ document, file, name, home }).parsePrefixes(fields).prefixes
+    },
     getContext(name, isExplicit) {
       if (!Object.hasOwn(contextsByName, name)) {
         if (!isExplicit) {
@@ -224,12 +262,6 @@ const isGuardField = ([name, value]: [string, unknown]): boolean =>
   !isBlank(value) &&
   (typeof value === 'string' || Array.isArray(value))
 
-/** Returns whether a field would be a guard without the zero-width characters in its name. */
-const isHiddenGuard = ([name, value]: [string, unknown]): boolean =>
-  withoutZeroWidth(name) !== name &&
-  value !== 'false' &&
-  isGuardField([withoutZeroWidth(name).trim(), value])
-
 /**
  * Formats an unknown field, whose name may be a part of a password: `{ password:secret }` and
  * `password sec: ret` lack a separator, and `{ password: sec,ret }` has a field without a value.
@@ -252,6 +284,7 @@ const emptyContexts = ({ file, reason }: { file: string; reason: string }): Cont
   currentName: undefined,
   names: [],
   spaceWarningOf: () => undefined,
+  prefixesOf: () => [],
   getContext(name) {
     throw new UsageError(`no context ${name}: ${reason}`, 'failure')
   },
@@ -298,34 +331,34 @@ class ContextParser {
     )
     const spaces = this.#document.spacesOf?.(this.#name) ?? []
     const lineOf = (field: string): number => this.#document.lineOf(['contexts', this.#name, field])
-    const [hiddenGuard] = Object.entries(fields).find(isHiddenGuard) ?? []
-    const damage =
-      describeSpaces(
-        spaces.filter(({ isInGuard }) => isInGuard),
-        this.#file,
-      ) ??
-      (hiddenGuard && `${this.#file}:${lineOf(hiddenGuard)}: ${describeInvisible(hiddenGuard)}`)
-    const spaceWarning = damage ?? describeSpaces(spaces, this.#file)
+    const isSpaceInGuard = spaces.some(({ isInGuard }) => isInGuard)
+    const spaceWarning = describeSpaces(spaces, this.#file)
     const isKnown = (field: string): boolean => knownFields.has(normalizeFieldName(field))
     // `spaceWarning` says all there is to say about such a field.
     const isExplained = (field: string): boolean =>
       hasSpecialSpace(field) &&
-      (damage !== undefined ||
+      (isSpaceInGuard ||
         (isKnown(field.trim().replace(/\s*:.*/s, '')) &&
           spaces.some(({ line }) => line === lineOf(field))))
     const unknownFields = Object.keys(fields)
       .filter((field) => !isKnown(field) && !isExplained(field))
-      .map((field) => `${formatUnknownField(field, fields[field])} (line ${lineOf(field)})`)
+      .map((field) => ({ name: formatUnknownField(field, fields[field]), line: lineOf(field) }))
     if (values.endpoints === undefined && values.discoverySrv === undefined) {
-      const hint = unknownFields.length > 0 ? `; unknown fields: ${unknownFields.join(', ')}` : ''
+      const list = unknownFields.map(({ name, line }) => `${name} (line ${line})`).join(', ')
+      const hint = list === '' ? '' : `; unknown fields: ${list}`
       throw this.#fieldError('', `the context ${this.#name} has no endpoints${hint}`)
     }
     const isReadOnly = read('readOnly', parseBooleanField) ?? false
-    const prefixes = read('protect', parseStringList) ?? []
+    const { prefixes, problem } = this.parsePrefixes(fields)
+    const [unknownField] = unknownFields.map(
+      ({ name, line }) =>
+        `${this.#file}:${line}: unknown field: ${name}; ` +
+        'the fields that restrict writes are "readOnly" and "protect"',
+    )
+    const damage = isSpaceInGuard ? spaceWarning : (unknownField ?? problem)
     return {
       values: withSplitUser(values),
       overridesFor: (selected) => overridesForEndpoints(values, selected),
-      unknownFields,
       spaceWarning,
       passwordCommand: read('passwordCommand', parseString),
       backupLocation: read('backup', (value) => {
@@ -338,17 +371,18 @@ class ContextParser {
       }),
       guard:
         isReadOnly || prefixes.length > 0 || damage !== undefined
-          ? {
-              context: this.#name,
-              change: formatSuggestedCommand(['context', 'set', this.#name]),
-              isReadOnly,
-              damage,
-              protected: prefixes.map(protectedPrefix),
-              describeUnprotecting: (lifted) =>
-                describeUnprotecting(lifted, { context: this.#name, prefixes }),
-            }
+          ? createGuardRules(this.#name, { isReadOnly, prefixes, damage })
           : undefined,
     }
+  }
+
+  /** `problem` names the line, and the first prefix that does not protect what it seems to. */
+  parsePrefixes(fields: Readonly<Record<string, unknown>>) {
+    const [field = '', value] =
+      Object.entries(fields).find(([name]) => normalizeFieldName(name) === 'protect') ?? []
+    const prefixes = isBlank(value) ? [] : this.#parseField(field, value, parseStringList)
+    const reason = prefixes.map(describeBadPrefix).find(Boolean)
+    return { prefixes, problem: reason && this.#fieldError(field, reason).message }
   }
 
   #parseField<T>(field: string, value: unknown, parseValue: (value: unknown) => T): T {
@@ -414,29 +448,25 @@ function withSplitUser(values: Readonly<Record<string, unknown>>): Record<string
   return { ...values, user: new UserArg(user.name), password: user.password }
 }
 
-interface ProtectedList {
-  readonly context: string
-  readonly prefixes: readonly string[]
-}
-
 const protectedPrefix = (prefix: string) => ({
   prefix,
   ranges: directoryRanges({ prefix: argToBytes(prefix), separator: argToBytes('/') }),
 })
 
-/** --protect replaces the whole list, so the suggested command repeats the other prefixes. */
-function describeUnprotecting(
-  lifted: readonly string[],
-  { context, prefixes }: ProtectedList,
-): string {
-  const others = prefixes.filter((other) => !lifted.includes(other))
-  const names = lifted.join(', ')
-  // --protect would split such a prefix in two.
-  if (others.some((other) => other.includes(','))) {
-    return `to lift the protection, remove ${names} from the context in the configuration file`
+function createGuardRules(
+  context: string,
+  {
+    prefixes,
+    ...rules
+  }: Pick<GuardRules, 'isReadOnly' | 'damage'> & { prefixes: readonly string[] },
+): GuardRules {
+  const formatChange = (flags: readonly string[]): string =>
+    formatSuggestedCommand(['context', 'set', context, ...flags])
+  return {
+    context,
+    change: formatChange([]),
+    ...rules,
+    protected: prefixes.map(protectedPrefix),
+    formatUnprotectCommand: (lifted) => formatChange(lifted.map((it) => `--unprotect=${it}`)),
   }
-  const flags = (others.length === 0 ? [''] : others).map((other) => `--protect=${other}`)
-  const command = formatSuggestedCommand(['context', 'set', context, ...flags])
-  const rest = others.length === 0 ? '' : ' and keeps the others'
-  return `\`${command}\` lifts the protection of ${names}${rest}`
 }

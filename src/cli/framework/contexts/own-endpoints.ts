@@ -1,5 +1,6 @@
 // A command may name a context and select some of its members with --endpoints. This module decides
-// whether the endpoints are the context's own, so that its credentials may be sent to them.
+// whether the endpoints are the context's own, so that its credentials may be sent to them, and whether
+// its guard covers them.
 
 import { absoluteEndpoint } from '../cluster/absolute-endpoint.js'
 import type { ClusterContext, SelectedEndpoints } from '../flags/global-flags.js'
@@ -22,6 +23,23 @@ export function overridesForEndpoints(
   // The first endpoint decides on TLS, which must not be lost because it has no scheme.
   const needsTls = listed[0]?.scheme === 'https' && given[0]?.scheme === undefined
   return needsTls ? { insecureTransport: false } : {}
+}
+
+/**
+ * Returns whether the context lists one of `endpoints`. This adds only a guard, so it ignores the
+ * differences in spelling that `overridesForEndpoints` must respect.
+ */
+export function listsAnyEndpoint(values: Values, endpoints: readonly string[]): boolean {
+  const listed = Array.isArray(values.endpoints) ? values.endpoints.map(normalizeAddress) : []
+  return endpoints.some((endpoint) => listed.includes(normalizeAddress(endpoint)))
+}
+
+/** Returns the path of a Unix socket, or else the host and the port. */
+function normalizeAddress(endpoint: string): string {
+  const text = absoluteEndpoint(endpoint)
+  const [, socket] = /^unixs?:(?:\/\/)?(.*)$/is.exec(text) ?? []
+  const [, address = ''] = /^(?:\w+:\/\/)?([^/?#]*)/.exec(text.toLowerCase()) ?? []
+  return socket ?? address.replace(/^(localhost|\[::1\]|0\.0\.0\.0)?(?=:\d+$)/, '127.0.0.1')
 }
 
 interface SplitEndpoint {

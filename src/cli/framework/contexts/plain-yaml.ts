@@ -15,7 +15,7 @@ const word = String.raw`[\w/.~](?:[\w/.~:=@+-]*[\w/.~=@+-])?`
 
 const scalar = `${word}(?: -{0,2}${word})*`
 
-const sequence = String.raw`\[(${word}(?:, ${word})*)\]`
+const sequence = String.raw`\[(${word}(?:, ${word})*|)\]`
 
 const entry = String.raw`([a-zA-Z0-9][\w.-]{0,99}):(?: +(?:(${scalar})|${sequence}))?`
 
@@ -49,7 +49,7 @@ export function parsePlainYaml(text: string): ContextsContent | undefined {
     open.length = open.findIndex(({ indentation }) => indentation === spaces.length) + 1
     const mapping = open.at(-1)
     if (mapping === undefined || key in mapping.entries) return undefined
-    mapping.entries[key] = value ?? items?.split(', ') ?? ''
+    mapping.entries[key] = value ?? items?.split(', ').filter(Boolean) ?? ''
     emptyKey = value === undefined && items === undefined ? key : undefined
     linesByPath.set(JSON.stringify([...mapping.path, key]), index + 1)
   }

@@ -74,7 +74,10 @@ function guardArgs({ settings, env, isSuppliedByContext }: Route): readonly stri
   const hasContextValues = all.some(
     ({ flag, origin }) => origin === 'context' && (isSuppliedByContext || flag.key === 'proxyUrl'),
   )
-  const isNeeded = guardContext.guard || guardContext.backupLocation || hasContextValues
+  // Without the context, the guard of the default context could refuse the command.
+  const replacesGuard = guardContext.isExplicit && isSuppliedByContext
+  const isNeeded =
+    guardContext.guard || guardContext.backupLocation || hasContextValues || replacesGuard
   return isNeeded ? ['--context', guardContext.name] : []
 }
 

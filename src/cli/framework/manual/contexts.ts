@@ -7,9 +7,10 @@ A context is a named cluster configuration: endpoints, certificates, user, and r
 commands may change. Select one for a single command with \`--context NAME\` or TSCTL_CONTEXT, or
 make it the default context for all later commands with \`context use\`.
 
-The default context is ignored if you pass --endpoints or set ETCDCTL_ENDPOINTS. If you pass
---endpoints and also name a context, the restrictions of that context still apply. Its settings for
-TLS, the login and the proxy apply only if the context lists those endpoints.
+If you pass --endpoints or set ETCDCTL_ENDPOINTS, only the restrictions of the default context
+apply, and only if it lists one of those endpoints. If you pass --endpoints and also name a context,
+the restrictions of that context always apply. Its settings for TLS, the login and the proxy apply
+only if the context lists those endpoints.
 
 Contexts are stored in \`$XDG_CONFIG_HOME/tsctl/config.yaml\` or \`~/.config/tsctl/config.yaml\`,
 which you can also edit by hand.
@@ -22,7 +23,8 @@ $ tsctl context list
 
 # context set
 Creates or updates a context from the global flags on the command line. An empty value removes a
-setting. Without flags, it saves the ETCDCTL_ environment variables that are set.
+setting. Without flags, it saves the ETCDCTL_ environment variables that are set. --protect adds to
+the protected prefixes, and --unprotect removes from them.
 - save a TLS cluster whose password is in a password manager
 $ tsctl context set prod --endpoints https://10.0.0.1:2379,https://10.0.0.2:2379 --cacert ca.crt
 --user root --password-command 'pass show etcd/prod'
@@ -40,7 +42,7 @@ $ tsctl context set staging --endpoints 10.0.0.9:2379
 $ tsctl context use staging
 - stop using a context
 $ tsctl context use --none
-* The default context is ignored when tsctl is invoked as etcdctl.
+* When tsctl is invoked as etcdctl, a line that etcdctl accepts ignores the default context.
 
 # context list
 Lists the names of all contexts. On a terminal, it also shows their endpoints, and marks the context
@@ -71,7 +73,7 @@ Creates a context from kubeadm's files on a control plane node: the certificates
 are taken from the API server's manifest. You can also specify another directory or a single
 manifest file. If the pod starts etcd with --config-file, as on RKE2, that file is read too.
 
-Keys under /registry/ are protected from deletion; pass --protect= to turn that off.
+Keys under /registry/ are protected from deletion; pass --unprotect /registry/ to turn that off.
 - import on a control plane node
 $ sudo tsctl context import kubeadm
 $ sudo tsctl --context kubernetes endpoint health

@@ -82,7 +82,8 @@ export const exitCodeDescriptions: Readonly<
       'A mirror cannot continue until you decide what to do.',
       'A change needed a confirmation, and did not get it.',
       'The context [forbids the change](../guides/contexts.md#guard-a-cluster), because it is ' +
-        'read-only or protects the key. A protected key also makes `--dry-run` fail.',
+        'read-only, has a damaged guard or protects the key. A protected key also makes ' +
+        '`--dry-run` fail.',
     ],
   },
   128: {

@@ -32,7 +32,6 @@ import { displayText } from '../../output/text/display-text.js'
 import type { ArgsDeclaration } from '../arguments/declaration.js'
 import { parseChoice } from '../arguments/flag-values.js'
 import { type CommandContext, CommandError, UsageError } from '../command.js'
-import { loadDeletionCheck } from '../contexts/deletion-check.js'
 import { checkDryRunRefusal } from '../contexts/dry-run-refusal.js'
 import type { SupportedFormats } from '../flags/supported-formats.js'
 import { markOutcomeReported } from '../hints/unknown-outcome.js'
@@ -143,14 +142,13 @@ export async function executePlan(
   const plan = flags.leases === 'keep' ? await keepLeases(requested, endedLeaseKeys) : requested
   if (flags.dryRun) await printPlan(ctx, plan, flags)
   const { guard } = plan.destination.connection
-  const deletionCheck = await loadDeletionCheck(plan.destination.ctx)
   let changeCount = 0
   // The rows of a dry run may still be on their way to the terminal.
   const progressDeps = flags.dryRun ? withoutProgress(ctx) : ctx
   const progress = await startProgressLine(progressDeps, () => `Planning: ${changeCount} changes`)
   const summary = await summarizePlan(
     plan,
-    { guard, limit: ctx.globals.maxRequestBytes, onDeletion: deletionCheck?.add },
+    { guard, limit: ctx.globals.maxRequestBytes },
     (count) => {
       changeCount += count
     },
@@ -162,8 +160,6 @@ export async function executePlan(
   if (summary.kubernetesKeys && !plan.movesKubernetes) {
     ctx.warning(formatKubernetesWarning(summary.kubernetesKeys))
   }
-  // A plan that deletes keys is confirmed anyway, so the warning needs no question of its own.
-  deletionCheck?.warn()
   const total = summary.written + summary.deleted.count
   const { source, sourceDirectory: directory } = plan
   const emptiness =

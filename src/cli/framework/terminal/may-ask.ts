@@ -2,7 +2,7 @@
 // terminals too, from `ssh -t` and `docker run -t`, and nobody types into those.
 import type { CommandContext } from '../command.js'
 
-export interface YesFlag {
+interface YesFlag {
   /** The value of --yes. It is undefined if the command lacks that flag. */
   readonly yes?: boolean
 }

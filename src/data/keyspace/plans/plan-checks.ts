@@ -78,18 +78,13 @@ export async function* effectiveChanges(
   }
 }
 
-interface ChangeChecks {
-  readonly guard: Guard | undefined
-  readonly onDeletion?: ((deleted: KeyRange) => void) | undefined
-}
-
 /**
  * Counts the changes. It throws, before anything is written, if a key and its value exceed the
  * request size limit or the TTL of a lease is unknown.
  */
 export async function summarizePlan(
   plan: PlannedChanges,
-  { limit: requestedLimit, ...checks }: ChangeChecks & { limit: number },
+  { limit: requestedLimit, guard }: { limit: number; guard: Guard | undefined },
   onProgress: (changeCount: number) => void,
 ): Promise<PlanSummary> {
   const summary: PlanSummary = {
@@ -112,7 +107,8 @@ export async function summarizePlan(
     for (const change of changes) if (losesLease(change, plan)) summary.losingLease.add(change.key)
     for (const change of changesByKey(changes)) {
       requireWithinLimit(change, limit)
-      countChange(summary, change, checks)
+      summary.guardError = findGuardRefusal(change, guard, summary.guardError)
+      countChange(summary, change)
       if (change.lease !== 0n && !leases.has(change.lease)) leases.set(change.lease, change.key)
     }
   }
@@ -133,14 +129,18 @@ function requireWithinLimit({ key, value }: PlannedChange, limit: number): void 
   throw new SourceError(`nothing written: ${displayText(key)} has ${size} (${hint})`)
 }
 
-function countChange(
-  summary: PlanSummary,
-  { key, before, value }: PlannedChange,
-  { guard, onDeletion }: ChangeChecks,
-): void {
-  const deletion = value === undefined ? { key, range_end: Buffer.alloc(0) } : undefined
-  if (deletion !== undefined) onDeletion?.(deletion)
-  summary.guardError = guard?.refusal(deletion, summary.guardError)
+/** Returns the error with which `guard` would refuse the change. See `Guard` for `earlier`. */
+export function findGuardRefusal(
+  { key, before, value, lease }: PlannedChange,
+  guard: Guard | undefined,
+  earlier: GuardError | undefined,
+): GuardError | undefined {
+  if (value === undefined) return guard?.refusal({ key, range_end: Buffer.alloc(0) }, earlier)
+  const gainsLease = before?.lease === 0n && lease !== 0n
+  return gainsLease ? guard?.leaseRefusal(key, earlier) : guard?.refusal(undefined, earlier)
+}
+
+function countChange(summary: PlanSummary, { key, before, value }: PlannedChange): void {
   if (belongsToKubernetes(key, value) || (before && belongsToKubernetes(key, before.value))) {
     summary.kubernetesKeys ??= { firstKey: Buffer.from(key), count: 0 }
     summary.kubernetesKeys.count++

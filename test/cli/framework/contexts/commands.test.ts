@@ -42,14 +42,14 @@ test('snapshot save fails if no member of the context is healthy', async () => {
 })
 
 test.each([
-  ['--context typo put /orders/1 x', 1],
-  ['--context typo copy /orders /copy', 1],
-  ['--context degraded copy /orders /other --to typo', 1],
+  ['--context typo put /orders/1 x', 7],
+  ['--context degraded copy /orders /other --to typo', 7],
   ['--context typo get /orders/1', 0],
   ['--context typo ls /orders', 0],
-  ['--context typo del /orders/1', 1],
-])('%s warns %i times about an unknown field', async (line, count) => {
+  ['--context typo del /orders/1', 7],
+])('%s exits with %i, because of an unknown field', async (line, expectedCode) => {
+  await tsctl('--context', 'degraded', 'put', '/orders/1', 'old')
   const { code, stderr } = await tsctl(...line.split(' '))
-  expect(code, stderr).toBe(0)
-  expect(stderr.split('protected (line 4)').length - 1).toBe(count)
+  expect(code, stderr).toBe(expectedCode)
+  expect(stderr).toMatch(code === 0 ? /^$/ : /:4: unknown field: protected/)
 })

@@ -131,7 +131,7 @@ contexts:
   expect(await connectOptionsFor(contexts)).toMatchObject({ endpoints: ['x:1'] })
   const showResult = await contexts.run(['context', 'show'])
   expect(`${showResult.stdout}`).toBe('name: a\nendpoints: [x:1]\n')
-  expect(showResult.stderr).toBe('these fields are unknown and have no effect: proxy (line 6)\n')
+  expect(showResult.stderr).toMatch(/refuses every write: .*:6: unknown field: proxy;/)
   await contexts.run(['context', 'set', 'a', '--user', 'u'])
   expect(contexts.text()).toBe(`${text}    user: u\n`)
 })
@@ -148,7 +148,7 @@ contexts:
   const got = await connectOptionsFor(contexts, ['--context=a'])
   expect(got.endpoints).toEqual(['a:1', 'a:2'])
   expect(got.tls?.insecureTransport).toBe(false)
-  expect(got.guard).toMatchObject({ context: 'a', isReadOnly: true })
+  expect(got.guards).toMatchObject([{ context: 'a', isReadOnly: true }])
 })
 
 test('expands ~ to the home directory', async () => {

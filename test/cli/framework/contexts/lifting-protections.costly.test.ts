@@ -22,15 +22,16 @@ test.each([
   const tsctl = (args: string, input = '') =>
     contexts.run(args.split(' '), { connection: 'real', env: { TSCTL_CONTEXT: 'p' }, stdin: input })
   const lease = `${(await tsctl('lease grant 600')).stdout}`.split(' ')[1] ?? ''
-  for (const key of ['/a/1', '/a/b/1', '/z']) await tsctl(`put ${key} 1 --lease=${lease}`)
+  const unguarded = `--context= --endpoints=${server.endpoint}`
+  for (const key of ['/a/1', '/a/b/1', '/z'])
+    await tsctl(`put ${key} 1 --lease=${lease} ${unguarded}`)
   const runDeletion = () => tsctl(line.replace('LEASE', lease), stdin)
 
   const { code, stderr } = await runDeletion()
-  const command = `context set p ${kept.replace(/\S+/g, '--protect=$&')}`
+  const command = `context set p ${lifted.replace(/([^ ,]+),?/g, '--unprotect=$1')}`
   expect(code).toBe(7)
-  expect(stderr).toContain(
-    `\`tsctl ${command}\` lifts the protection of ${lifted} and keeps the others`,
-  )
+  expect(stderr).toContain(`\`tsctl ${command}\` lifts the protection of ${lifted}`)
   await tsctl(command)
+  expect(contexts.text()).toContain(`protect: [${kept.replace(' ', ', ')}]`)
   expect((await runDeletion()).code).toBe(0)
 })

@@ -29,6 +29,7 @@ contexts:
   dev: { endpoints: [dev:1], user: ann, password: of-ann, cacert: /dev.crt }
   prod: { endpoints: [prod:1], user: root, password: of-root, readOnly: true }
   other: { endpoints: [other:1], user: eve, password: of-eve }
+  admin: { endpoints: [dev:1] }
 `)
 afterAll(() => contexts[Symbol.dispose]())
 
@@ -54,8 +55,8 @@ async function connectOptionsFor(args: string[], env: Record<string, string>) {
   const connection = () => ({ rangeRaw: async () => Buffer.of() })
   const got = await contexts.run(args, { env, connection, stdin: 'typed\n' })
   expect(got.stderr).toBe('')
-  const { endpoints, tls, user, guard }: Partial<ConnectOptions> = got.dialled[0] ?? {}
-  return { endpoints, tls, user: user?.name, guard: JSON.stringify(guard) }
+  const { endpoints, tls, user, guards }: Partial<ConnectOptions> = got.dialled[0] ?? {}
+  return { endpoints, tls, user: user?.name, guards: JSON.stringify(guards) }
 }
 
 /**
@@ -70,6 +71,7 @@ const cases: [string[], Record<string, string>, string][] = [
   [[], { ETCDCTL_USER: 'bob:secret' }, '--context dev --user bob'],
   [['--endpoints=a:1,b:1'], {}, '--endpoints a:1,b:1'],
   [['--context=prod', '--endpoints=a:1'], {}, '--context prod --endpoints a:1'],
+  [['--context=admin', '--endpoints=dev:1'], {}, '--context admin --endpoints dev:1'],
   [['--endpoints=a:1'], { TSCTL_CONTEXT: 'prod' }, '--context prod --endpoints a:1'],
   [['--context=', '--endpoints=a:1'], { TSCTL_CONTEXT: 'prod' }, '--context= --endpoints a:1'],
   [[], { ETCDCTL_ENDPOINTS: 'x:1', ETCDCTL_CACERT: '/my ca' }, "--endpoints x:1 --cacert '/my ca'"],

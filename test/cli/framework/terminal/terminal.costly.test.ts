@@ -5,7 +5,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { access, writeFile } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { run } from '../../../support/cli/run.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { freePorts } from '../../../support/network/free-ports.js'
@@ -75,15 +75,6 @@ describe('in a terminal', needsScript, () => {
   ])('a job in %s gets no progress line', async (_name, line) => {
     const { shown } = await (await runUnreachable(line, '2s')).ended
     expect([shown.includes('Error:'), shown.includes('Waiting for')]).toEqual([true, false])
-  })
-
-  test('runs a txn without a question, although its prefix was meant to be protected', async () => {
-    const save = '$T context set prod --protect "/data/*" 2>/dev/null'
-    const line = `export XDG_CONFIG_HOME=$DIR; ${save}; exec $T --context prod txn`
-    const { child, ended } = runInTerminal(line)
-    onTestFinished(() => void child.kill())
-    child.stdin.write('\ndel /data/a\n\n\n')
-    expect(await ended).toMatchObject({ code: 0, shown: expect.stringContaining('SUCCESS') })
   })
 
   test('saves a snapshot and releases a lock while output is stopped', async () => {

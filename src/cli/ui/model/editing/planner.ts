@@ -18,12 +18,12 @@ import {
   planChange,
   planSync,
 } from '../../../../data/keyspace/plans/plan.js'
+import { findGuardRefusal } from '../../../../data/keyspace/plans/plan-checks.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import { formatCount } from '../../../../platform/plural.js'
 import { type KeyRange, prefixRange } from '../../../../protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
 import { argToBytes, bytesToArg } from '../../../framework/arguments/argument.js'
-import type { DeletionCheck } from '../../../framework/contexts/misread-protection.js'
 import { commandArgs } from '../../../framework/hints/command-args.js'
 import { formatKeyCount, type PluralForms } from '../../../framework/plans/plan-notices.js'
 import type { UndoRecorder } from '../../../framework/plans/undo.js'
@@ -51,7 +51,6 @@ interface PlannerDeps {
    * compaction. `report` receives the command that does so.
    */
   createUndoRecorder(report: (command: string) => void): UndoRecorder
-  createDeletionCheck(): DeletionCheck | undefined
   onUndoableWrite(write: UndoableWrite): void
   formatCommand(args: readonly string[]): string
 }
@@ -115,7 +114,7 @@ export class Planner {
       writtenCount: steps.length - deleted,
       addedCount: steps.filter(({ before }) => before === undefined).length,
       deletedCount: deleted,
-      notes: [...this.#protectionNote(steps), ...notes],
+      notes: [...notes],
       refusal: rejection,
       command,
     }
@@ -179,24 +178,10 @@ export class Planner {
     return [...this.#writes.values()].map(({ result }) => result).reverse()
   }
 
-  /** Returns a note if the plan deletes keys that the context was probably meant to protect. */
-  #protectionNote(steps: readonly PlannedChange[]): string[] {
-    const check = this.#deps.createDeletionCheck()
-    for (const { key, value } of steps)
-      if (value === undefined) check?.add({ key, range_end: Buffer.alloc(0) })
-    const warning = check?.warning()
-    if (warning === undefined) return []
-    const { problem, advice, command } = warning
-    return [`${problem}; ${advice}${command === undefined ? '' : `: ${command}`}`]
-  }
-
   async #findRejection(steps: readonly PlannedChange[]): Promise<string | undefined> {
     const { connection, call } = this.#deps.destination
     let rejection: GuardError | undefined
-    for (const { key, value } of steps) {
-      const deleted = value === undefined ? { key, range_end: Buffer.alloc(0) } : undefined
-      rejection = connection.guard?.refusal(deleted, rejection)
-    }
+    for (const step of steps) rejection = findGuardRefusal(step, connection.guard, rejection)
     if (rejection !== undefined) return `${rejection.message}; ${rejection.hint}`
     const denied = await findDeniedKey(connection, asOneBatch(steps), call)
     return denied && `this user may not write ${bytesToArg(denied)}`

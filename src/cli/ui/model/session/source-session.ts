@@ -438,12 +438,10 @@ async function loadPlanner(
   { ctx, onUndoableWrite, loadDecoder }: SessionDeps,
   cache: SourceCache,
 ): Promise<Planner> {
-  const [{ Planner: PlannerClass }, { createUndoRecorder }, { createDeletionCheck }] =
-    await Promise.all([
-      import('../editing/planner.js'),
-      import('../../../framework/plans/undo.js'),
-      import('../../../framework/contexts/misread-protection.js'),
-    ])
+  const [{ Planner: PlannerClass }, { createUndoRecorder }] = await Promise.all([
+    import('../editing/planner.js'),
+    import('../../../framework/plans/undo.js'),
+  ])
   return new PlannerClass({
     decoder: await loadDecoder(),
     destination: await openDestination(ctx),
@@ -451,7 +449,6 @@ async function loadPlanner(
     openAt: (at) => cache.at(at),
     withLatest: (read) => cache.withLatest(read),
     createUndoRecorder: (report) => createUndoRecorder(ctx, { report }),
-    createDeletionCheck: () => createDeletionCheck(ctx),
     onUndoableWrite,
     formatCommand: (args) => formatSuggestedCommand(args, ctx),
   })
@@ -492,7 +489,6 @@ async function loadInitialInfo(
   const prefix = isDirectory ? withTrailingSlash(path) : splitKey(path)[0]
   const connection = isCluster ? await ctx.connect() : undefined
   const refusal = connection?.guard?.refusal()
-  const protectedKeys = isCluster ? (ctx.settings.guardContext?.guard?.protected ?? []) : []
   const revision = await source.revision()
   const initialRevision =
     deps.at === undefined ? revision : await (await cache.at(deps.at)).revision()
@@ -508,7 +504,7 @@ async function loadInitialInfo(
     at: initialRevision < revision ? String(initialRevision) : undefined,
     canWrite: deps.canWrite && isCluster && refusal === undefined,
     refusal: refusal?.message,
-    protected: protectedKeys.map(({ prefix }) => prefix),
+    protected: [...(connection?.guard?.protectedPrefixes ?? [])],
     revision,
   }
 }

@@ -334,7 +334,7 @@ test('enforces protected prefixes and read-only contexts as the CLI does', async
     const args = ['context', 'set', name, '--endpoints', server.endpoint, ...flags]
     expect((await tsctl.run(args, contexts)).code).toBe(0)
   }
-  await set('prod', '--protect', '/orders/', '--protect', '/carts/*')
+  await set('prod', '--protect', '/orders/')
   await set('archive', '--read-only')
   await write('/orders/1', 'x')
   {
@@ -342,12 +342,6 @@ test('enforces protected prefixes and read-only contexts as the CLI does', async
     const plan = await guarded.call('plan', { what: 'delete', key: '/orders/1' })
     expect(plan.refusal).toContain('the context prod protects /orders/')
     await expect(guarded.call('write', { plan: plan.id })).rejects.toThrow('protects /orders/')
-    const notesOf = async (key: string) => {
-      await write(key, 'x')
-      return (await guarded.call('plan', { what: 'delete', key })).notes
-    }
-    expect(await notesOf('/carts/1')).toEqual([expect.stringContaining('only the literal')])
-    expect(await notesOf('/carts2/1')).toEqual([])
   }
   {
     await using reading = await startWebUiServer(
