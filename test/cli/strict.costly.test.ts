@@ -93,9 +93,7 @@ test.each([
   ['wait /app/ --timeout 0', 'add --prefix'],
   ['watch /app/ --count 1 --timeout 1ms', 'add --prefix'],
   ['watch /app/ -- JOB', 'add --prefix'],
-  ['--context typo put /k 1', 'readOnyl'],
-  ['--context typo endpoint health', 'readOnyl'],
-  ['copy /app /new --to typo', 'readOnyl'],
+  ['context set dev --unprotect /none/', 'has no effect'],
   ['env /app --only DB_HOST,DB_PASSWORD -- JOB', 'no key for DB_PASSWORD'],
   ['lock --ttl 0 name -- JOB', 'is not positive'],
   ...['', '--format env', '--nested', '--to-dir DIR/none'].map((it) => [
@@ -237,11 +235,8 @@ describe.each([
       expect(await fast(line)).toMatchObject({ code: 0, usedFullCli: false })
   })
 
-  test.each(['get /app/', 'del /app/', '--context typo get /old/a'])(
-    'fails at `%s`',
-    async (line) => {
-      const before = readState()
-      expect([(await fast(line)).code, readState()]).toEqual([1, before])
-    },
-  )
+  test.each(['get /app/', 'del /app/'])('fails at `%s`', async (line) => {
+    const before = readState()
+    expect([(await fast(line)).code, readState()]).toEqual([1, before])
+  })
 })

@@ -1,6 +1,6 @@
 // A command may name a context and select some of its members with --endpoints. This module decides
-// whether the endpoints are the context's own, so that its credentials may be sent to them, and whether
-// its guard covers them.
+// whether the endpoints are the context's own, so that its credentials may be sent to them, and
+// whether its guard covers them.
 
 import { absoluteEndpoint } from '../cluster/absolute-endpoint.js'
 import type { ClusterContext, SelectedEndpoints } from '../flags/global-flags.js'

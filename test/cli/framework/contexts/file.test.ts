@@ -171,6 +171,7 @@ describe('an unreadable file', () => {
     await chmod(contexts.file, 0)
     const error = `Error: ${contexts.file} cannot be read: permission denied`
     expect(await connectOptionsFor(contexts)).toEqual({ error })
+    expect(await connectOptionsFor(contexts, ['--endpoints=a:1'])).toMatchObject({ guards: [] })
   })
 })
 
