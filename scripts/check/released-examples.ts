@@ -35,6 +35,11 @@ const brokenExamples: readonly BrokenExample[] = [
     row: '`copy`, `import`, `rollback` or `export --nested` that skips a key with a lease',
     replacement: 'tsctl copy /workers/ /archive/ --leases skip',
   },
+  {
+    command: "tsctl context set staging --endpoints 10.0.0.9:2379 --protect '/app/*'",
+    row: '`--protect` with a pattern or a list, such as `/app/*`',
+    replacement: 'tsctl context set staging --endpoints 10.0.0.9:2379 --protect /app/',
+  },
 ]
 
 const root = path.join(import.meta.dirname, '../..')
