@@ -46,12 +46,7 @@ async function stopPod(name: string) {
 
 async function raiseRevision(cluster: keyof typeof urls): Promise<void> {
   const [save = [], restore] = readSteps('Move Kubernetes')
-  const { stdout } = await node.shell(`tsctl --context ${cluster} member list -w json`)
-  const [{ name, peerURLs }] = JSON.parse(stdout).members
   Object.assign(node.env, {
-    NAME: name,
-    PEER_URL: peerURLs[0],
-    CLUSTER: `${name}=${peerURLs[0]}`,
     DATA_DIR: cluster === 'dr' ? `${dr.dir}/data` : node.relocate('/var/lib/etcd'),
   })
   await execute(save.map((line) => line.replace('--context dr', `--context ${cluster}`)))

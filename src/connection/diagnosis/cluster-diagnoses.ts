@@ -35,7 +35,7 @@ const replaceWrongMember =
 const completeOrUndoRestore =
   'if a restore has reached only some members, choose which data to keep\n' +
   'for the restored data: stop the other members, restore them with the same snapshot, ' +
-  '--initial-cluster and token, and start them\n' +
+  'members, --start-revision and token, and start them\n' +
   'for the old data: stop the restored members, put back their old files (`snapshot restore ' +
   '--replace` keeps them as member.DATE beside member), and start them'
 const unexplained = 'for an unknown reason'
@@ -242,7 +242,8 @@ export const clusterDiagnoses = {
       warning(
         'member {member} has never joined this cluster, which works without it',
         'if the cluster was restored, stop this member, restore it with the same snapshot, ' +
-          '--initial-cluster and token, and start it\nif the member was added, start it with ' +
+          'members, --start-revision and token, and start it\n' +
+          'if the member was added, start it with ' +
           '--initial-cluster-state=existing and an empty data directory, or remove it if that ' +
           'was a mistake: {tsctl} member remove {id}',
       ),

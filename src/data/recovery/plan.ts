@@ -5,7 +5,7 @@
 //     they have none, or lack its writes   collectMembers   until every member's data is compared
 //                                          restoreCluster   all members, from the best source
 //
-// A restore always covers every member that remains, with one file, one token and one revision. A
+// A restore always covers every member that remains, with one file and one revision. A
 // member that is restored alone would be a second cluster, and two plans that are mixed give
 // different cluster IDs, so at most one of them reaches a quorum.
 import { quorumSize } from '../../protocol/etcd/quorum-size.js'
@@ -50,7 +50,6 @@ export interface NewCluster {
   readonly members: readonly MemberRecord[] | undefined
   /** The members that are lost or have never started, and the learners if a voter remains. */
   readonly leftOut: readonly MemberRecord[]
-  readonly token: string
   readonly startRevision: number
 }
 
@@ -126,7 +125,7 @@ export function planRecovery(situation: RecoverySituation): RecoveryPlan {
   }
 }
 
-/** Chooses the members, the token and the first revision of the restored cluster. */
+/** Chooses the members and the first revision of the restored cluster. */
 export function planCluster({
   members,
   local,
@@ -153,7 +152,6 @@ export function planCluster({
     leftOut: isKnown
       ? members.map(({ record }) => record).filter((it) => !remaining.includes(it))
       : [],
-    token: `restored-${startRevision}`,
     startRevision,
   }
 }

@@ -145,7 +145,7 @@ async function withRecovery<T>(
     { files, random, scratch: temp },
   )
   if (walDir === undefined) {
-    const cluster = { members: [], local: undefined, localRecord: undefined }
+    const cluster = { members: [], local: undefined, localRecord: undefined, hasAllChanges: false }
     const recovery = await recoverFile(file, evidence)
     return await use({ recovery, evidence, cluster, uncommittedCount: 0 })
   }

@@ -364,7 +364,10 @@ test.each(['a member', 'only lost+found'])(
     const argv = [recordedFile, `--data-dir=${path.join(dir, 'data')}`]
     if (content === 'a member') await restore(...argv)
     else await mkdir(path.join(dir, 'data', 'lost+found'), { recursive: true })
-    expect((await restore(...argv)).stderr).toMatch(/add --replace\nError: data-dir/)
+    const { stderr } = await restore(...argv)
+    expect(stderr).toMatch(/add --replace\nError: data-dir/)
+    if (stderr.includes('--initial-cluster'))
+      argv.push('--initial-cluster=default=http://localhost:2380')
     expect((await restore(...argv, '--replace')).code).toBe(0)
   },
 )

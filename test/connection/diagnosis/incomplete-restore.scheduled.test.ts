@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import { run } from '../../support/cli/run.js'
 import { ignoreStalls } from '../../support/clocks/stalls.js'
-import { eventually, withMember } from '../../support/servers/cluster.js'
+import { eventually } from '../../support/servers/cluster.js'
 import { createInProcessMembers } from '../../support/servers/in-process-members.js'
 import { doctor, freeUrls, tsctl } from './cluster-commands.js'
 
@@ -18,17 +18,12 @@ test('a restore of one member of three is a failure until it is completed', asyn
     members.start(2),
   ])
   const snapshot = `${members.dirOf(0)}.db`
-  const { members: listed } = await withMember({ endpoint: url }, ({ cluster }) =>
-    cluster.memberList({ linearizable: true }),
-  )
   expect((await tsctl([url], 'put', 'k', 'v')).code).toBe(0)
   expect((await tsctl([url], 'snapshot', 'save', snapshot)).code).toBe(0)
   async function restore(index: number) {
     const { code, stderr } = await run([
       ...['snapshot', 'restore', snapshot, '--replace', `--data-dir=${members.dirOf(index)}`],
-      ...[`--name=m${index}`, '--initial-cluster-token=restored'],
-      `--initial-cluster=${listed.map(({ name, peerURLs }) => `${name}=${peerURLs}`)}`,
-      `--initial-advertise-peer-urls=${listed.find(({ name }) => name === `m${index}`)?.peerURLs}`,
+      '--start-revision=1000',
     ])
     expect(code, stderr).toBe(0)
   }

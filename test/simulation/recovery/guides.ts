@@ -55,8 +55,7 @@ async function runBlock(
   let last = ''
   for (const member of on) {
     const { code, output } = await site.run(member, relocate(site, member, block), {
-      ...{ NAME: member.name, PEER_URL: member.peerUrl, CLUSTER: site.initialCluster },
-      DATA_DIR: member.dataDir,
+      ...{ NAME: member.name, PEER_URL: member.peerUrl },
       ETCDCTL_ENDPOINTS: member.clientUrl,
       ...variables,
     })
@@ -80,13 +79,37 @@ async function saveAndCopy(site: Site, block: string | undefined) {
 const stopAll = (site: Site): Promise<unknown> =>
   Promise.all(site.members.map((member) => member.stop('SIGKILL')))
 
-const namesIn = (block = ''): string[] => block.match(/^\w+(?==)/gm) ?? []
+/**
+ * Restores the members that have their files with the block `restore`. If `empty` has lost them,
+ * that block must fail there, and `restoreEmpty` gets the list that another member has printed.
+ */
+async function restoreAll(
+  site: Site,
+  { restore, restoreEmpty }: Record<'restore' | 'restoreEmpty', string | undefined>,
+  { empty, variables }: { empty: Member | undefined; variables: Variables },
+): Promise<void> {
+  const intact = site.members.filter((member) => member !== empty)
+  const output = await runBlock(site, restore, { on: intact, variables })
+  if (empty === undefined) return
+  const refused = await site.run(empty, relocate(site, empty, restore), variables)
+  assert.match(refused.output, /is empty/)
+  const [, CLUSTER] = /--initial-cluster (\S+)/.exec(output) ?? []
+  await runBlock(site, restoreEmpty, { on: [empty], variables: { ...variables, CLUSTER } })
+}
 
-async function restoreFrom(site: Site, source: 'backup' | 'snapshot'): Promise<number> {
-  const [variables, save, stop, restore, start, check, read] = recoveryBlocks(
+function loseDisk(site: Site): Member {
+  const member = site.choices.pick(site.members)
+  damages.disk.apply(member)
+  return member
+}
+
+async function restoreFrom(
+  site: Site,
+  { source, losesDisk }: { source: 'backup' | 'snapshot'; losesDisk: boolean },
+): Promise<number> {
+  const [save, stop, restore, restoreEmpty, start, check] = recoveryBlocks(
     'Restore the cluster from a backup',
   )
-  assert.deepEqual(namesIn(variables), ['DATA_DIR', 'NAME', 'PEER_URL', 'CLUSTER'])
   const snapshot = `${site.dir}/backup.db`
   if (source === 'backup') await site.backUp()
   else await site.shell(`tsctl --endpoints ${site.named('m1').clientUrl} snapshot save ${snapshot}`)
@@ -96,22 +119,21 @@ async function restoreFrom(site: Site, source: 'backup' | 'snapshot'): Promise<n
   await site.stopBackup()
   await site.writeKeys(10)
   // A restore into the wrong directory leaves a healthy cluster, which the last step must reject.
-  const endpoints = site.members.map(({ clientUrl }) => clientUrl).join(',')
-  const unrestored = await site.run(site.named('m1'), read ?? '', {
-    ENDPOINTS: endpoints,
-    REVISION: `${Date.now()}000`,
+  const unrestored = await site.run(site.named('m1'), /tsctl get .*/.exec(check ?? '')?.[0] ?? '', {
+    ENDPOINTS: site.endpoints,
+    REVISION: `${site.lastRevision + 1}`,
   })
   assert.match(unrestored.output, /future revision/)
   await stopAll(site)
-  damages.disk.apply(site.choices.pick(site.members))
+  const empty = losesDisk ? loseDisk(site) : undefined
 
   const saved = await saveAndCopy(site, before ? save?.replace('/backup/prod', snapshot) : save)
   await runBlock(site, stop, {})
-  const asOwner = restore?.replace('chown etcd:', `chown ${userInfo().uid}`)
-  await runBlock(site, asOwner, { variables: saved })
+  const asOwner = restoreEmpty?.replace('chown etcd:', `chown ${userInfo().uid}`)
+  await restoreAll(site, { restore, restoreEmpty: asOwner }, { empty, variables: saved })
   await runBlock(site, start, {})
   await site.startAll()
-  await runBlock(site, `${check?.replace(/http:\S+/, endpoints).trimEnd()} && ${read}`, {
+  await runBlock(site, check?.replace(/http:\S+/, site.endpoints), {
     on: site.members.slice(0, 1),
     variables: { ...saved, ETCDCTL_ENDPOINTS: '' },
   })
@@ -126,7 +148,7 @@ async function restoreKubernetesFromBackup(site: Site): Promise<number> {
   await site.backUp()
   await stopAll(site)
 
-  await restoreControlPlane(site, `/var/backups/etcd/prod@${revision}`)
+  await restoreControlPlane(site, { source: `/var/backups/etcd/prod@${revision}` })
   return revision
 }
 
@@ -139,20 +161,21 @@ async function restoreKubernetesFromSnapshot(site: Site): Promise<number> {
   // Clients have seen revisions that the snapshot lacks.
   await site.writeKeys(10)
   await stopAll(site)
-  damages.disk.apply(site.choices.pick(site.members))
 
-  await restoreControlPlane(site, 'backup.db')
+  await restoreControlPlane(site, { source: 'backup.db', empty: loseDisk(site) })
   assert(before.equals(readFileSync(snapshot)), 'the snapshot is unchanged')
   return revision
 }
 
-async function restoreControlPlane(site: Site, source: string): Promise<void> {
-  const [variables, save, stop, restore, start] = readCodeBlocks(
+async function restoreControlPlane(
+  site: Site,
+  { source, empty }: { source: string; empty?: Member },
+): Promise<void> {
+  const [save, stop, restore, restoreEmpty, start] = readCodeBlocks(
     'docs/guides/kubernetes.md',
     'Restore the whole cluster',
     'sh',
   )
-  assert.deepEqual(namesIn(variables), ['NAME', 'PEER_URL', 'CLUSTER'])
   const saved = await saveAndCopy(site, save?.replace('backup.db', source))
   const manifestsOf = (member: Member) => `${site.machineOf(member)}/kubernetes/manifests`
   const components = ['etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler']
@@ -161,7 +184,7 @@ async function restoreControlPlane(site: Site, source: string): Promise<void> {
     for (const name of components) writeFileSync(`${dir}/${name}.yaml`, '')
   }
   await runBlock(site, stop, {})
-  await runBlock(site, restore, { variables: saved })
+  await restoreAll(site, { restore, restoreEmpty }, { empty, variables: saved })
   await site.startAll(site.members.filter((it) => existsSync(`${manifestsOf(it)}/etcd.yaml`)))
   await runBlock(site, start, {})
   for (const member of site.members) assert.equal(readdirSync(manifestsOf(member)).length, 4)
@@ -209,8 +232,18 @@ async function recoverMembers(site: Site): Promise<number> {
 export const procedures: readonly Procedure[] = [
   { name: 'the guide for members that do not start', run: recoverMembers },
   { name: 'the guide for a lost quorum', run: recoverQuorum },
-  { name: 'the guide for a continuous backup', run: (site) => restoreFrom(site, 'backup') },
-  { name: 'the guide for a snapshot', run: (site) => restoreFrom(site, 'snapshot') },
+  {
+    name: 'the guide for a continuous backup',
+    run: (site) => restoreFrom(site, { source: 'backup', losesDisk: true }),
+  },
+  {
+    name: 'the guide for a snapshot',
+    run: (site) => restoreFrom(site, { source: 'snapshot', losesDisk: false }),
+  },
+  {
+    name: 'the guide for an empty directory and a snapshot',
+    run: (site) => restoreFrom(site, { source: 'snapshot', losesDisk: true }),
+  },
   { name: 'the Kubernetes guide for a continuous backup', run: restoreKubernetesFromBackup },
   { name: 'the Kubernetes guide for a snapshot', run: restoreKubernetesFromSnapshot },
 ]

@@ -50,6 +50,8 @@ interface MemberOptions {
   /** The number of requests that are known to be committed. */
   committed?: number
   voters?: number
+  /** Changes the records of the members, by their position. */
+  records?: readonly Partial<schema.MemberRecord>[]
   /** The position of the member among the voters. */
   position?: number
   term?: number
@@ -72,6 +74,7 @@ export async function createMember(requests: readonly object[], options: MemberO
     peerUrls: [`http://127.0.0.${i + 1}:2380`],
     // `doctor --from` dials these, so they have a port at which nothing listens.
     clientUrls: [`http://127.0.0.1:${i + 1}`],
+    ...options.records?.[i],
   }))
   const db = `${dir}/member/snap/db`
   const state = apply(options.storedRequests ?? requests.slice(0, stored))

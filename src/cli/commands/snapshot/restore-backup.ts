@@ -22,6 +22,9 @@ import {
 import {
   findStartRevisionProblem,
   type RestoreSituation,
+  revisionOf,
+  type StartRevision,
+  withKnownRevision,
 } from '../../../data/snapshot/member/start-revision.js'
 import { formatCount } from '../../../platform/plural.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
@@ -58,12 +61,13 @@ export async function prepareRestore(
   try {
     if (memberCount > 1 && restore.bumpRevision > 0) await requireStoppedBackup(ctx, spec)
     const saved = await saveMomentAsSnapshot(tempFile, spec, ctx, { memberCount, confirmUsers })
-    checkStartRevision(restore, saved, { nowMs: ctx.clock.wall(), memberCount })
+    const situation = { nowMs: ctx.clock.wall(), memberCount }
+    const startRevision = chooseStartRevision(restore, saved, situation)
     const summary = await summarize(saved)
     const history = describeEarlierHistory(saved.chain, { path: spec.path, history: saved.history })
     const bump = raiseBump(restore, saved, { memberCount })
     return {
-      restore: { ...restore, bumpRevision: bump.amount },
+      restore: { ...restore, startRevision, bumpRevision: bump.amount },
       report: {
         summary,
         warnings: [...saved.warnings, ...history, ...saved.restoreNotices, ...bump.notices],
@@ -88,15 +92,17 @@ async function requireStoppedBackup(ctx: CommandContext, { path }: MomentSpec): 
 const highestSeenRevision = ({ chain, moment }: ResolvedMoment): number =>
   Math.max(highestRevisionOf(chain), moment.revision)
 
-function checkStartRevision(
+function chooseStartRevision(
   { startRevision }: RestoreOptions,
   saved: ResolvedMoment,
   situation: RestoreSituation,
-): void {
-  if (startRevision === undefined) return
+): StartRevision | undefined {
+  if (startRevision === undefined) return undefined
   const known = { revision: highestSeenRevision(saved), holder: 'the backup' }
-  const problem = findStartRevisionProblem(startRevision, known, situation)
+  const start = withKnownRevision(startRevision, known.revision)
+  const problem = findStartRevisionProblem(revisionOf(start), known, situation)
   if (problem !== undefined) throw new CommandError(problem)
+  return start
 }
 
 async function summarize(saved: ResolvedMoment): Promise<string> {

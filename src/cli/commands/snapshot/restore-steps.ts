@@ -1,9 +1,9 @@
 // This module formats the commands that restore every member of a cluster from one snapshot file.
 import path from 'node:path'
 import type { NewCluster } from '../../../data/recovery/plan.js'
+import { type MemberFlags, memberFlagsOf } from '../../../data/recovery/replace/kept-members.js'
 import { absolutePath } from '../../../platform/files/absolute-path.js'
 import { isBucketPath } from '../../../platform/files/url-scheme.js'
-import type { MemberRecord } from '../../../storage/schema.js'
 import type { ClusterSettings } from '../../framework/hints/cluster-args.js'
 import {
   formatSuggestedCommand,
@@ -28,10 +28,10 @@ interface Restore {
 /** Returns lines that say where each command runs, each followed by its indented command. */
 export function formatRestores(restore: Restore, ctx: ClusterSettings): string[] {
   const { file, cluster, local, withoutWal = [] } = restore
-  const { members, token, startRevision } = cluster
+  const { members, startRevision } = cluster
   const isInBucket = typeof file === 'string' && isBucketPath(file)
   const format = (source: SuggestedArg, args: readonly SuggestedArg[]): string => {
-    const shared = ['--initial-cluster-token', token, '--start-revision', `${startRevision}`]
+    const shared = ['--start-revision', `${startRevision}`]
     const all = ['snapshot', 'restore', source, '--replace', ...args, ...shared]
     // Only a bucket needs the settings of the running command.
     return `  ${formatSuggestedCommand(all, isInBucket ? ctx : undefined)}`
@@ -54,7 +54,7 @@ export function formatRestores(restore: Restore, ctx: ClusterSettings): string[]
     ]
   }
   return members.flatMap((member) => {
-    const args = memberArgs(member, members)
+    const args = memberArgs(memberFlagsOf(member, members))
     if (local === undefined || member.id !== local.id) {
       const where = `on ${member.name}, with ${variables} set as in its etcd flags:`
       const confirmsLoss = !hasWalDir && withoutWal.includes(member.name)
@@ -76,10 +76,7 @@ export const dirArgs = (
   walDir: SuggestedArg | undefined,
 ): SuggestedArg[] => ['--data-dir', dataDir, ...(walDir === undefined ? [] : ['--wal-dir', walDir])]
 
-function memberArgs({ name, peerUrls }: MemberRecord, members: readonly MemberRecord[]): string[] {
-  const pairs = members.flatMap((member) => member.peerUrls.map((url) => `${member.name}=${url}`))
-  return [
-    ...['--name', name, '--initial-cluster', pairs.join(',')],
-    ...['--initial-advertise-peer-urls', peerUrls.join(',')],
-  ]
-}
+export const memberArgs = (flags: MemberFlags): string[] => [
+  ...['--name', flags.name, '--initial-cluster', flags.initialCluster],
+  ...['--initial-advertise-peer-urls', flags.initialAdvertisePeerUrls],
+]

@@ -4,6 +4,7 @@
 import path from 'node:path'
 import { FolderClaim, isClaimEntry } from '../../../data/claim/folder-claim.js'
 import type { MomentSpec } from '../../../data/keyspace/backups/backup-moment.js'
+import type { OldMember } from '../../../data/recovery/replace/old-member.js'
 import { parseS3Location } from '../../../data/s3/location.js'
 import { createEtcdutlLog } from '../../../data/snapshot/etcdutl-log.js'
 import { findMemberFolder, hasDatabase } from '../../../data/snapshot/member/member-folder.js'
@@ -15,10 +16,7 @@ import {
   restoreDefaults,
   restoreSnapshot,
 } from '../../../data/snapshot/member/restore.js'
-import {
-  adviseStartRevision,
-  clockRevisionAt,
-} from '../../../data/snapshot/member/start-revision.js'
+import { adviseStartRevision } from '../../../data/snapshot/member/start-revision.js'
 import { absolutePath } from '../../../platform/files/absolute-path.js'
 import type { ArgsDeclaration, FlagsOf } from '../../framework/arguments/declaration.js'
 import { emptyValueError } from '../../framework/arguments/declaration.js'
@@ -46,14 +44,14 @@ import { yesFlag } from './confirm-users.js'
 import { checkLaggingDatabase } from './lagging-database.js'
 import type { RestoreReport } from './restore-backup.js'
 
-interface RestoreCommandOptions extends Pick<CommandLine, 'argv'> {
+interface RestoreCommandOptions extends Pick<CommandLine, 'argv' | 'explicitFlags'> {
   file: string
   restore: RestoreOptions
   /** Whether the start revision is still to be read from the clock. */
   startsAtClock: boolean
   /** Whether to replace the member in an existing data directory. */
   replaces: boolean
-  /** Whether to restore beside a running member in a subfolder of the data directory. */
+  /** Whether to restore beside a member in a subfolder of the data directory. */
   force: boolean
   /** Whether to accept other users and roles than the moment of a backup had. */
   yes: boolean
@@ -83,7 +81,7 @@ const declareFlags = (command: ArgsDeclaration) =>
     .option('--name <string>', 'name of the member', restoreDefaults.name)
     .option(
       '--initial-cluster <string>',
-      'all members of the new cluster: NAME=PEER-URL,...',
+      'all members of the new cluster: NAME=PEER-URL,...; --replace keeps the old ones by default',
       restoreDefaults.initialCluster,
     )
     .option(
@@ -106,29 +104,31 @@ const declareFlags = (command: ArgsDeclaration) =>
     .option('--mark-compacted', 'mark all revisions up to the bumped one as compacted', false)
     .option(
       '--start-revision <revision>',
-      'start at this revision and compact up to it; `clock` means microseconds since 1970',
+      'start at this revision and compact up to it; `clock` means `date +%s0000`',
       parseStartRevision,
     )
     .option('--replace', 'restore into an existing --data-dir, and keep its old files', false)
-    .option('--force', 'with --replace: continue even if a member runs in a subfolder', false)
+    .option('--force', 'with --replace: continue even if a subfolder has a member', false)
     .option(...yesFlag)
     .option('--initial-memory-map-size <uint>', 'accepted and ignored', parseUint64, memoryMapBytes)
 
 export const restoreCommand = defineCommand({
   declareArgs: declareFlags,
   options: parseRestoreOptions,
-  async run(ctx, { file, restore: given, startsAtClock, replaces, force, yes, argv }) {
+  async run(ctx, { file, restore: given, startsAtClock, replaces, force, yes, ...line }) {
     const { parseBackupSpec } = await import('../../../data/keyspace/sources/save-source.js')
     const backupSpec = await parseBackupSpec(file, ctx)
     // The folder of a continuous backup can be restored, whatever else it holds.
     if (backupSpec === undefined) {
       const { refuseRotatedFolder } = await import('./keep/find-snapshots.js')
-      await refuseRotatedFolder(ctx, file, argv)
+      await refuseRotatedFolder(ctx, file, line.argv)
     }
-    const restore = startsAtClock ? withClockRevision(given, ctx.clock.wall()) : given
+    const restore = startsAtClock
+      ? withClockRevision(given, { nowMs: ctx.clock.wall(), replaces })
+      : given
     if (replaces) {
       await checkMemberFolder(ctx, restore)
-      await checkNestedMembers(ctx, dataDirOf(restore), { force })
+      if (!force) await refuseNestedMembers(ctx, dataDirOf(restore))
     }
     // A warning precedes the restore, because scripts read the last line of etcdutl's log.
     const missingDigestHint = await checkLaggingDatabase(ctx, file, { restore, replaces })
@@ -136,9 +136,11 @@ export const restoreCommand = defineCommand({
     ctx.catchInterrupts()
     const job = { file, backupSpec, restore, yes, missingDigestHint, title: `Restoring ${file}` }
     try {
-      const report = await (replaces ? restoreInPlace(ctx, job) : restoreNewMember(ctx, job))
+      const { restored, report } = replaces
+        ? await restoreInPlace(ctx, job, line)
+        : { restored: restore, report: await restoreNewMember(ctx, job) }
       if (report !== undefined) printReport(ctx, report)
-      if (ctx.stderr.isTTY && !createEtcdutlLog(ctx)) printResult(ctx, restore, { replaces })
+      if (ctx.stderr.isTTY && !createEtcdutlLog(ctx)) printResult(ctx, restored, { replaces })
     } catch (cause) {
       if (!ctx.signal.aborted) throw cause
       throw new CommandError('interrupted, nothing was restored', { code: 'interrupted', cause })
@@ -149,7 +151,7 @@ export const restoreCommand = defineCommand({
 function parseRestoreOptions(
   flags: FlagsOf<typeof declareFlags>,
   args: readonly string[],
-  { values, argv }: CommandLine,
+  { values, argv, explicitFlags }: CommandLine,
 ): RestoreCommandOptions {
   const file = requireOneArg(args, 'snapshot restore requires exactly one argument')
   // etcdutl reads an empty directory as NAME.etcd, but never replaces what is there.
@@ -182,6 +184,7 @@ function parseRestoreOptions(
     force: flags.force,
     yes: flags.yes,
     argv,
+    explicitFlags,
   }
 }
 
@@ -191,9 +194,14 @@ function parseStartRevision(text: string): number | 'clock' {
   return Number(text)
 }
 
-function withClockRevision(restore: RestoreOptions, nowMs: number): RestoreOptions {
+function withClockRevision(
+  restore: RestoreOptions,
+  { nowMs, replaces }: { nowMs: number; replaces: boolean },
+): RestoreOptions {
+  // The clock is the default of a restore in place, whose members may not be known yet.
+  if (replaces) return { ...restore, startRevision: undefined }
   const memberCount = parseInitialMembers(restore).length
-  if (memberCount === 1) return { ...restore, startRevision: clockRevisionAt(nowMs) }
+  if (memberCount === 1) return { ...restore, startRevision: { nowMs, highestKnownRevision: 0 } }
   throw new UsageError(
     '--start-revision clock would give each member a different revision; ' +
       adviseStartRevision(0, { nowMs, memberCount }),
@@ -224,41 +232,17 @@ async function checkMemberFolder(ctx: CommandContext, restore: RestoreOptions): 
 }
 
 /**
- * Warns if `dataDir` seems to be the parent of the real data directory. A stopped member there may
- * be a stale one, which must not stop a recovery, so the warning is no mistake for --strict.
+ * Throws if `dataDir` seems to be the parent of the real data directory. A member of its own does
+ * not disprove that, because it may come from an earlier restore with the same mistake.
  */
-async function checkNestedMembers(
-  ctx: CommandContext,
-  dataDir: string,
-  { force }: { force: boolean },
-): Promise<void> {
-  const { findNestedMembers, hasMember } = await import(
-    '../../../data/recovery/replace/nested-members.js'
-  )
-  const members = await findNestedMembers(dataDir, { files: ctx.files, clock: ctx.clock })
-  const running = members.find(({ isInUse }) => isInUse)?.dataDir
-  // The directory's own member may come from an earlier restore with the same mistake.
-  if (await hasMember(dataDir, ctx.files)) {
-    if (running === undefined) return
-    ctx.warning(
-      `Warning: the member in ${running}, a subfolder of data-dir "${dataDir}", is in use and is ` +
-        'not replaced; to replace that member, stop it and repeat the restore with ' +
-        `--data-dir ${quoteForLocalShell(running)}`,
-    )
-    return
-  }
-  if (running !== undefined && !force) {
-    throw new CommandError(
-      `data-dir "${dataDir}" has no member, but its subfolder ${running} has one that is in use; ` +
-        `to replace that member, stop it and specify --data-dir ${quoteForLocalShell(running)}; ` +
-        'to create a second member beside it, add --force',
-    )
-  }
-  if (members.length === 0) return
-  const subfolders = members.map((member) => member.dataDir).join(' and in ')
-  ctx.warning(
-    `Warning: data-dir "${dataDir}" has no member, but there is one in ${subfolders}, which is ` +
-      'not replaced; if etcd uses such a subfolder, repeat the restore with it as --data-dir',
+async function refuseNestedMembers(ctx: CommandContext, dataDir: string): Promise<void> {
+  const { findNestedMembers } = await import('../../../data/recovery/replace/nested-members.js')
+  const nested = await findNestedMembers(dataDir, ctx.files)
+  if (nested.length === 0) return
+  const choices = nested.map((dir) => `--data-dir ${quoteForLocalShell(dir)}`).join(' or ')
+  throw new CommandError(
+    `data-dir "${dataDir}" has a member in a subfolder, which would keep its old data; ` +
+      `to replace that member, specify ${choices}; if no server uses a subfolder, add --force`,
   )
 }
 
@@ -274,20 +258,28 @@ interface RestoreJob extends Pick<RestoreCommandOptions, 'file' | 'restore' | 'y
 async function restoreInPlace(
   ctx: CommandContext,
   job: RestoreJob,
-): Promise<RestoreReport | undefined> {
+  { explicitFlags }: Pick<CommandLine, 'explicitFlags'>,
+): Promise<{ restored: RestoreOptions; report: RestoreReport | undefined }> {
   const { replaceMember } = await import('../../../data/recovery/replace/replace.js')
   const { confirmingStopped } = await import('../defrag/offline.js')
+  const { completeOptions } = await import('./restore-members.js')
   const { files, clock, signal } = ctx
-  const options = { ...job.restore, dataDir: dataDirOf(job.restore) }
+  const given = { ...job.restore, dataDir: dataDirOf(job.restore) }
+  let restored: RestoreOptions = given
   let report: RestoreReport | undefined
+  function chooseOptions(old: OldMember): RestoreOptions {
+    restored = completeOptions(ctx, given, { old, explicitFlags })
+    return restored
+  }
   async function restore(file: string, newOptions: RestoreOptions): Promise<void> {
     report = await restoreNewMember(ctx, { ...job, file, restore: newOptions })
   }
+  const deps = { files, clock, signal, chooseOptions, restore }
   const keptPaths = await confirmingStopped(ctx, (assumesStopped) =>
-    replaceMember(job.file, options, { files, clock, signal, assumesStopped, restore }),
+    replaceMember(job.file, given, { ...deps, assumesStopped }),
   )
   for (const keptPath of keptPaths) ctx.writeStderr(`the old files are kept in ${keptPath}\n`)
-  return report
+  return { restored, report }
 }
 
 /** Restores into a new data directory. There is a report only for a moment of a backup. */

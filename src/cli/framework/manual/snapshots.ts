@@ -156,29 +156,33 @@ $ tsctl snapshot hashkv backup.db
 Creates the data directory of a new member from a snapshot file, or from a continuous backup such as
 /backup/prod@20m.
 
-To restore a cluster of several members, stop the old cluster, and restore the same file once for
-each member. Give each member its own --name and --initial-advertise-peer-urls. Give all members the
-same --initial-cluster and --start-revision. Also give them the same new --initial-cluster-token, so
-that a member that was not restored cannot join. docs/guides/disaster-recovery.md has the procedure.
-
-Clients may have seen revisions that are newer than the snapshot. Use --start-revision, so that the
-restored cluster does not use those revision numbers again.
-
 With --replace, a stopped member is restored in its own data directory, which must exist. If etcd
 runs with --wal-dir, pass the same flag here. The old files move to the folder member.DATE inside
 the data directory. The directory keeps its owner, mode, links and mount points. If the command is
 interrupted while it moves files, etcd does not start until you run the command again.
+
+To restore a cluster of several members, stop all of them, and restore the same file once for each
+member, with the same --start-revision. docs/guides/disaster-recovery.md has the procedure. Without
+--initial-cluster, --replace takes the members, the name and the peer URLs from the old files, and
+prints them. In a new or empty directory, give each member its own --name and
+--initial-advertise-peer-urls, and give all members the same --initial-cluster.
+
+Clients may have seen revisions that are newer than the snapshot. --start-revision keeps the
+restored cluster from using those numbers again. Unless you pass it or --bump-revision, --replace
+starts a cluster of one member at \`clock\`, and refuses a cluster of several members. If the
+snapshot, the backup or the old member has reached the clock's revision, \`clock\` means a billion
+above the highest revision of these.
 - restore a single member
 < tsctl snapshot save backup.db
 $ tsctl snapshot restore backup.db --data-dir restored.etcd
 - restore the first of three members
 $ tsctl snapshot restore backup.db --name m1 --data-dir m1.etcd \\
 $   --initial-cluster m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380,m3=http://10.0.0.3:2380 \\
-$   --initial-advertise-peer-urls http://10.0.0.1:2380 --initial-cluster-token restored-1
+$   --initial-advertise-peer-urls http://10.0.0.1:2380 --start-revision 18000000000000
 - avoid reusing revisions, for clients that cache them, such as Kubernetes
 $ tsctl snapshot restore backup.db --data-dir later.etcd --start-revision clock
-- restore a stopped member in place
-$ tsctl snapshot restore backup.db --data-dir /var/lib/etcd --replace --start-revision clock
+- restore the stopped member of a cluster of one in place
+$ tsctl snapshot restore backup.db --data-dir /var/lib/etcd --replace
 ! needs a stopped member
 * The error "snapshot missing hash" means that the file is an incomplete snapshot, or a copy of a
 member's database. Use --skip-hash-check only for such a copy. \`snapshot verify\` checks either
@@ -189,9 +193,10 @@ and restore FILE. If you restore the database file itself with --skip-hash-check
 about the WAL and continues.
 * Without --replace, the command exits with 1 if the data directory is not empty.
 * With --replace, --data-dir must be the directory that etcd runs with, such as
-/var/lib/etcd/default on Debian. If you name its parent, the command warns that the member in the
-subfolder is not replaced. If that member is running and the parent has no member of its own, the
-restore is refused unless you add --force.
+/var/lib/etcd/default on Debian. If a direct subfolder has a member, the restore is refused unless
+you add --force.
+* --replace needs --initial-cluster if the directory is empty or unreadable, or if it lists a
+learner or a member that has never started.
 * If you name DATA/member instead of DATA, --replace is refused. If DATA/member is itself a data
 directory with a database, the command restores into it, and warns that a server that uses DATA will
 not see the restored data. If such a server is running, the restore is refused.

@@ -7,28 +7,20 @@ import { DataDirError } from '../../../storage/errors.js'
 import { segmentPaths } from '../../../storage/wal/segment.js'
 import { lockDataDir, type StoppedMemberDeps } from '../../snapshot/member/stopped-member.js'
 
-export interface NestedMember {
-  readonly dataDir: string
-  /** It is false if the system cannot tell. */
-  readonly isInUse: boolean
-}
-
-/** A folder that cannot be read is left out. */
-export async function findNestedMembers(
-  dir: string,
-  deps: StoppedMemberDeps,
-): Promise<NestedMember[]> {
-  const { files } = deps
-  const members: NestedMember[] = []
-  for (const name of ((await files.list(dir).catch(ignoreFileError)) ?? []).toSorted()) {
+/** Returns the data directories of those members. A folder that cannot be read is left out. */
+export async function findNestedMembers(dir: string, files: Files): Promise<string[]> {
+  const names = (await files.list(dir).catch(ignoreFileError)) ?? []
+  // The folder of the directory's own member is being replaced, whatever else it holds.
+  const ownFolder = (await hasMember(dir, files)) ? 'member' : undefined
+  const dataDirs: string[] = []
+  for (const name of names.filter((it) => it !== ownFolder).sort()) {
     const dataDir = path.join(dir, name)
-    if (await hasMember(dataDir, files))
-      members.push({ dataDir, isInUse: await isInUse(dataDir, deps) })
+    if (await hasMember(dataDir, files)) dataDirs.push(dataDir)
   }
-  return members
+  return dataDirs
 }
 
-export async function hasMember(dataDir: string, files: Files): Promise<boolean> {
+async function hasMember(dataDir: string, files: Files): Promise<boolean> {
   const memberDir = path.join(dataDir, 'member')
   if (await files.exists(path.join(memberDir, 'snap', 'db')).catch(ignoreFileError)) return true
   const segments = await segmentPaths(path.join(memberDir, 'wal'), files).catch(ignoreFileError)

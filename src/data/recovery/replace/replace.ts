@@ -25,28 +25,31 @@ import { type OldMember, readOldMember } from './old-member.js'
 import { isSameDirectory, type MemberDirs, Replacement } from './replacement.js'
 
 interface ReplaceDeps extends StoppedMemberDeps {
+  /** Returns the options of the restore, which may depend on the member that it replaces. */
+  chooseOptions(old: OldMember): RestoreOptions
   /** Restores `source` into the new data directory that `options` names. */
   restore(source: string, options: RestoreOptions): Promise<unknown>
 }
 
 /**
- * Replaces the member in `options.dataDir` with one that is restored from `source`, and returns the
+ * Replaces the member in `dirs.dataDir` with one that is restored from `source`, and returns the
  * paths at which the old files are kept. After a failure or a crash, the same call completes it.
  */
 export async function replaceMember(
   source: string,
-  options: RestoreOptions & MemberDirs,
+  dirs: MemberDirs,
   deps: ReplaceDeps,
 ): Promise<string[]> {
-  await checkMemberFlags(options, deps)
-  return withReplacement(options, deps, async (replacement, { files }) => {
+  return withReplacement(dirs, deps, async (replacement, { files }) => {
     const { keptDir, snapDir, walDir, workDir } = replacement
-    if (!options.walDir) await checkWalIsPresent(replacement, files)
+    if (!dirs.walDir) await checkWalIsPresent(replacement, files)
     const oldDirs =
       keptDir === undefined
         ? { snapDir, walDir }
         : { snapDir: path.join(keptDir, 'snap'), walDir: path.join(keptDir, 'wal') }
     const old = await readOldMember(oldDirs, files)
+    const options = deps.chooseOptions(old)
+    await checkMemberFlags(options, deps)
     checkName(old, options)
     // The old member is the result of the same command, and nothing has been written since.
     const { startRevision = Number.NaN } = options
@@ -176,7 +179,7 @@ function checkStartRevision(
   nowMs: number,
 ): void {
   const { startRevision, dataDir } = options
-  if (startRevision === undefined || revision === undefined) return
+  if (typeof startRevision !== 'number' || revision === undefined) return
   const known = { revision, holder: `the member in ${dataDir}` }
   const members = parseInitialMembers(options)
   const situation = { nowMs, memberCount: members.length }

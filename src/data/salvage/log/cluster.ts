@@ -15,6 +15,8 @@ export interface MemberCluster {
   readonly local: MemberRecord | undefined
   /** The last known record of that member, even if it was removed. */
   readonly localRecord: MemberRecord | undefined
+  /** It is false if the log lacks entries, any of which may have changed the members. */
+  readonly hasAllChanges: boolean
 }
 
 /** The members after the entry at `index`. */
@@ -24,7 +26,7 @@ export interface MemberList {
 }
 
 export async function findCluster(
-  { log, events, snapshots, memberId, attributes }: LogSurvey,
+  { log, events, snapshots, memberId, attributes, commitIndex }: LogSurvey,
   { snapDir, stored }: { snapDir: string; stored: MemberList },
   files: Files,
 ): Promise<MemberCluster> {
@@ -63,7 +65,8 @@ export async function findCluster(
   const local = members.find(({ id }) => isOnly || id === memberId)
   const ownRecords = records.filter(({ id }) => id === memberId)
   const localRecord = local ?? ownRecords.find(({ name }) => name !== '') ?? ownRecords[0]
-  return { members, local, localRecord }
+  const through = Math.max(log.lastIndex, commitIndex, stored.index)
+  return { members, local, localRecord, hasAllChanges: log.covers({ after: start.index, through }) }
 }
 
 async function readNewestMembers(snapDir: string, files: Files): Promise<MemberList | undefined> {

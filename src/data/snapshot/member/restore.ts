@@ -42,7 +42,12 @@ import { diagnoseFile } from '../file/diagnose-file.js'
 import { digestMismatchMessage, hasDigest, openForReading, readDigest } from '../file/digest.js'
 import { type ClaimedDirs, claimDirs } from './claimed-dirs.js'
 import { rebuildDatabase } from './rebuild.js'
-import { findStartRevisionProblem } from './start-revision.js'
+import {
+  findStartRevisionProblem,
+  revisionOf,
+  type StartRevision,
+  withKnownRevision,
+} from './start-revision.js'
 
 export interface RestoreOptions extends BootstrapConfig {
   /** The default is NAME.etcd. */
@@ -65,7 +70,7 @@ export interface RestoreOptions extends BootstrapConfig {
    * The revision at which the restored store starts, compacted up to there. It must be above the
    * snapshot's revision, and excludes `bumpRevision`.
    */
-  startRevision?: number | undefined
+  startRevision?: StartRevision | undefined
 }
 
 /** The default values of the restore flags. */
@@ -109,7 +114,8 @@ export interface RestoredMember {
 export function findBumpProblem(options: RestoreOptions): string | undefined {
   const { bumpRevision, markCompacted, startRevision } = options
   if (startRevision !== undefined) {
-    if (!Number.isInteger(startRevision)) return '--start-revision must be a whole number'
+    if (!Number.isInteger(revisionOf(startRevision)))
+      return '--start-revision must be a whole number'
     return bumpRevision > 0 ? '--start-revision and --bump-revision exclude each other' : undefined
   }
   const isComplete = bumpRevision > 0 === markCompacted
@@ -182,7 +188,9 @@ interface RestorePaths {
 
 /** Members that start at different revisions get different cluster IDs, so they cannot mix. */
 export const clusterTokenOf = ({ initialClusterToken, startRevision }: RestoreOptions): string =>
-  startRevision === undefined ? initialClusterToken : `${initialClusterToken}@${startRevision}`
+  startRevision === undefined
+    ? initialClusterToken
+    : `${initialClusterToken}@${revisionOf(startRevision)}`
 
 export function parseInitialMembers(options: RestoreOptions): MemberRecord[] {
   try {
@@ -234,7 +242,9 @@ async function resolveTargetPaths(options: RestoreOptions, files: Files): Promis
   if (names?.some((name) => !isClaimEntry(name))) {
     const hint =
       'choose a new --data-dir, or, to restore into this one and keep its old files, ' +
-      'stop its member and add --replace'
+      (names.includes('member')
+        ? 'stop its member and add --replace'
+        : 'list the members in --initial-cluster and add --replace')
     throw new SnapshotError(dataDirNotEmptyMessage(dataDir), { hint })
   }
   if (options.walDir && (await files.exists(walDir))) {
@@ -345,12 +355,13 @@ function chooseRevision(
   const { startRevision, bumpRevision } = options
   if (startRevision !== undefined) {
     const known = { revision: Math.max(lastRevision, compactRevision), holder: 'the snapshot' }
-    const problem = findStartRevisionProblem(startRevision, known, {
+    const revision = revisionOf(withKnownRevision(startRevision, known.revision))
+    const problem = findStartRevisionProblem(revision, known, {
       nowMs: clock.wall(),
       memberCount: parseInitialMembers(options).length,
     })
     if (problem !== undefined) throw new SnapshotError(problem)
-    return startRevision
+    return revision
   }
   if (bumpRevision === 0) return undefined
   const revision = lastRevision + bumpRevision

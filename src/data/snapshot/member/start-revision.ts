@@ -1,9 +1,13 @@
-// This module chooses the revision at which a restored cluster starts. It is the time in
-// microseconds since 1970. No cluster writes a million revisions a second, so a later restore
-// starts above every revision that an earlier one has led to, even if nothing records them.
+// This module chooses the revision at which a restored cluster starts. It is the Unix time in
+// seconds, times 10,000. Few clusters average that many revisions a second, so a later restore
+// starts above every revision that an earlier one has led to, even if nothing records them. The
+// result has 14 digits, which is all that the JSON encoder of Lua clients such as APISIX keeps.
 
-/** The clock reaches this in the year 2223. It leaves 10^15 revisions below 2^53. */
+/** This leaves 10^15 revisions below 2^53. */
 export const startRevisionMax = 8e15
+
+/** The clock's revision gets a 15th digit in the year 2286. */
+const clockRevisionMax = 1e14 - 1
 
 /** A machine that has lost its time reports an earlier date than this, usually 1970. */
 const plausibleTimeMsMin = Date.UTC(2020, 0)
@@ -11,15 +15,35 @@ const plausibleTimeMsMin = Date.UTC(2020, 0)
 /** More revisions than a cluster writes between its last backup and its failure. */
 const revisionMargin = 1e9
 
-export const clockRevisionAt = (nowMs: number): number => Math.floor(nowMs * 1000)
+const clockRevisionAt = (nowMs: number): number => Math.floor(nowMs / 1000) * 10_000
 
-/** Returns the clock's revision, or one far above `highestKnownRevision` if the clock is wrong. */
+/**
+ * Returns the clock's revision. If the clock is wrong, or `highestKnownRevision` has reached its
+ * revision, the result is far above `highestKnownRevision` instead.
+ */
 export function startRevisionAt(nowMs: number, highestKnownRevision: number): number {
   const revision = clockRevisionAt(nowMs)
   const isUsable =
-    nowMs >= plausibleTimeMsMin && revision > highestKnownRevision && revision <= startRevisionMax
+    nowMs >= plausibleTimeMsMin && revision > highestKnownRevision && revision <= clockRevisionMax
   return isUsable ? revision : highestKnownRevision + revisionMargin
 }
+
+/** A start revision that follows the clock. Each source that a restore reads can still raise it. */
+export interface ClockStart {
+  readonly nowMs: number
+  readonly highestKnownRevision: number
+}
+
+export type StartRevision = number | ClockStart
+
+/** Returns `start` after it has taken into account that clients may have seen `revision`. */
+export const withKnownRevision = (start: StartRevision, revision: number): StartRevision =>
+  typeof start === 'number'
+    ? start
+    : { ...start, highestKnownRevision: Math.max(start.highestKnownRevision, revision) }
+
+export const revisionOf = (start: StartRevision): number =>
+  typeof start === 'number' ? start : startRevisionAt(start.nowMs, start.highestKnownRevision)
 
 export interface RestoreSituation {
   readonly nowMs: number
@@ -40,7 +64,7 @@ export function adviseStartRevision(
   if (memberCount === 1) return `use --start-revision ${usable}`
   const step =
     usable === clockRevisionAt(nowMs)
-      ? 'run `date +%s000000` once, on one machine'
+      ? 'run `date +%s0000` once, on one machine'
       : 'choose one number far above the revisions of all members'
   return `${step}, and restore every member with that same number as --start-revision`
 }

@@ -55,7 +55,7 @@ test('all members are restored from the one with the most data, as one cluster',
   expect(steps).toContain('restore the cluster from the files of m2, which loses least')
   expect(steps).toContain('the files of m1: revision 9, 8 keys; it lacks revisions 10 to 20')
   expect(restoredNames(steps)).toEqual(['m1', 'm2', 'm3'])
-  expect(new Set(steps.match(/--initial-cluster-token .*/g)).size).toBe(1)
+  expect(new Set(steps.match(/--start-revision \d+/g)).size).toBe(1)
 })
 
 test.for([

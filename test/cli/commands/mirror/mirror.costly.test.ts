@@ -232,7 +232,7 @@ test('the keys of Kubernetes need a destination that is compacted beyond the sou
   const { source, destination, follow, mirror } = await startMirroredServers()
   for (const value of '12345') await source.put('/registry/pods/p', value)
   expect((await follow('/registry')).stderr()).toContain('--start-revision')
-  expect(await mirror('promote /registry')).toMatch(/^7 .*--replace --start-revision \d{16}/s)
+  expect(await mirror('promote /registry')).toMatch(/^7 .*--replace --start-revision \d{14}\b/s)
   expect(await mirror('promote /registry --force --dry-run')).toMatch(/^7 .*--start-revision/s)
   for (const value of '1234567') await destination.put('/other', value)
   await destination.connection.kv.compact({ revision: '6' })

@@ -23,6 +23,8 @@ beforeEach(async () => {
 const restore = (dataDir: string, ...flags: string[]) =>
   run(['snapshot', 'restore', recordedFile, '--data-dir', dataDir, '--strict=all', ...flags])
 
+const soleMember = '--initial-cluster=default=http://localhost:2380'
+
 /** Makes DATA/member a data directory too, as a server that was started there does. */
 async function addInnerMember(): Promise<void> {
   await restore(`${root}/new`)
@@ -88,6 +90,12 @@ test('DATA/member is refused while a server uses DATA, even with a member of its
   ])
 })
 
+test('DATA is replaced without --force, even if DATA/member has a member of its own', async () => {
+  await restore(data)
+  await addInnerMember()
+  expect((await restore(data, '--replace')).code).toBe(0)
+})
+
 test('on Windows, DATA is quoted for PowerShell', async () => {
   const spaced = path.join(root, 'my data')
   await restore(spaced)
@@ -108,7 +116,7 @@ test.each<[string, () => Promise<unknown>, boolean]>([
   expect((await restore(path.join(root, 'new', 'member'))).code).toBe(0)
   await prepare()
   const flags = hasWalDir ? ['--wal-dir', `${member}/wal`] : []
-  const { code, stderr } = await restore(member, '--replace', ...flags)
+  const { code, stderr } = await restore(member, '--replace', soleMember, ...flags)
   expect([code, stderr]).toEqual([0, expect.not.stringContaining('Warning')])
   expect(await readdir(`${member}/member/snap`)).toContain('db')
 })
@@ -121,5 +129,5 @@ test('a data directory that is called member is not refused for a forgotten --wa
 test('a folder of another name may hold a copy of the files of a member', async () => {
   await restore(data)
   await cp(member, `${root}/copy`, { recursive: true })
-  expect((await restore(`${root}/copy`, '--replace')).code).toBe(0)
+  expect((await restore(`${root}/copy`, '--replace', soleMember)).code).toBe(0)
 })

@@ -2,6 +2,9 @@
 import { mkdir, readdir, rename, symlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
+import { quoteForLocalShell } from '../../../../src/cli/framework/hints/suggested-command.js'
+import { snapshotStatus } from '../../../../src/data/snapshot/checks/status.js'
+import { systemFiles } from '../../../../src/platform/files/files.js'
 import { lastLine, run } from '../../../support/cli/run.js'
 import { testDir } from '../../../support/disks/test-dirs.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
@@ -18,45 +21,51 @@ beforeEach(() => {
 const restore = (dataDir: string, ...flags: string[]) =>
   run(['snapshot', 'restore', recordedFile, '--data-dir', dataDir, '--strict=all', ...flags])
 
-const quiet = { code: 0, stderr: expect.not.stringContaining('Warning') }
+const soleMember = '--initial-cluster=default=http://localhost:2380'
 
-async function expectWarning(dataDir: string, subfolders: string[], ...flags: string[]) {
-  const { code, stderr } = await restore(dataDir, '--replace', ...flags)
-  expect([code, stderr.match(/^Warning: .*/gm)?.length]).toEqual([0, 1])
-  for (const subfolder of subfolders) expect(stderr).toContain(subfolder)
-  expect(await readdir(path.join(dataDir, 'member/snap'))).toContain('db')
+const revisionIn = async (dataDir: string): Promise<number> =>
+  (await snapshotStatus(`${dataDir}/member/snap/db`, { files: systemFiles })).revision
+
+async function expectRestored(dataDir: string, ...flags: string[]) {
+  const { code, stderr } = await restore(dataDir, '--replace', '--start-revision=900', ...flags)
+  expect([code, stderr]).toEqual([0, expect.not.stringContaining('Warning')])
+  expect(await revisionIn(dataDir)).toBe(900)
 }
 
-async function expectRefusal(dataDir: string, subfolder: string, ...flags: string[]) {
+async function expectRefusal(dataDir: string, subfolders: string[], ...flags: string[]) {
   const entries = await readdir(dataDir)
-  const result = await restore(dataDir, '--replace', ...flags)
+  const result = await restore(dataDir, '--replace', soleMember, ...flags)
   expect(result.code).toBe(1)
-  expect(lastLine(result)).toMatch(/in use.*--force/)
-  expect(lastLine(result)).toContain(`--data-dir ${subfolder}`)
+  expect(lastLine(result)).toContain('add --force')
+  for (const subfolder of subfolders)
+    expect(lastLine(result)).toContain(`--data-dir ${quoteForLocalShell(subfolder)}`)
   expect(await readdir(dataDir)).toEqual(entries)
 }
 
-test('one warning names the stopped members in subfolders, which stay as they are', async () => {
+test('the refusal names the members in subfolders, each of which can be replaced', async () => {
   const other = path.join(parent, 'other')
   for (const dataDir of [nested, other]) await restore(dataDir)
-  const listFiles = () => readdir(nested, { recursive: true })
-  const files = await listFiles()
-  await expectWarning(parent, [nested, other])
-  expect(await listFiles()).toEqual(files)
+  await expectRefusal(parent, [nested, other])
+  await expectRefusal(parent, [nested, other], '--yes')
+  await expectRestored(nested)
 })
 
-test('an empty folder `member` is no member', async () => {
+test('--force restores into the parent, and leaves the subfolder as it is', async () => {
   await restore(nested)
-  await mkdir(path.join(parent, 'member'))
-  await expectWarning(parent, [nested])
+  await expectRestored(parent, soleMember, '--force')
+  expect(await revisionIn(nested)).toBe(117)
 })
 
-test('a running member in a subfolder is refused, unless --force is given', async () => {
-  await restore(path.join(parent, 'a-stale'))
-  await using _server = await startEmbedded({ dataDir: nested })
-  await expectRefusal(parent, nested)
-  await expectRefusal(parent, nested, '--yes')
-  await expectWarning(parent, [nested], '--force')
+test('a member from an earlier restore into the parent does not end the refusal', async () => {
+  await restore(parent)
+  await restore(nested)
+  await expectRefusal(parent, [nested])
+  await expectRestored(parent, '--force')
+})
+
+test('a data directory that is called member counts as a subfolder', async () => {
+  await restore(path.join(parent, 'member'))
+  await expectRefusal(parent, [path.join(parent, 'member')])
 })
 
 test('--force does not replace a running member, and needs --replace', async () => {
@@ -65,38 +74,22 @@ test('--force does not replace a running member, and needs --replace', async () 
   expect((await restore(path.join(parent, 'new'), '--force')).code).toBe(128)
 })
 
-test('a directory with a member of its own gets a warning only of a running member', async () => {
-  await restore(nested)
-  await expectWarning(parent, [nested])
-  for (let count = 0; count < 2; count++)
-    expect(await restore(parent, '--replace')).toMatchObject(quiet)
-  const running = path.join(parent, 'running')
-  await using _server = await startEmbedded({ dataDir: running })
-  await expectWarning(parent, [`--data-dir ${running}`])
-})
-
-test('a member that was moved aside, and other entries, get no warning', async () => {
+test('a member that was moved aside, and other entries, need no --force', async () => {
   await restore(parent)
   await rename(path.join(parent, 'member'), path.join(parent, 'member.old'))
   await mkdir(path.join(parent, 'empty/member'), { recursive: true })
   await writeFile(path.join(parent, 'notes'), '')
   await symlink('loop', path.join(parent, 'loop'))
-  expect(await restore(parent, '--replace')).toMatchObject(quiet)
-})
-
-test('a member that was moved into a subfolder does not stop the restore', async () => {
-  await restore(parent)
-  await mkdir(nested)
-  await rename(path.join(parent, 'member'), path.join(nested, 'member'))
-  await expectWarning(parent, [nested])
+  await expectRestored(parent, soleMember)
 })
 
 describeWithEtcd('etcd in a subfolder', () => {
-  test('is refused only while it runs', async () => {
+  test('is refused whether or not it runs', async () => {
     await using etcd = await startRealEtcd()
     const dataDir = path.join(etcd.dir, 'data')
-    await expectRefusal(etcd.dir, dataDir)
+    await expectRefusal(etcd.dir, [dataDir])
     await etcd.stop()
-    await expectWarning(etcd.dir, [dataDir])
+    await expectRefusal(etcd.dir, [dataDir])
+    await expectRestored(dataDir)
   })
 })

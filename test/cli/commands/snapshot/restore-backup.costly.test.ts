@@ -435,10 +435,10 @@ describe('a cluster that has started empty', () => {
 })
 
 describe('--start-revision', () => {
-  const clockRevision = (start + 10 * minuteMs) * 1000
+  const clockRevision = (start + 10 * minuteMs) * 10
   const advice = `use --start-revision ${clockRevision}\n`
   const sharedAdvice =
-    'run `date +%s000000` once, on one machine, ' +
+    'run `date +%s0000` once, on one machine, ' +
     'and restore every member with that same number as --start-revision\n'
   const members =
     '--name a --initial-cluster a=http://localhost:2380,b=http://localhost:2381 ' +
@@ -455,6 +455,13 @@ describe('--start-revision', () => {
     await writeBackup('b')
     expect((await restore(args)).code).toBe(0)
     expect(await restoredRevision()).toBe(revision)
+  })
+
+  test('a wrong clock gives a billion above the end of the backup', async () => {
+    await writeBackup('b')
+    const clock = { ...systemClock, wall: () => Date.UTC(2300, 0) }
+    await restore('D/b@3 --start-revision clock', { clock })
+    expect(await restoredRevision()).toBe(1e9 + 4)
   })
 
   test.each([

@@ -38,7 +38,7 @@ test('an exact result exits with 0, and its printed command restores the member'
   expect(args.join(' ')).toContain('--name m1 --initial-cluster m1=http://127.0.0.1:2380')
   expect((await run(args)).code).toBe(0)
   const revision = args.at(-1)
-  expect(Number(revision)).toBeGreaterThan(1e15)
+  expect(revision).toMatch(/^\d{14}$/)
   expect(`${(await salvage(target, dir)).stderr}`).toContain(`39 keys at revision ${revision}`)
 })
 

@@ -43,7 +43,7 @@ function replace(
 ) {
   const options = { ...restoreDefaults, skipHashCheck: true, startRevision: 500, ...rest, dataDir }
   const restore = (file: string, target: RestoreOptions) => restoreSnapshot(file, target, { files })
-  return replaceMember(source, options, { files, clock, restore })
+  return replaceMember(source, options, { files, clock, restore, chooseOptions: () => options })
 }
 
 const revisionIn = async (dataDir: string): Promise<number> =>

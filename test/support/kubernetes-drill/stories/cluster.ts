@@ -14,14 +14,8 @@ export async function drillCluster(node: ControlPlane): Promise<void> {
   const before = { state: await readState(node), uids: await readUids() }
   const moment = await markMoment()
   await deleteShop(node)
-  const [variables = '', ...steps] = codeBlocks('Restore the whole cluster', 'sh')
-  const ownValues = {
-    NAME: 'node-1',
-    PEER_URL: node.peerUrl,
-    CLUSTER: `node-1=${node.peerUrl}`,
-  }
-  assert.deepEqual(variables.match(/^\w+(?==)/gm), Object.keys(ownValues))
-  Object.assign(node.env, ownValues)
+  // The fourth block is for a rebuilt node.
+  const steps = codeBlocks('Restore the whole cluster', 'sh').toSpliced(3, 1)
   // The steps share the shell variable REVISION.
   await follow(node, steps.join('').replace('backup.db', `/var/backups/etcd/prod@${moment}`))
   assert((await currentRevision(node)) > 1_000_000_000, 'etcd does not serve the restored data')

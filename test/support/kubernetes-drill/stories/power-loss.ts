@@ -11,7 +11,7 @@ import { codeBlocks, follow, followNotes } from '../manual.js'
 import { type KubernetesObject, readState } from '../objects.js'
 
 export async function drillPowerLoss(node: ControlPlane): Promise<void> {
-  const [, , stop, , start] = codeBlocks('Restore the whole cluster', 'sh')
+  const [, stop, , , start] = codeBlocks('Restore the whole cluster', 'sh')
   const state = await readState(node)
   const uids = await readAllUids(node)
   const revision = await currentRevision(node)
