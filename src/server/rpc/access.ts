@@ -1,9 +1,11 @@
 // `Access` identifies the caller of an RPC and checks whether the method requires a user or the
-// root role. Key permissions are not checked here: reads check them when they execute, and writes
-// when they are applied from the log.
+// root role. It also checks running watches again when permissions change. Other key permissions
+// are not checked here: reads check them when they execute, and writes when they are applied from
+// the log.
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { ServerCall } from '../../protocol/grpc/server/server.js'
-import type { AuthStore } from '../../storage/auth/store.js'
+import { RpcError, Status } from '../../protocol/grpc/status.js'
+import type { AuthStore, KeyInterval } from '../../storage/auth/store.js'
 import type { Identity } from '../../storage/auth/token.js'
 import type { Node } from '../node.js'
 import type { IndexWait } from '../wait.js'
@@ -38,6 +40,22 @@ export type Credentials = Pick<ServerCall, 'metadata' | 'peer' | 'signal'>
 /** Returns the token that a caller has sent, in the metadata of either gRPC or the gateway. */
 export const tokenOf = ({ metadata }: Pick<ServerCall, 'metadata'>): string | undefined =>
   (metadata.token ?? metadata.authorization)?.replace(/^Bearer /, '')
+
+/** The running watches of one stream. */
+export interface StreamWatches {
+  /** The user who created them, or undefined if authentication was disabled at that time. */
+  user: string | undefined
+  ranges(): Iterable<KeyInterval>
+}
+
+/**
+ * Clients resume all watches of a stream that ends with this status. Each watch then passes the
+ * usual check or gets the usual error. A canceled watch would not resume, even with a valid login.
+ */
+export const permissionLostError = new RpcError(
+  Status.unavailable,
+  'permissions have changed; watch again from the next revision, as a user who may read the keys',
+)
 
 interface AccessDeps {
   auth: AuthStore
@@ -96,6 +114,27 @@ export class Access {
     if (!auth.isEnabled) return
     if (requirement === 'root') auth.checkRoot(identity)
     else if (identity === undefined) throw new EtcdError('userEmpty')
+  }
+
+  /**
+   * Calls `onLost` as soon as the user may no longer read the keys of one of the watches. The
+   * caller must stop their events synchronously, and end the stream with `permissionLostError`. The
+   * check uses the user's name, because a watch outlives its token. Returns the function that ends
+   * the monitoring.
+   */
+  monitorWatches(watches: StreamWatches, onLost: () => void): () => void {
+    const { auth } = this.#deps
+    return auth.onChange(() => {
+      if (!auth.isEnabled) return
+      const { user } = watches
+      const identity = user === undefined ? undefined : { user, revision: auth.revision }
+      try {
+        for (const range of watches.ranges()) auth.checkAccess(identity, 'read', range)
+      } catch (error) {
+        if (!(error instanceof EtcdError)) throw error
+        onLost()
+      }
+    })
   }
 
   /**

@@ -2,6 +2,7 @@
 // prefix, and the candidate with the oldest key is the leader. The value of that key is what the
 // leader proclaims. The key layout is the same as in etcd's client libraries.
 
+import { LinkedAbortController } from '../../platform/abort/linked-abort.js'
 import { GeneralError } from '../../platform/operating-error.js'
 import { ifCreateRevision } from '../../protocol/etcd/comparisons.js'
 import * as election from '../../protocol/etcd/gen/election.js'
@@ -15,6 +16,7 @@ import type {
 import type { ServerCall, ServerStream } from '../../protocol/grpc/server/server.js'
 import type { WatchEvent } from '../../storage/mvcc/watch-event.js'
 import type { WatchHub } from '../../storage/mvcc/watch-hub.js'
+import { permissionLostError } from './access.js'
 import { type MethodTable, service, streaming, unary } from './handlers.js'
 import {
   createLocalClient,
@@ -30,10 +32,10 @@ import {
 } from './lock.js'
 import type { ServiceDeps } from './service-deps.js'
 
-export function electionService(
-  { hub }: Pick<ServiceDeps, 'hub'>,
-  methods: HandlerMap,
-): MethodTable {
+type ElectionDeps = Pick<ServiceDeps, 'hub' | 'access'>
+
+export function electionService(deps: ElectionDeps, methods: HandlerMap): MethodTable {
+  const { hub } = deps
   const unaryWithClient = (
     handle: (client: LocalClient, data: Buffer, call: ServerCall) => Promise<Uint8Array>,
   ) =>
@@ -42,7 +44,7 @@ export function electionService(
     Campaign: unaryWithClient((client, data, call) => campaign(client, hub, { data, call })),
     Proclaim: unaryWithClient(proclaim),
     Leader: unaryWithClient(getLeader),
-    Observe: streaming((stream) => withUnknownStatus(observe(hub, methods, stream))),
+    Observe: streaming((stream) => withUnknownStatus(observe(deps, methods, stream))),
     Resign: unaryWithClient(resign),
   })
 }
@@ -119,38 +121,62 @@ function txnIfOwner(
   return client.txn({ compare: [ifCreateRevision(key, rev)], success: [op] })
 }
 
-/**
- * Streams the current leader, each value that it proclaims, and each subsequent leader, until the
- * call is cancelled.
- */
-async function observe(hub: WatchHub, methods: HandlerMap, stream: ServerStream): Promise<void> {
-  const { signal } = stream
+/** Serves Observe, which ends as a watch does when its user may no longer read the election. */
+async function observe({ hub, access }: ElectionDeps, methods: HandlerMap, stream: ServerStream) {
   for await (const data of stream) {
-    const { name } = election.LeaderRequest.decode(data)
-    const queue = queueRange(name)
-    const client = createLocalClient(methods, stream)
-    for (;;) {
-      const { kvs, header } = await client.range({ ...queue, ...oldestFirst })
-      const from = Number(header?.revision ?? 0) + 1
-      const leaderKv = kvs[0] ?? (await waitForCandidate(hub, { ...queue, from, signal }))
-      const sendLeader = (kv: KeyValue, revision: string) => {
-        const responseHeader: ResponseHeader | undefined = header && { ...header, revision }
-        return stream.write(election.LeaderResponse.encode({ header: responseHeader, kv }).finish())
-      }
-      await sendLeader(
-        leaderKv,
-        kvs[0] === undefined ? leaderKv.mod_revision : (header?.revision ?? '0'),
-      )
-      const watchRevision = kvs[0] === undefined ? Number(leaderKv.mod_revision) + 1 : from
-      for await (const event of watchEvents(hub, {
-        key: leaderKv.key,
-        from: watchRevision,
-        signal,
-      })) {
-        if (event.type === 'delete') break
-        const kv = toKeyValue(event)
-        await sendLeader(kv, kv.mod_revision)
-      }
+    const queue = queueRange(election.LeaderRequest.decode(data).name)
+    const user = (await access.identify(stream))?.user
+    const ranges = () => [{ key: queue.key, end: queue.range_end }]
+    const controller = new LinkedAbortController(stream.signal)
+    const stopMonitoring = access.monitorWatches({ user, ranges }, () =>
+      controller.abort(permissionLostError),
+    )
+    try {
+      const client = createLocalClient(methods, stream)
+      await streamLeaders(client, hub, { queue, stream, signal: controller.signal })
+    } finally {
+      stopMonitoring()
+      controller.abort()
+    }
+  }
+}
+
+interface Observation {
+  readonly queue: ReturnType<typeof queueRange>
+  readonly stream: ServerStream
+  readonly signal: AbortSignal
+}
+
+/**
+ * Streams the current leader, each value that it proclaims, and each subsequent leader, until
+ * `signal` is aborted.
+ */
+async function streamLeaders(
+  client: LocalClient,
+  hub: WatchHub,
+  { queue, stream, signal }: Observation,
+): Promise<never> {
+  for (;;) {
+    const { kvs, header } = await client.range({ ...queue, ...oldestFirst })
+    const from = Number(header?.revision ?? 0) + 1
+    const leaderKv = kvs[0] ?? (await waitForCandidate(hub, { ...queue, from, signal }))
+    const sendLeader = (kv: KeyValue, revision: string) => {
+      const responseHeader: ResponseHeader | undefined = header && { ...header, revision }
+      return stream.write(election.LeaderResponse.encode({ header: responseHeader, kv }).finish())
+    }
+    await sendLeader(
+      leaderKv,
+      kvs[0] === undefined ? leaderKv.mod_revision : (header?.revision ?? '0'),
+    )
+    const watchRevision = kvs[0] === undefined ? Number(leaderKv.mod_revision) + 1 : from
+    for await (const event of watchEvents(hub, {
+      key: leaderKv.key,
+      from: watchRevision,
+      signal,
+    })) {
+      if (event.type === 'delete') break
+      const kv = toKeyValue(event)
+      await sendLeader(kv, kv.mod_revision)
     }
   }
 }

@@ -19,6 +19,7 @@ import { RpcError, Status } from '../../protocol/grpc/status.js'
 import type { WatchEvent } from '../../storage/mvcc/watch-event.js'
 import type { WatchHub } from '../../storage/mvcc/watch-hub.js'
 import { WatchStream } from '../../storage/mvcc/watch-stream.js'
+import { permissionLostError } from './access.js'
 import { type MethodTable, service, unary } from './handlers.js'
 import type { ServiceDeps } from './service-deps.js'
 
@@ -226,11 +227,13 @@ const copyCallFields = ({ metadata, signal, peer }: ServerCall) => ({ metadata, 
 /**
  * Converts any error into one with the status Unknown and the same text. As in etcd, the Lock and
  * Election services are clients of the other services, and pass on only the text of their errors.
+ * `permissionLostError` keeps its status, so that the client resumes.
  */
 export async function withUnknownStatus<T>(result: Promise<T>): Promise<T> {
   try {
     return await result
   } catch (thrown) {
+    if (thrown === permissionLostError) throw thrown
     throw new RpcError(Status.unknown, toRpcError(thrown).details, { cause: thrown })
   }
 }

@@ -1,7 +1,8 @@
 // This module implements the Watch service, which multiplexes many watchers on one stream. Requests
 // are passed to the `WatchHub` (the registry of all watchers) as they arrive, and responses are
 // sent as fast as the client reads them. The two directions are independent, so a client that has
-// closed its sending side keeps receiving events.
+// closed its sending side keeps receiving events. The stream ends when one of its watchers loses
+// its permission.
 import * as rpc from '../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { ServerStream } from '../../protocol/grpc/server/server.js'
@@ -9,6 +10,7 @@ import { isStatusCode, Status, statusName } from '../../protocol/grpc/status.js'
 import { checkRead } from '../../storage/apply/permission.js'
 import { WatchStream } from '../../storage/mvcc/watch-stream.js'
 import { requestOverheadBytes } from '../config.js'
+import { permissionLostError, type StreamWatches } from './access.js'
 import { framedWriter, type MethodTable, service, streaming } from './handlers.js'
 import type { ServiceDeps } from './service-deps.js'
 import { WatchResponseEncoder } from './watch-responses.js'
@@ -39,30 +41,56 @@ async function serveWatch(
   const ticker = deps.clock.every(deps.config.watchProgressNotifyIntervalMs, () =>
     watchStream.progressTick(),
   )
+  const watches: StreamWatches = { user: undefined, ranges: () => watchStream.ranges() }
+  let isPermissionLost = false
+  const stopMonitoring = deps.access.monitorWatches(watches, () => {
+    isPermissionLost = true
+    close()
+  })
   try {
     await Promise.all([
-      receiveRequests(deps, stream, watchStream),
-      sendResponses(stream, watchStream, options),
+      receiveRequests(deps, { stream, watchStream, watches }),
+      sendResponses(stream, watchStream, options).then(() => {
+        if (isPermissionLost) throw permissionLostError
+      }),
     ])
   } finally {
+    stopMonitoring()
     ticker.cancel()
     stream.signal.removeEventListener('abort', close)
     watchStream.close()
   }
 }
 
-async function receiveRequests(deps: WatchDeps, stream: ServerStream, watchStream: WatchStream) {
+interface WatchCall {
+  readonly stream: ServerStream
+  readonly watchStream: WatchStream
+  readonly watches: StreamWatches
+}
+
+async function receiveRequests(deps: WatchDeps, call: WatchCall) {
+  const { stream, watchStream } = call
   for await (const data of stream) {
     if (!watchStream.hasCapacity) await watchStream.waitForCapacity()
     const { create_request, cancel_request, progress_request } = rpc.WatchRequest.decode(data)
     if (create_request) {
-      const rejectionReason = deps.auth.isEnabled
-        ? await checkWatchPermission(deps, create_request, stream)
-        : undefined
+      try {
+        // A negative start revision needs no permission, because `WatchStream` rejects it, and that
+        // error takes precedence.
+        if (Number(create_request.start_revision) >= 0) {
+          const identity = deps.auth.isEnabled ? await deps.access.identify(stream) : undefined
+          // No `await` may separate this check from the creation, or a revocation could miss it.
+          const { key, range_end } = create_request
+          checkRead(deps, { key: key.length === 0 ? firstKey : key, range_end }, identity)
+          call.watches.user = identity?.user
+        }
+      } catch (error) {
+        if (!(error instanceof EtcdError)) throw error
+        watchStream.rejectCreate(toCancelReason(error))
+        continue
+      }
       if (watchStream.isClosed) return
-      if (rejectionReason !== undefined) watchStream.rejectCreate(rejectionReason)
-      else if (deps.memory.hasCapacityFor('watchers'))
-        watchStream.create(toWatchOptions(create_request))
+      if (deps.memory.hasCapacityFor('watchers')) watchStream.create(toWatchOptions(create_request))
       else watchStream.rejectCreate(new EtcdError('memoryFull').message)
     } else if (cancel_request) {
       watchStream.cancel(BigInt(cancel_request.watch_id))
@@ -78,30 +106,13 @@ async function receiveRequests(deps: WatchDeps, stream: ServerStream, watchStrea
  */
 const reportedErrorCodes: readonly string[] = ['userEmpty', 'invalidAuthToken', 'authOldRevision']
 
-/**
- * Returns why the caller may not watch these keys, formatted as a Go gRPC error, or undefined if
- * the watch is allowed.
- */
-async function checkWatchPermission(
-  deps: WatchDeps,
-  request: rpc.WatchCreateRequest,
-  stream: ServerStream,
-) {
-  // Skip the check for a negative start revision. `WatchStream` rejects such a request, and that
-  // error takes precedence over a permission error.
-  if (Number(request.start_revision) < 0) return undefined
-  const key = request.key.length === 0 ? firstKey : request.key
-  try {
-    checkRead(deps, { key, range_end: request.range_end }, await deps.access.identify(stream))
-    return undefined
-  } catch (error) {
-    if (!(error instanceof EtcdError)) throw error
-    const reportedError = reportedErrorCodes.includes(error.code)
-      ? error
-      : new EtcdError('permissionDenied')
-    const code = isStatusCode(reportedError.status) ? reportedError.status : Status.unknown
-    return `rpc error: code = ${statusName(code)} desc = ${reportedError.message}`
-  }
+/** Formats the error of a permission check as a Go gRPC error. */
+function toCancelReason(error: EtcdError): string {
+  const reportedError = reportedErrorCodes.includes(error.code)
+    ? error
+    : new EtcdError('permissionDenied')
+  const code = isStatusCode(reportedError.status) ? reportedError.status : Status.unknown
+  return `rpc error: code = ${statusName(code)} desc = ${reportedError.message}`
 }
 
 const firstKey = Buffer.alloc(1)

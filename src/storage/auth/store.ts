@@ -54,7 +54,7 @@ interface NewUser {
   noPassword: boolean
 }
 
-interface KeyInterval {
+export interface KeyInterval {
   key: Buffer
   end: Buffer
 }
@@ -74,6 +74,7 @@ export class AuthStore {
    * cache.
    */
   readonly #permissionCache = new Map<string, Readonly<Record<Access, PermittedKeys>>>()
+  readonly #changeListeners = new Set<() => void>()
 
   constructor({ tokens, passwords }: { tokens: TokenProvider; passwords: PasswordHasher }) {
     this.tokens = tokens
@@ -100,6 +101,15 @@ export class AuthStore {
   }
 
   /**
+   * Calls `listener` synchronously after each change that may affect permissions, and thus before
+   * the next write is applied. It must not throw. Returns the function that removes it.
+   */
+  onChange(listener: () => void): () => void {
+    this.#changeListeners.add(listener)
+    return () => this.#changeListeners.delete(listener)
+  }
+
+  /**
    * Replaces the whole state with records that were read from the database. A snapshot from the
    * leader takes the place of log entries, so this invalidates tokens as `disable()`,
    * `deleteUser()` and `changePassword()` would have.
@@ -110,12 +120,12 @@ export class AuthStore {
     this.#revision = Math.max(revision, 1)
     this.#users.clear()
     this.#roles.clear()
-    this.#permissionCache.clear()
     for (const user of users) this.#users.set(user.name.toString(), user)
     for (const role of roles) this.#roles.set(role.name.toString(), role)
     if (!this.isEnabled) this.tokens.invalidateAll()
     for (const [name, { password }] of previousUsers)
       if (!this.#users.get(name)?.password.equals(password)) this.tokens.invalidateUser(name)
+    this.#notifyChange()
   }
 
   /** Returns the state to store in the database, with users and roles sorted by name. */
@@ -138,6 +148,7 @@ export class AuthStore {
     if (user === undefined) throw new EtcdError('rootUserNotExist')
     if (!user.roles.includes(root)) throw new EtcdError('rootRoleNotExist')
     this.#enabled = true
+    this.#notifyChange()
   }
 
   /** Disables authentication and invalidates the stored tokens. */
@@ -345,7 +356,12 @@ export class AuthStore {
 
   #bumpRevision(): void {
     this.#revision++
+    this.#notifyChange()
+  }
+
+  #notifyChange(): void {
     this.#permissionCache.clear()
+    for (const listener of this.#changeListeners) listener()
   }
 }
 

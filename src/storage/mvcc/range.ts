@@ -36,6 +36,9 @@ export const keyText = (key: Buffer): string => key.toString('latin1')
 export const endText = (end: Buffer): string =>
   end.length === 1 && end[0] === 0 ? openEnd : keyText(end)
 
+/** Reverses `endText`. Without an end, the result is empty, which denotes a single key. */
+export const endBytes = (end = ''): Buffer => Buffer.from(end === openEnd ? '\0' : end, 'latin1')
+
 /**
  * Reads `key`, or the range [key, end). `current` is the latest revision that is visible to the
  * reader; for a write transaction, it includes the transaction's own changes.

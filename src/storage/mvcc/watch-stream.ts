@@ -6,7 +6,7 @@
 import assert from 'node:assert'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { BatchQueue } from './batch-queue.js'
-import { endText } from './range.js'
+import { endBytes, endText } from './range.js'
 import type { Store } from './store.js'
 import {
   type CompactWatchId,
@@ -107,6 +107,12 @@ export class WatchStream implements AsyncIterable<WatchBatch> {
       }
       watcher.isIdle = true
     }
+  }
+
+  /** Yields the key range of each watcher. An empty `end` means a single key. */
+  *ranges(): Generator<{ key: Buffer; end: Buffer }, void, void> {
+    for (const { key, end } of this.#watchers.values())
+      yield { key: Buffer.from(key, 'latin1'), end: endBytes(end) }
   }
 
   /** Whether the queue has capacity for the responses to further requests. */

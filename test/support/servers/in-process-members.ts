@@ -1,5 +1,6 @@
 // This module runs the members of one cluster inside the test process, on real ports and files.
 // Each member is configured, started and killed individually.
+import assert from 'node:assert'
 import { systemFiles } from '../../../src/platform/files/files.js'
 import { silentLog } from '../../../src/platform/log.js'
 import { systemRandom } from '../../../src/platform/random.js'
@@ -55,6 +56,18 @@ export async function createInProcessMembers(count: number): Promise<InProcessMe
     async [Symbol.asyncDispose]() {
       await kill()
       await removeDir()
+    },
+  }
+}
+
+/** Loses the Raft messages that one member sends to another, until `heal` is called. */
+export function dropMessages({ peers }: Server, { memberId }: Server): { heal(): void } {
+  assert(peers !== undefined)
+  const send = peers.send.bind(peers)
+  peers.send = (messages) => send(messages.filter(({ to }) => to !== memberId))
+  return {
+    heal() {
+      peers.send = send
     },
   }
 }
