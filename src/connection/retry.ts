@@ -49,8 +49,8 @@ const retryDelayMs = 25
 const maxLeaderBackoffMs = 400
 
 /**
- * Timers may fire slightly early, so a timeout this close to the deadline is the deadline itself.
- * Another attempt could not succeed, but the server would execute it.
+ * The timer of a server or a proxy may fire slightly early, so a timeout this close to the deadline
+ * is the deadline itself. Another attempt could not succeed, but the server would execute it.
  */
 const deadlineToleranceMs = 25
 

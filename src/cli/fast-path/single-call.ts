@@ -423,7 +423,7 @@ class SingleCall {
   /** Reports `failure` if a write may have been processed, and abandons the call otherwise. */
   #fail(failure: CallFailure): void {
     const mayHaveWritten = this.#state === 'sent' && !this.#request.isRead
-    // A timer that fires a little early must not leave the full CLI time to send a read again.
+    // A call that has timed out must not leave the full CLI time to send a read again.
     const isExpired =
       failure.kind === 'reset'
         ? failure.isDeadlineNear

@@ -21,9 +21,12 @@ export interface Clock {
    * durations.
    */
   wall(): number
-  /** Calls `callback` once, after at least `delayMs`. */
+  /** Calls `callback` once, when `now()` has advanced by at least `delayMs`. */
   after(delayMs: number, callback: () => void): Timer
-  /** Calls `callback` every `intervalMs` until the timer is canceled. */
+  /**
+   * Calls `callback` about every `intervalMs` until the timer is canceled. A call may be slightly
+   * early, so a callback that enforces a deadline must compare it with `now()`.
+   */
   every(intervalMs: number, callback: () => void): Timer
 }
 
@@ -48,16 +51,22 @@ function now(): number {
  */
 const nativeDelayMsMax = 2 ** 31 - 1
 
-/** Splits a long delay into consecutive native timers. */
+/**
+ * Starts native timers until `now()` has reached the due time. One is not always enough: its delay
+ * is limited, and it counts whole milliseconds, so it can fire a millisecond or two early.
+ */
 function after(delayMs: number, callback: () => void): Timer {
+  const dueAtMs = now() + delayMs
   let isHeld = false
   let timer: NodeJS.Timeout
   const start = (remainingMs: number): void => {
-    timer =
-      remainingMs > nativeDelayMsMax
-        ? setTimeout(start, nativeDelayMsMax, remainingMs - nativeDelayMsMax)
-        : setTimeout(callback, remainingMs)
+    timer = setTimeout(check, Math.min(Math.ceil(remainingMs), nativeDelayMsMax))
     if (!isHeld) timer.unref()
+  }
+  const check = (): void => {
+    const remainingMs = dueAtMs - now()
+    if (remainingMs > 0) start(remainingMs)
+    else callback()
   }
   start(delayMs)
   return {

@@ -58,7 +58,12 @@ function encodeString(value: string): Buffer {
 }
 
 /** Returns the HEADERS frame that starts a gRPC call. */
-export function callHeadersFrame(path: string, stream: number, flags: number = endHeaders): Buffer {
+export function callHeadersFrame(
+  path: string,
+  stream: number,
+  flags: number = endHeaders,
+  metadata: Readonly<Record<string, string>> = {},
+): Buffer {
   const payload = headerBlock([
     [':method', 'POST'],
     [':scheme', 'http'],
@@ -66,6 +71,7 @@ export function callHeadersFrame(path: string, stream: number, flags: number = e
     [':authority', 'localhost'],
     ['content-type', 'application/grpc'],
     ['te', 'trailers'],
+    ...Object.entries(metadata),
   ])
   return frameBytes(frameType.headers, { flags, stream, payload })
 }

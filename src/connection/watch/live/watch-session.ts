@@ -33,9 +33,6 @@ export { StreamPool } from '../stream/stream-pool.js'
 /** The backoff between attempts that fail at once, which keeps a dead server from being flooded. */
 const reconnectBackoff = { minMs: 10, maxMs: 1000 }
 
-/** A timer can fire slightly before the clock has reached its time. */
-const timerSlackMs = 10
-
 /** The ID that the consumer sees, whatever the IDs of the subscriptions. */
 const watchId = '0'
 
@@ -132,7 +129,7 @@ export class WatchSession implements Watch {
   async #subscribe(attempt: WatchAttempt, signal: AbortSignal): Promise<WatchResponse | undefined> {
     const { pool, position } = this.#deps
     const deadlineMs = attemptTimeoutMs(this.#failureCount + 1)
-    const silentAtMs = pool.calls.clock.now() + deadlineMs - timerSlackMs
+    const silentAtMs = pool.calls.clock.now() + deadlineMs
     try {
       const created = await attempt.subscribe({ signal, deadlineMs })
       if (signal.aborted) return undefined

@@ -262,16 +262,23 @@ export class IncomingCall implements ServerCall {
     return !this.stream.isClosed
   }
 
+  /**
+   * etcd's Go client repeats even a write that fails with `deadlineError` while its own context has
+   * not expired. The error must therefore never be early. That client may also notice its deadline
+   * late, and then repeats the write with a timeout of zero, so such a call must not start.
+   */
   #startDeadline(text: string): void {
     const timeoutMs = parseTimeout(text)
     if (timeoutMs === undefined) {
       this.end(new RpcError(Status.internal, `malformed grpc-timeout: ${text}`))
       return
     }
-    this.#timer = this.#deps.clock.after(timeoutMs, () => {
+    const expire = () => {
       this.end(deadlineError)
       this.abort(deadlineError)
-    })
+    }
+    if (timeoutMs === 0) expire()
+    else this.#timer = this.#deps.clock.after(timeoutMs, expire)
   }
 
   /** Called when the stream closes, for whatever reason. */
