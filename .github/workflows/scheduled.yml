@@ -33,6 +33,7 @@ jobs:
           - wine
           - bare-machine
           - chaos
+          - go-client
           - diagnosis
           - limits
           - last-release

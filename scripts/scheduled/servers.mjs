@@ -1,15 +1,17 @@
 // This module obtains the programs that CI and the scheduled run test against: the releases of
-// etcd, its benchmark tool, kine, Kubernetes and Node for Windows.
+// etcd, its benchmark tool, a program with its Go client, kine, Kubernetes and Node for Windows.
 //
 // Servers that are already in the folder, as 3.6.18/etcd, etcdctl and etcdutl or kine-0.17.6/kine,
 // are used as they are.
 import { spawnSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
 import {
   copyFileSync,
   cpSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
+  readFileSync,
   renameSync,
   rmSync,
   writeFileSync,
@@ -69,6 +71,27 @@ export function ensureBenchmarkTool(serversDir) {
     go('mod', 'init', 'local/benchmark')
     go('mod', 'edit', `-require=go.etcd.io/etcd/v3@v${benchmarkToolRelease}`)
     go('build', '-mod=mod', '-trimpath', '-o', binDir, 'go.etcd.io/etcd/v3/tools/benchmark')
+  })
+}
+
+/**
+ * Returns the folder with `go-writer`, which it builds if necessary. The folder's name has a digest
+ * of the source, so that an edit takes effect.
+ *
+ * @param {string} serversDir
+ * @returns {string}
+ */
+export function ensureGoWriter(serversDir) {
+  const release = Object.values(etcdReleases).at(-1)
+  const source = readFileSync(new URL('../chaos/go-writer.go', import.meta.url))
+  const digest = createHash('sha256').update(source).digest('hex').slice(0, 8)
+  const dir = path.join(serversDir, `go-writer-${release}-${digest}`)
+  return ensureFolder(dir, (workDir, binDir) => {
+    const go = (...args) => runGo(args, { cwd: workDir, env: { CGO_ENABLED: '0' } })
+    writeFileSync(path.join(workDir, 'main.go'), source)
+    go('mod', 'init', 'local/go-writer')
+    go('get', `go.etcd.io/etcd/client/v3@v${release}`)
+    go('build', '-mod=mod', '-trimpath', '-o', binDir, '.')
   })
 }
 

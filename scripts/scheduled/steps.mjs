@@ -5,6 +5,7 @@ import { findDockerProblem } from './docker.mjs'
 import {
   ensureBenchmarkTool,
   ensureEtcd,
+  ensureGoWriter,
   ensureKine,
   ensureKubernetes,
   ensureWindowsNode,
@@ -155,6 +156,18 @@ export function defineSteps({ seed, isShort, serversDir }) {
           ]),
           chaos('mirror', ...(isShort ? ['--rounds', 1] : ['--other-etcd', etcdDir(minors[0])])),
         ]),
+    },
+    {
+      name: 'go-client',
+      prepare: () => {
+        const programsDir = ensureGoWriter(serversDir)
+        const writes = { ...script('chaos/go-client', '--rounds', sized(1, 10)), programsDir }
+        return [
+          writes,
+          { argv: npmRun('build:binary') },
+          { ...writes, env: { TSCTL_BINARY: builtExecutable(hostTarget()) } },
+        ]
+      },
     },
     {
       name: 'diagnosis',
