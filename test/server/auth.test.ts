@@ -401,16 +401,15 @@ describe('watches', () => {
     expect(await anns.create('r', 's')).toMatchObject({ created: true, canceled: false })
   })
 
-  test('keep running after their user is deleted', async () => {
-    await client.call('RoleAdd', { name: 'short' }, root)
-    await grant('short', READ, 'v')
-    const carl = await addUser('carl', 'short')
+  test('keep running after their token becomes invalid, but no new one starts', async () => {
+    const carl = await addUser('carl', 'some')
     using watch = new Watch(carl)
-    expect(await watch.create('v')).toMatchObject({ created: true, canceled: false })
-    await client.call('UserDelete', { name: 'carl' }, root)
-    await client.call('Put', { key: bytes('v'), value: bytes('seen') }, root)
+    expect(await watch.create('r')).toMatchObject({ created: true, canceled: false })
+    await client.call('UserChangePassword', { name: 'carl', password: 'new' }, root)
+    await client.call('Put', { key: bytes('r'), value: bytes('seen') }, root)
     expect((await watch.next()).events[0]?.kv?.value.toString()).toBe('seen')
-    expect(await watch.create('v')).toMatchObject(rejection(reason(invalidToken)))
+    expect(await watch.create('r')).toMatchObject(rejection(reason(invalidToken)))
+    await client.call('UserDelete', { name: 'carl' }, root)
   })
 })
 

@@ -27,7 +27,7 @@ const fast = { ...options.config, bcryptCost: 4 }
 
 describeOnBothServers(
   { config: fast, flags: [...(options.flags ?? []), '--bcrypt-cost=4'] },
-  (server) => {
+  (server, { isRealEtcd }) => {
     let client: ServerUnderTest['client']
     beforeAll(() => {
       client = server().client
@@ -252,7 +252,10 @@ describeOnBothServers(
       const revoked = { role: 'writes', key: bytes('r') }
       await client.call('RoleRevokePermission', revoked, root)
       await client.call('Put', { key: bytes('r'), value: bytes('still told') }, root)
-      expect((await watch.next()).events[0]?.kv?.value.toString()).toBe('still told')
+      // etcd checks a watch only at its creation. The bundled server differs on purpose.
+      const next = watch.next()
+      if (isRealEtcd) expect((await next).events[0]?.kv?.value.toString()).toBe('still told')
+      else await expect(next).rejects.toThrow('permissions have changed')
       expect(await client.outcome('Range', { key: bytes('r') }, writer)).toBe(denied)
     })
   },
