@@ -52,7 +52,8 @@ export async function connect(options: ClientOptions): Promise<Connection> {
 
 /** @internal Throws a TypeError if `tls` has a value, but the connection would be plain text. */
 export function checkTlsIsUsed(endpoints: readonly string[], tls: TlsSettings): void {
-  const hasValue = tls.cacert || tls.cert || tls.key || tls.serverName
+  const hasValue =
+    tls.cacert || tls.cert || tls.key || tls.serverName || tls.insecureTransport === false
   if (!hasValue || usesTls({ endpoints, tls })) return
   throw new TypeError('`tls` has no effect on an http:// endpoint; use https://, or remove `tls`')
 }

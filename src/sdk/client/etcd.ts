@@ -247,7 +247,7 @@ export class Etcd {
 
   /**
    * Deletes all keys with a prefix or in a range, and returns how many were deleted. `{ from: '' }`
-   * deletes every key. An empty prefix does so only in a client from `prefix()`, and throws otherwise.
+   * deletes every key. An empty prefix throws, except in a client from `prefix()`.
    */
   async deletePrefix(keys: Keys, settings: DeleteSettings = {}): Promise<number> {
     const range = toDeletedRange(this.#prefix, keys)
@@ -443,7 +443,8 @@ function createLink(options: EtcdOptions): ClientLink {
     ...rest,
     cacert: ca,
     insecureSkipVerify: false,
-    insecureTransport: true,
+    // Any value requests TLS, also `tls: true` or an unknown field of a JavaScript program.
+    insecureTransport: !(typeof tls === 'object' ? Object.values(tls).some(Boolean) : tls),
   }
   checkEndpoints(list, settings)
   const { maxRequestBytes, proxyUrl } = options

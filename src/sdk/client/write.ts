@@ -56,7 +56,7 @@ export async function putKey(
 ): Promise<boolean> {
   const { ifAbsent, ifRevision, ifValue, ...settings } = putSettings
   for (const name of ['ifValue', 'ifRevision'] as const) {
-    if (!(name in putSettings) || putSettings[name] !== undefined) continue
+    if (ifAbsent || !(name in putSettings) || putSettings[name] !== undefined) continue
     const advice = 'use `ifAbsent` for a key that does not exist, or omit the option'
     throw new TypeError(`${label()}: \`${name}\` is undefined; ${advice}`)
   }

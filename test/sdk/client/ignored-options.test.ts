@@ -64,6 +64,11 @@ test.each(['ca', 'cert', 'key', 'serverName'])('tls.%s is refused with http://',
     expect(() => new Etcd({ endpoints, tls: { [name]: 'x' } })).toThrow('use https://')
 })
 
+test.each([true, { rejectUnauthorized: true }])('tls: %j is refused with http://', (tls) => {
+  expect(() => new Etcd({ endpoints: plainUrl, tls })).toThrow('use https://')
+  expect(() => new Etcd({ endpoints: url, tls })).not.toThrow()
+})
+
 test('connect() refuses TLS settings with http:// too', async () => {
   const tls = { cacert: 'ca.pem', insecureSkipVerify: false, insecureTransport: true }
   await expect(connect({ endpoints: [plainUrl], tls })).rejects.toThrow('use https://')

@@ -43,6 +43,12 @@ onBundledServerFirst((on) => {
     expect(await on.etcd.get('k')).toBe('old')
   })
 
+  test('ifValue may be undefined beside ifAbsent', async () => {
+    const condition = { ifAbsent: true, ifValue: await on.etcd.get('new') }
+    expect(await on.etcd.put('new', '1', condition)).toBe(true)
+    expect(await on.etcd.put('new', '2', condition)).toBe(false)
+  })
+
   test('conditions with an empty value or revision 0 are checked', async () => {
     await on.etcd.put('k', '')
     expect(await on.etcd.put('k', '1', { ifRevision: 0 })).toBe(false)
