@@ -4,9 +4,11 @@
 // a transaction, or by revoking their lease. One that exists without a lease cannot be given one.
 
 import * as rpc from '../protocol/etcd/gen/rpc.js'
+import { hexId } from '../protocol/etcd/ids.js'
 import { openEnd } from '../protocol/etcd/key-order.js'
 import { type KeyRange, rangesOverlap } from '../protocol/etcd/key-range.js'
 import { displayText } from '../protocol/etcd/quote.js'
+import { isEtcdError } from '../protocol/etcd/rpc-errors.js'
 import type { CallEffect } from './codecs/method-codec.js'
 import type { Calls } from './contracts/calls.js'
 import { type Guard, GuardError, type GuardRules } from './contracts/guard.js'
@@ -72,13 +74,25 @@ const readOnlyStreams: ReadonlySet<string> = new Set([
 ])
 
 /** Wraps `calls` so that requests that the guard forbids fail before they are sent. */
-export function withGuard(calls: Calls, guard: Guard): Calls {
+export function withGuard(calls: Calls, rules: Guard): Calls {
+  /** The key of a lock or a campaign ends with its lease's ID. Its creator may delete it. */
+  const ownKeyNames = new Set<string>()
+  const isOwnKey = ({ key, range_end }: KeyRange): boolean =>
+    range_end.length === 0 && ownKeyNames.has(key.toString('latin1', key.lastIndexOf('/') + 1))
+  const guard: Guard = {
+    ...rules,
+    refusal: (deleted, earlier) =>
+      rules.refusal(deleted && isOwnKey(deleted) ? undefined : deleted, earlier),
+  }
   return {
     async unary(path, request, effect, options) {
       const read: Read = (method, message) => calls.unary(method, message, 'read', options)
       const rejection = await checkRequest({ path, request, effect }, guard, read)
       if (rejection !== undefined) throw rejection
-      return calls.unary(path, request, effect, options)
+      const response = await calls.unary(path, request, effect, options)
+      if (path === '/etcdserverpb.Lease/LeaseGrant')
+        ownKeyNames.add(hexId(rpc.LeaseGrantResponse.decode(response).ID))
+      return response
     },
     async stream(path, options) {
       const rejection = readOnlyStreams.has(path) ? undefined : guard.refusal()
@@ -159,7 +173,15 @@ async function checkOperations(
   }
   // A context that refuses every write needs no server to do so.
   if (leasedKeys.length === 0 || rejection?.prefixes.length === 0) return rejection
-  const isPermanent = await Promise.all(leasedKeys.map((key) => existsWithoutLease(key, read)))
+  const check = (key: Buffer): Promise<boolean> =>
+    existsWithoutLease(key, read).catch((error: unknown) => {
+      const refusal = isEtcdError(error, 'permissionDenied') && guard.leaseRefusal(key)
+      if (!refusal) throw error
+      const problem = `the context ${refusal.context} protects ${displayText(key)}`
+      const reason = 'so a write with a lease needs permission to read that key'
+      throw new GuardError(`${problem}, ${reason}: nothing was written`, refusal)
+    })
+  const isPermanent = await Promise.all(leasedKeys.map(check))
   return leasedKeys
     .filter((_key, index) => isPermanent[index])
     .reduce((earlier, key) => guard.leaseRefusal(key, earlier), rejection)

@@ -103,15 +103,16 @@ export async function loadContext(
 
 /**
  * Returns the guard of the current context if that context lists one of `endpoints`. If the file is
- * invalid, that is unknown, and the result refuses every write.
+ * invalid and mentions one of them, the guard is unknown, and the result refuses every write.
  */
 export async function loadDefaultGuard(
   location: ContextsLocation,
   endpoints: readonly string[],
 ): Promise<GuardRules | undefined> {
   let name = 'in the configuration file'
+  let text: string | undefined
   try {
-    const text = await readContextsText(location.file)
+    text = await readContextsText(location.file)
     if (!text?.includes('current')) return undefined
     const { currentName, names, getContext } = await parseContexts(text, location)
     if (currentName === undefined || !names.includes(currentName)) return undefined
@@ -122,6 +123,9 @@ export async function loadDefaultGuard(
     if (!(error instanceof UsageError)) throw error
     // Such a file belongs to another user, as after `sudo` with the caller's HOME.
     if (error instanceof UnreadableFileError) return undefined
+    // The brackets of a list are removed, and those of an IPv6 address are kept.
+    const tokens = text?.split(/[\s,"'{}]|\[(?![\da-f:]+\]:)|\](?!:)/i)
+    if (tokens && !listsAnyEndpoint({ endpoints: tokens }, endpoints)) return undefined
     return createGuardRules(name, { isReadOnly: false, prefixes: [], damage: error.message })
   }
 }
@@ -381,7 +385,9 @@ class ContextParser {
     const [field = '', value] =
       Object.entries(fields).find(([name]) => normalizeFieldName(name) === 'protect') ?? []
     const prefixes = isBlank(value) ? [] : this.#parseField(field, value, parseStringList)
-    const reason = prefixes.map(describeBadPrefix).find(Boolean)
+    // A template with an unset variable leaves the field blank.
+    const written = field !== '' && isBlank(value) ? [''] : prefixes
+    const reason = written.map(describeBadPrefix).find(Boolean)
     return { prefixes, problem: reason && this.#fieldError(field, reason).message }
   }
 

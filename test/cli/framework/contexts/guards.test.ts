@@ -126,6 +126,36 @@ test.each(['readOnly: yes', 'protect: "/app/', 'protected: [/app/]'])(
   },
 )
 
+test('an invalid file does not guard an endpoint that it does not mention', async () => {
+  await contexts.write(withEndpoints('current: prod\ncontexts:\n  prod: { endpoints: [PROD], x\n'))
+  expect((await tsctl('del /app/a --endpoints PROD')).code).toBe(7)
+  expect((await tsctl('del /app/b --endpoints OTHER')).code).toBe(0)
+  expect([await etcd.get('/app/a'), await otherEtcd.get('/app/b')]).toEqual(['v', undefined])
+})
+
+test('a lock under a protected prefix is released, but not the lock of another client', async () => {
+  const line = ['lock', '/app/job', '--', process.execPath, '-e', '0']
+  expect(await contexts.run(line, { connection: 'real' })).toMatchObject({ code: 0, stderr: '' })
+  expect(await etcd.count('/app/job/')).toBe(0)
+  await using lock = await etcd.lock('/app/job')
+  expect((await tsctl(`del ${lock.key}`)).code).toBe(7)
+  expect((await tsctl('lock /app/job --wait 0s -- true')).stderr).toContain('is held')
+  expect(await etcd.count('/app/job/')).toBe(1)
+})
+
+test('a lease is refused, and revoked, if the user may not read the protected key', async () => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  await contexts.write(
+    `current: p\ncontexts:\n  p: { endpoints: ['${server.endpoint}'], protect: /app/ }`,
+  )
+  const setup = ['user add root:r', 'user add w:w', 'role add w', 'user grant-role w w']
+  for (const line of [...setup, 'role grant-permission w write /app/ --prefix', 'auth enable'])
+    expect(await tsctl(line)).toMatchObject({ code: 0 })
+  const { code, stderr } = await tsctl('put /app/new v --ttl 300 --user w:w')
+  expect([code, stderr]).toEqual([7, expect.stringContaining('needs permission to read that key')])
+  expect(`${(await tsctl('lease list --user root:r')).stdout}`).toBe('found 0 leases\n')
+})
+
 test.each([
   ['https://Etcd:1', 'etcd:1', true],
   ['https://etcd:1', 'HTTP://etcd:1/v3', true],

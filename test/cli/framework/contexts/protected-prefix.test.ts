@@ -110,6 +110,8 @@ test.each([
   ['protect: [/data/*]', '"/data/*" would protect only that literal text'],
   ['protect: /x/ /data/', '"/x/ /data/" would protect only that literal text'],
   ['protect: [/x/, ""]', 'a protected prefix is empty'],
+  ['protect: ""', 'a protected prefix is empty'],
+  ['protect:', 'a protected prefix is empty'],
   ['protected: [/data/]', 'unknown field: protected'],
   ['readOnli: true', 'unknown field: readOnli'],
 ])('a context with `%s` reads, but does not write', async (line, problem) => {
