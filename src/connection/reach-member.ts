@@ -112,7 +112,7 @@ export async function reachMember(target: MemberTarget, deps: ReachDeps): Promis
 
 type TlsNeed = Pick<ReachDeps, 'needsTls'>
 
-/** Returns whether a connection to a member's `url` would be anonymous, although there is a login. */
+/** Returns whether a connection to a member's `url` would have to leave out the login. */
 export const lacksLogin = (url: string, { needsTls = false }: TlsNeed): boolean =>
   needsTls && url.startsWith('http://')
 

@@ -242,7 +242,8 @@ async function refuseNestedMembers(ctx: CommandContext, dataDir: string): Promis
   const choices = nested.map((dir) => `--data-dir ${quoteForLocalShell(dir)}`).join(' or ')
   throw new CommandError(
     `data-dir "${dataDir}" has a member in a subfolder, which would keep its old data; ` +
-      `to replace that member, specify ${choices}; if no server uses a subfolder, add --force`,
+      `look up the server's own --data-dir: if it is "${dataDir}", add --force; ` +
+      `if it is a subfolder, specify ${choices}`,
   )
 }
 

@@ -96,8 +96,8 @@ export function createClusterOptions(
   })
 
   /**
-   * A second cluster that is given as a URL gets the login of the flags and variables. That login is
-   * meant for TLS if any cluster of the command uses TLS.
+   * A second cluster that is given as a URL gets the login of the flags and variables. That login
+   * is meant for TLS if any cluster of the command uses TLS.
    */
   async function loginEndpointsOfFlags(): Promise<ConnectOptions['loginEndpoints']> {
     const { options: flags } = resolveSettings({ parsed, env })

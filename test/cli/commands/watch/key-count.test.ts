@@ -128,7 +128,9 @@ test.each([
 test('--only delete has no count, because it receives no puts', async () => {
   await watch(2)
   await compactAfter('put a/3 x', 'del a/3')
-  expect(await watch(1, '--only=delete')).toMatch(/^5 reset .* with --initial\nError/)
+  expect(await watch(1, '--only=delete')).toMatch(
+    /^5 reset .* with --initial and without --only.*\nError/,
+  )
 })
 
 test('--state alone gets the same error', async () => {
