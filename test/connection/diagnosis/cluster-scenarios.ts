@@ -213,7 +213,7 @@ export const clusterScenarios: readonly Scenario[] = [
   ),
   {
     name: 'a lock that the role does not permit',
-    args: ['lock', 'deploy'],
+    args: ['lock', 'deploy', '--', 'true'],
     get: 'permissionDenied',
     doctor: 'permissionDenied',
     setUp: withUser(startBundled, ['--user=alice:secret']),

@@ -8,7 +8,7 @@ import { needsRoot } from '../../support/runner/skipping.js'
 import { ScenarioResources } from '../../support/situations/scenario-resources.js'
 import { applyRemedy } from './apply-remedy.js'
 import { explanationPattern } from './explanation-patterns.js'
-import { runIn, type Scenario, type ScenarioSetup } from './scenario.js'
+import { runIn, type Scenario, type ScenarioSetup, withFlags } from './scenario.js'
 
 interface Finding {
   readonly result: string
@@ -48,7 +48,7 @@ export function describeScenarios(
         const remedy =
           get === undefined ? (finding.remedy ?? '') : line.slice(line.search(/[;\n]/) + 1)
         const after = await applyRemedy(remedy, setup)
-        const again = await runIn([...args, '--command-timeout=30s'], after)
+        const again = await runIn(withFlags(args, ['--command-timeout=30s']), after)
         expect({ code: again.code, stderr: again.stderr }, remedy).toEqual({ code: 0, stderr: '' })
         if (!repeatsDoctor(scenario)) return
         const remainingFindings = findingsOf(await runIn(doctorWithLongTimeout, after))
@@ -86,7 +86,7 @@ async function checkExplanation(scenario: Scenario, setup: ScenarioSetup): Promi
   // A command that fails immediately finishes long before this timeout.
   const limitMs = waits ? 100 : 60_000
   const start = performance.now()
-  const result = await runIn([...args, `--command-timeout=${limitMs}ms`], setup)
+  const result = await runIn(withFlags(args, [`--command-timeout=${limitMs}ms`]), setup)
   const tookMs = performance.now() - start
   if (get === undefined) {
     expect({ code: result.code, stderr: result.stderr }, `${result.stdout}`).toEqual({

@@ -93,8 +93,12 @@ export async function runIn(args: readonly string[], setup: ScenarioSetup): Prom
   if (isUnprivileged && isRoot) process.seteuid?.(nobodyId)
   try {
     const env = { ...authorityEnv, ...environment.env }
-    return await run([...args, ...flags], { connection: 'real', ...environment, env })
+    return await run(withFlags(args, flags), { connection: 'real', ...environment, env })
   } finally {
     if (isUnprivileged && isRoot) process.seteuid?.(0)
   }
 }
+
+/** Adds flags to a command line, before any child command. */
+export const withFlags = (args: readonly string[], flags: readonly string[]): string[] =>
+  args.toSpliced(args.includes('--') ? args.indexOf('--') : args.length, 0, ...flags)
