@@ -32,7 +32,8 @@ export async function drillPowerLoss(node: ControlPlane): Promise<void> {
   await follow(node, 'mv /etc/kubernetes/stopped/etcd.yaml /etc/kubernetes/manifests/')
   await follow(node, start)
 
-  assert((await currentRevision(node)) > revision + 1_000_000, 'the revision was not raised')
+  // The previous restore was only seconds ago, and each second adds 10,000 to the start revision.
+  assert((await currentRevision(node)) > revision + 10_000, 'the revision was not raised')
   await assert.rejects(node.shell(`tsctl get x --rev ${revision}`), /compacted/)
   // Deleting a namespace needs the controllers, so they have seen the salvaged objects by then.
   await node.shell('kubectl create namespace probe && kubectl delete namespace probe --timeout=3m')
