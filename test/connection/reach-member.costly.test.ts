@@ -5,10 +5,11 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { connect } from '../../src/connection/connect.js'
 import { type MemberTarget, reachMember } from '../../src/connection/reach-member.js'
 import { systemRandom } from '../../src/platform/random.js'
-import { systemClock } from '../../src/platform/time/clock.js'
+import { type Clock, systemClock } from '../../src/platform/time/clock.js'
 import type { Member } from '../../src/protocol/etcd/gen/rpc.js'
 import { run } from '../support/cli/run.js'
 import { ignoreStalls } from '../support/clocks/stalls.js'
+import { frozenClock } from '../support/clocks/timeout-clocks.js'
 import { listen, startTcpBalancer } from '../support/network/balancers.js'
 import { freePorts } from '../support/network/free-ports.js'
 import {
@@ -160,9 +161,9 @@ describe('reachMember', () => {
   })
 })
 
-async function tsctl(endpoint: string, command: string) {
+async function tsctl(endpoint: string, command: string, clock: Clock = systemClock) {
   const argv = [`--endpoints=${endpoint}`, ...command.split(' ')]
-  const { code, stdout, stderr } = await run(argv, { connection: 'real' })
+  const { code, stdout, stderr } = await run(argv, { connection: 'real', clock })
   return { code, stdout: `${stdout}`, stderr }
 }
 
@@ -182,7 +183,10 @@ describe('through a tunnel to one member', () => {
   })
 
   test('a timeout is not blamed on a lost quorum', async () => {
-    const { stderr } = await tsctl(endpointOf(0), 'get k --limit=1 --command-timeout=1ns')
+    // Only the command may time out, and not the short probes that explain its error.
+    const line = 'get k --limit=1 --command-timeout=0s'
+    const { stderr } = await tsctl(endpointOf(0), line, frozenClock)
+    expect(stderr).toContain('the cluster is reachable, but did not respond in time')
     expect(stderr).toContain('context deadline exceeded')
     expect(stderr).not.toContain('quorum')
   })
