@@ -73,9 +73,10 @@ function findWildcard(line: DeclaredLine): string | undefined {
       .map(({ name }) => `${values[camelCase(name)] ?? ''}`)
       .find(describeWildcard)
   if (prefix === undefined) return undefined
-  // An empty prefix would select every key, so it is not offered.
-  const meant = withoutWildcards(prefix)
-  const advice = meant === '' ? 'name the start of the keys' : `use ${shellQuote(meant)}`
+  // The advice must select no more than the pattern does, as `/users/` would for `/users/*/tmp*`.
+  const meant = /\*[^*]/.test(prefix) ? '' : withoutWildcards(prefix)
+  const selection = flags.some(({ name }) => name === 'regex') ? ', or select with --regex' : ''
+  const advice = meant ? `use ${shellQuote(meant)}` : `write the prefix in full${selection}`
   const literal =
     arg !== undefined && childIndex(line) < 0
       ? 'put the flags first, and `--` before the prefix'

@@ -177,6 +177,13 @@ const refusals: [Call, number, string, Call][] = [
 
   ['get /app/* --prefix', 128, 'use /app/;', 'get /app/ --prefix'],
   ['del /none/* --prefix', 128, '`--` before the prefix', 'del --prefix -- /none/*'],
+  [
+    'del /*/a* --prefix',
+    128,
+    'wildcard; write the prefix in full, or select with --regex;',
+    "del /none/ --prefix --regex '^/[^/]*/a'",
+  ],
+  [grant('/*/a/* --prefix'), 128, 'wildcard; write the prefix in full;', grant('/app/a/ --prefix')],
   ['ls /none/*', 128, '`--` before the prefix', 'ls -- /none/*'],
   ['diff /app /staging/*', 128, 'use /staging/;', 'diff /app /staging/'],
   ['wait /dns/* --prefix', 128, 'not a wildcard', 'wait --prefix -- /dns/*'],
