@@ -66,6 +66,11 @@ describe('import', () => {
     expect(await keysOf('/app/')).toBe('/app/host=db1 /app/password=secret')
   })
 
+  test.each(['[]', '["beta"]', '0'])('reads lines with the flags %s as text', async (flags) => {
+    await succeed('import - --to-prefix /app', `{"key":"blog","flags":${flags},"value":"true"}\n`)
+    expect(await keysOf('/app/')).toBe(`/app/blog=true ${original}`)
+  })
+
   test('accepts a quoted # and a value that is empty on purpose', async () => {
     await succeed('import - --to-prefix /app --strict', 'password: "#k7q"\nhost: ""\n')
     expect(await keysOf('/app/')).toBe('/app/host= /app/password=#k7q')

@@ -13,23 +13,31 @@ export interface DumpRows {
   readonly hasValues: boolean
 }
 
-/** Returns undefined unless the first row is an item of `get -w json` or of `consul kv export`. */
+/**
+ * Returns undefined unless the first row is an item of `get -w json`, or the rows seem to be the
+ * items of `consul kv export`, which have integer flags, plain keys and base64 values.
+ */
 export async function examineDumpRows(text: TextInput): Promise<DumpRows | undefined> {
   const keys = new FieldTally()
   const values = new FieldTally()
+  let isConsul = false
   for await (const { rows } of readJsonRows(text, startOfText)) {
     for (const { fields } of rows) {
-      const isItem = 'flags' in fields || isDumpItem(fields, { position: 'lines' })
-      if (keys.count === 0 && !isItem) return undefined
+      if (keys.count === 0 && !isDumpItem(fields, { position: 'lines' })) {
+        isConsul = Number.isInteger(fields.flags)
+        if (!isConsul) return undefined
+      }
       keys.add(fields.key)
       if (fields.value) values.add(fields.value)
     }
   }
+  if (isConsul && !(values.isAllBase64 && values.printableCount > 0)) return undefined
   const isAllBase64 = keys.isAllBase64 && values.isAllBase64
-  const isBase64 = isAllBase64 && keys.printableCount === keys.count
+  const isBase64 = !isConsul && isAllBase64 && keys.printableCount === keys.count
   const hasValues = values.count > 0
   const hasEncodedValues = hasValues && values.printableCount === values.count
-  const isInDoubt = !isBase64 && (isAllBase64 || keys.printableCount > 0 || hasEncodedValues)
+  const isInDoubt =
+    isConsul || (!isBase64 && (isAllBase64 || keys.printableCount > 0 || hasEncodedValues))
   const doubt =
     `${text.name} has keys or values that may be base64, but all would be read as they are ` +
     'written; to decode them, name each such field keyBase64 or valueBase64'
