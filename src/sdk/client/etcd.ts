@@ -432,6 +432,8 @@ const readRequestFields = ({ revision, serializable }: GetSettings) => ({
   ...(serializable && { serializable }),
 })
 
+const tlsFields = ['ca', 'cert', 'key', 'serverName']
+
 function createLink(options: EtcdOptions): ClientLink {
   const { endpoints = defaultEndpoint, user, password, tls = {}, timeout, onCall } = options
   const list =
@@ -439,12 +441,16 @@ function createLink(options: EtcdOptions): ClientLink {
       ? listWithoutUserInfo(endpoints).split(',')
       : endpoints.map(withoutUserInfo)
   const { ca, ...rest } = tls
+  // A JavaScript program may also pass `tls: true`, or a field such as `rejectUnauthorized: false`.
+  const requestsTls =
+    typeof tls === 'object'
+      ? Object.entries(tls).some(([name, value]) => value || !tlsFields.includes(name))
+      : tls
   const settings: TlsSettings = {
     ...rest,
     cacert: ca,
     insecureSkipVerify: false,
-    // Any value requests TLS, also `tls: true` or an unknown field of a JavaScript program.
-    insecureTransport: !(typeof tls === 'object' ? Object.values(tls).some(Boolean) : tls),
+    insecureTransport: !requestsTls,
   }
   checkEndpoints(list, settings)
   const { maxRequestBytes, proxyUrl } = options

@@ -64,7 +64,7 @@ test.each(['ca', 'cert', 'key', 'serverName'])('tls.%s is refused with http://',
     expect(() => new Etcd({ endpoints, tls: { [name]: 'x' } })).toThrow('use https://')
 })
 
-test.each([true, { rejectUnauthorized: true }])('tls: %j is refused with http://', (tls) => {
+test.each([true, { rejectUnauthorized: false }])('tls: %j is refused with http://', (tls) => {
   expect(() => new Etcd({ endpoints: plainUrl, tls })).toThrow('use https://')
   expect(() => new Etcd({ endpoints: url, tls })).not.toThrow()
 })
