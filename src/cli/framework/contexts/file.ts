@@ -46,7 +46,7 @@ import {
   type PastedSpace,
 } from './content.js'
 import type { ContextsLocation } from './location.js'
-import { listsAnyEndpoint, overridesForEndpoints } from './own-endpoints.js'
+import { listsAnyEndpoint, mentionsAnyEndpoint, overridesForEndpoints } from './own-endpoints.js'
 import { parsePlainYaml } from './plain-yaml.js'
 import { describeBadPrefix } from './protected-prefix.js'
 
@@ -123,9 +123,7 @@ export async function loadDefaultGuard(
     if (!(error instanceof UsageError)) throw error
     // Such a file belongs to another user, as after `sudo` with the caller's HOME.
     if (error instanceof UnreadableFileError) return undefined
-    // The brackets of a list are removed, and those of an IPv6 address are kept.
-    const tokens = text?.split(/[\s,"'{}]|\[(?![\da-f:]+\]:)|\](?!:)/i)
-    if (tokens && !listsAnyEndpoint({ endpoints: tokens }, endpoints)) return undefined
+    if (text !== undefined && !mentionsAnyEndpoint(text, endpoints)) return undefined
     return createGuardRules(name, { isReadOnly: false, prefixes: [], damage: error.message })
   }
 }
@@ -359,7 +357,13 @@ class ContextParser {
         `${this.#file}:${line}: unknown field: ${name}; ` +
         'the fields that restrict writes are "readOnly" and "protect"',
     )
-    const damage = isSpaceInGuard ? spaceWarning : (unknownField ?? problem)
+    const { field: readOnlyField, value: readOnly } =
+      byName.get(normalizeFieldName('readOnly')) ?? {}
+    const blankReadOnly =
+      readOnlyField !== undefined && isBlank(readOnly)
+        ? this.#fieldError(readOnlyField, `${readOnlyField} is empty; write true or false`).message
+        : undefined
+    const damage = isSpaceInGuard ? spaceWarning : (unknownField ?? problem ?? blankReadOnly)
     return {
       values: withSplitUser(values),
       overridesFor: (selected) => overridesForEndpoints(values, selected),

@@ -34,12 +34,21 @@ export function listsAnyEndpoint(values: Values, endpoints: readonly string[]): 
   return endpoints.some((endpoint) => listed.includes(normalizeAddress(endpoint)))
 }
 
+/** Like `listsAnyEndpoint`, for the text of a file that cannot be parsed. */
+export function mentionsAnyEndpoint(text: string, endpoints: readonly string[]): boolean {
+  const normalized = text.toLowerCase().replace(/localhost|\[::1\]|0\.0\.0\.0/g, '127.0.0.1')
+  // The file may name a socket by a relative path.
+  const names = endpoints.map((it) => normalizeAddress(it).toLowerCase().replace(/.*\//s, ''))
+  return names.some((name) => normalized.includes(name))
+}
+
 /** Returns the path of a Unix socket, or else the host and the port. */
 function normalizeAddress(endpoint: string): string {
   const text = absoluteEndpoint(endpoint)
   const [, socket] = /^unixs?:(?:\/\/)?(.*)$/is.exec(text) ?? []
   const [, address = ''] = /^(?:\w+:\/\/)?([^/?#]*)/.exec(text.toLowerCase()) ?? []
-  return socket ?? address.replace(/^(localhost|\[::1\]|0\.0\.0\.0)?(?=:\d+$)/, '127.0.0.1')
+  const hostAndPort = address.replace(/:0+(?=\d+$)/, ':')
+  return socket ?? hostAndPort.replace(/^(localhost|\[::1\]|0\.0\.0\.0)?(?=:\d+$)/, '127.0.0.1')
 }
 
 interface SplitEndpoint {

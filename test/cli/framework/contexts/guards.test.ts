@@ -1,6 +1,9 @@
 // Tests that the guard of the default context covers its endpoints, however a command names them.
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
-import { listsAnyEndpoint } from '../../../../src/cli/framework/contexts/own-endpoints.js'
+import {
+  listsAnyEndpoint,
+  mentionsAnyEndpoint,
+} from '../../../../src/cli/framework/contexts/own-endpoints.js'
 import { Etcd } from '../../../../src/sdk/index.js'
 import type { RunOptions } from '../../../support/cli/run.js'
 import {
@@ -126,8 +129,13 @@ test.each(['readOnly: yes', 'protect: "/app/', 'protected: [/app/]'])(
   },
 )
 
-test('an invalid file does not guard an endpoint that it does not mention', async () => {
-  await contexts.write(withEndpoints('current: prod\ncontexts:\n  prod: { endpoints: [PROD], x\n'))
+test.each([
+  '{ endpoints: [PROD], x',
+  '\n    endpoints:http://PROD\n    protect: [/app/]',
+  '\n    endpoints:PROD\n    protect: [/app/]',
+  '\n    endpoints=http://PROD\n    protect: [/app/]',
+])('an invalid file guards only the endpoints that it mentions: %j', async (context) => {
+  await contexts.write(withEndpoints(`current: prod\ncontexts:\n  prod: ${context}\n`))
   expect((await tsctl('del /app/a --endpoints PROD')).code).toBe(7)
   expect((await tsctl('del /app/b --endpoints OTHER')).code).toBe(0)
   expect([await etcd.get('/app/a'), await otherEtcd.get('/app/b')]).toEqual(['v', undefined])
@@ -161,9 +169,11 @@ test.each([
   ['https://etcd:1', 'HTTP://etcd:1/v3', true],
   ['127.0.0.1:1', 'localhost:1', true],
   ['unix:///run/a', 'unixs:/run/a', true],
+  ['127.0.0.1:10', 'localhost:010', true],
   ['etcd:1', 'etcd:10', false],
   ['127.0.0.1:1', '127.0.0.2:1', false],
   ['unix:///run/a', 'unix:///run/b', false],
 ])('a context with %s lists %s: %s', (listed, endpoint, isListed) => {
   expect(listsAnyEndpoint({ endpoints: ['x:1', listed] }, ['y:1', endpoint])).toBe(isListed)
+  expect(mentionsAnyEndpoint(`endpoints:${listed}`, ['y:1', endpoint])).toBe(isListed)
 })

@@ -112,6 +112,8 @@ test.each([
   ['protect: [/x/, ""]', 'a protected prefix is empty'],
   ['protect: ""', 'a protected prefix is empty'],
   ['protect:', 'a protected prefix is empty'],
+  ['readOnly:', 'readOnly is empty'],
+  ['read-only: ""', 'read-only is empty'],
   ['protected: [/data/]', 'unknown field: protected'],
   ['readOnli: true', 'unknown field: readOnli'],
 ])('a context with `%s` reads, but does not write', async (line, problem) => {
