@@ -49,11 +49,18 @@ export async function restoreDeletedKeys(
     isRollback: true,
     changes: () => planUndelete(deleted, { leases }),
     fetchLeaseTtl: deleted.ttlOf,
-    incompleteness: deleted.incompleteness,
+    incompleteness: deleted.incompleteness ?? describeOutdatedValues(deletions, deleted.lastGapEnd),
     shortfall: keyCount === 0 ? 'no key was restored' : shortfall,
     ...(needsConfirmation && { confirm: () => confirmDeletions(ctx, deletions, cluster.name) }),
   }
   await executePlan(ctx, plan, options)
+}
+
+/** A key that was deleted after the source ends is no such case: the user has chosen the source. */
+function describeOutdatedValues({ unrecordedAfter }: DeletionGroups, lastGapEnd: number) {
+  if (unrecordedAfter >= lastGapEnd) return undefined
+  const problem = 'keys that were deleted in a gap of the history may get outdated values'
+  return `${problem}; check them, or leave them out with --since ${lastGapEnd + 1}`
 }
 
 /** Keys that disappeared in a gap may come from any number of deletions. */

@@ -49,6 +49,8 @@ export interface DeletedKeys {
   readonly isHistoryCut: boolean
   /** Set if a part of the period of `since` is not recorded. See `describeIncompletePeriod`. */
   readonly incompleteness: string | undefined
+  /** The last revision of the newest gap that is searched, or 0 without one. */
+  readonly lastGapEnd: number
   /** Deleted keys that exist again. If the keys need several passes, only some are included. */
   readonly recreatedKeys: KeySample
   /** Sentences that say where the result is incomplete or inexact. */
@@ -85,11 +87,13 @@ async function searchHistory(
   const { spans } = history
   const periods: Period[] = []
   const warnings = [history.warnings ?? [], since.warning ?? []].flat()
+  let lastGapEnd = 0
   for (const [index, span] of spans.entries()) {
     const previous = spans[index - 1]
     if (previous !== undefined && Math.max(previous.to, since.revision) < span.after) {
       periods.push(gapPeriod(previous, () => span.openState(span.after)))
       warnings.push(describeGap(previous.to + 1, span.after))
+      lastGapEnd = span.after
     }
     const after = Math.max(span.after, since.revision)
     if (after < span.to) periods.push(recordedPeriod({ ...span, after }))
@@ -104,6 +108,7 @@ async function searchHistory(
     afterRevision: Math.max(oldestRevision, since.revision),
     fromTime: query.since === undefined ? history.firstTime : since.time,
     isHistoryCut,
+    lastGapEnd,
     // Nearly every cluster has been compacted, so only a period that the user has named counts.
     incompleteness: query.since && describeIncompletePeriod(source, history, since),
     warnings,

@@ -36,6 +36,8 @@ export interface DeletionGroups {
   readonly groups: readonly DeletionGroup[]
   /** The number of keys in all deletions, including those that are not in `groups`. */
   readonly keyCount: number
+  /** The lowest `revisionBefore` of the deletions whose revision is unknown, or Infinity. */
+  readonly unrecordedAfter: number
 }
 
 const groupsMax = 10
@@ -52,13 +54,15 @@ export async function groupByDeletion(
 ): Promise<DeletionGroups> {
   const groups: { deletion: Deletion; keyCount: number; firstKeys: Buffer[] }[] = []
   let keyCount = 0
+  let unrecordedAfter = Number.POSITIVE_INFINITY
   for await (const batch of deleted.read()) {
     const ended = await liveLeases?.findEnded(batch.map(({ kv }) => kv.lease))
     for (const deletedKey of batch) {
       const { kv, deletion } = deletedKey
       if (isSkipped(planRestoration(deletedKey, leases)) || ended?.has(kv.lease)) continue
       keyCount++
-      const { revisionBefore } = deletion
+      const { revision, revisionBefore } = deletion
+      if (revision === undefined) unrecordedAfter = Math.min(unrecordedAfter, revisionBefore)
       const group = groups.find((other) => other.deletion.revisionBefore === revisionBefore)
       if (group === undefined) {
         groups.push({ deletion, keyCount: 1, firstKeys: [Buffer.from(kv.key)] })
@@ -67,5 +71,5 @@ export async function groupByDeletion(
       } else if (group.keyCount++ < listedKeysMax) group.firstKeys.push(Buffer.from(kv.key))
     }
   }
-  return { groups, keyCount }
+  return { groups, keyCount, unrecordedAfter }
 }

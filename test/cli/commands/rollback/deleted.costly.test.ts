@@ -127,3 +127,27 @@ test('a script learns which revisions were not searched, even if keys were resto
     'B ends at revision 12; keys that were created after that cannot be restored from it',
   )
 })
+
+test('fails after restoring a key that was deleted in a gap, whose value may be outdated', async () => {
+  await using own = await startBackedUpCluster()
+  const ownCli = await createContextCli(own)
+  await own.record(() => own.put('/gap/a', 'old'))
+  await own.put('/gap/a', 'new')
+  await own.delete('/gap/a')
+  await own.put('/gap/b', 'b')
+  await own.put('/later/a', 'a')
+  await own.compact() // revision 6
+  await own.record(async () => {
+    await own.delete('/gap/b')
+    await own.delete('/later/a')
+  })
+  expect((await ownCli('rollback /later/ --deleted')).code).toBe(0)
+  expect(await ownCli('rollback /gap/ --deleted --dry-run')).toMatchObject({
+    code: 7,
+    stderr: expect.stringContaining('leave them out with --since 7'),
+  })
+  expect((await ownCli('rollback /gap/ --deleted --since 7')).code).toBe(0)
+  expect((await ownCli('get /gap/ --prefix')).stdout).toBe('/gap/b\nb\n')
+  expect((await ownCli(`rollback /gap/ --deleted --from ${own.folder}`)).code).toBe(7)
+  expect((await ownCli('get /gap/a')).stdout).toBe('/gap/a\nold\n')
+})
