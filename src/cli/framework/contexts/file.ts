@@ -114,8 +114,8 @@ export async function loadDefaultGuard(
   try {
     text = await readContextsText(location.file)
     if (!text?.includes('current')) return undefined
-    const { currentName, names, getContext } = await parseContexts(text, location)
-    if (currentName === undefined || !names.includes(currentName)) return undefined
+    const { currentName, getContext } = await parseContexts(text, location)
+    if (currentName === undefined) return undefined
     name = currentName
     const { values, guard } = getContext(name, false)
     return listsAnyEndpoint(values, endpoints) ? guard : undefined

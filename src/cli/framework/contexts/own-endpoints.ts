@@ -30,7 +30,9 @@ export function overridesForEndpoints(
  * differences in spelling that `overridesForEndpoints` must respect.
  */
 export function listsAnyEndpoint(values: Values, endpoints: readonly string[]): boolean {
-  const listed = Array.isArray(values.endpoints) ? values.endpoints.map(normalizeAddress) : []
+  const entries: string[] = Array.isArray(values.endpoints) ? values.endpoints : []
+  // YAML reads a list without its commas, or without a space after its dash, as one entry.
+  const listed = entries.flatMap((it) => [it, ...it.split(/(?:^|[\s;])+-?/)]).map(normalizeAddress)
   return endpoints.some((endpoint) => listed.includes(normalizeAddress(endpoint)))
 }
 

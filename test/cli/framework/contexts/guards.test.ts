@@ -134,11 +134,20 @@ test.each([
   '\n    endpoints:http://PROD\n    protect: [/app/]',
   '\n    endpoints:PROD\n    protect: [/app/]',
   '\n    endpoints=http://PROD\n    protect: [/app/]',
+  '{ endpoints: [x:1 PROD], protect: [/app/] }',
+  '{ endpoints: PROD;x:1, protect: [/app/] }',
+  '\n    protect: [/app/]\n    endpoints:\n      -x:1\n      -PROD',
 ])('an invalid file guards only the endpoints that it mentions: %j', async (context) => {
   await contexts.write(withEndpoints(`current: prod\ncontexts:\n  prod: ${context}\n`))
   expect((await tsctl('del /app/a --endpoints PROD')).code).toBe(7)
   expect((await tsctl('del /app/b --endpoints OTHER')).code).toBe(0)
   expect([await etcd.get('/app/a'), await otherEtcd.get('/app/b')]).toEqual(['v', undefined])
+})
+
+test('a misspelled default context guards the endpoints that the file mentions', async () => {
+  await writeContexts('readOnly: true', 'prd')
+  expect((await tsctl('del /app/a --endpoints PROD')).code).toBe(7)
+  expect(await etcd.get('/app/a')).toBe('v')
 })
 
 test('a lock under a protected prefix is released, but not the lock of another client', async () => {
