@@ -444,7 +444,9 @@ function createLink(options: EtcdOptions): ClientLink {
   // A JavaScript program may also pass `tls: true`, or a field such as `rejectUnauthorized: false`.
   const requestsTls =
     typeof tls === 'object'
-      ? Object.entries(tls).some(([name, value]) => value || !tlsFields.includes(name))
+      ? Object.entries(tls).some(([name, value]) =>
+          tlsFields.includes(name) ? value : value !== undefined,
+        )
       : tls
   const settings: TlsSettings = {
     ...rest,

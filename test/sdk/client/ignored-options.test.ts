@@ -47,7 +47,7 @@ test.each<object>([
   { credentials: null, endpoints: url, tls: { ca: 'ca.pem' } },
   { dialTimeout: 1000, timeout: '1s' },
   { endpoints: url, settingOfTheProgram: true },
-  { endpoints: plainUrl, tls: { ca: undefined, cert: '' } },
+  { endpoints: plainUrl, tls: { ca: undefined, cert: '', passphrase: undefined } },
   { endpoints: 'etcd.invalid:1', tls: { ca: 'ca.pem' } },
 ])('options are accepted if nothing is lost (%#)', (options) => {
   expect(() => new Etcd(options)).not.toThrow()
