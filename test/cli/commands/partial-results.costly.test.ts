@@ -57,16 +57,17 @@ describe('import', () => {
   test("refuses the items of Consul's export as lines, whose values are base64", async () => {
     const lines = (field: string, value: string) =>
       `{"key":"/app/password","flags":0,"${field}":"${value}"}\n`
-    expect(await tsctl('import -', lines('value', 'c2VjcmV0'))).toMatchObject(
-      failure(1, 'valueBase64'),
-    )
+    for (const value of ['c2VjcmV0', '/wABAgM='])
+      expect(await tsctl('import -', lines('value', value))).toMatchObject(
+        failure(1, 'valueBase64'),
+      )
     expect(await keysOf('/app/')).toBe(original)
-    await succeed('import -', lines('value', 'plain'))
+    for (const value of ['', 'plain']) await succeed('import -', lines('value', value))
     await succeed('import -', lines('valueBase64', 'c2VjcmV0'))
     expect(await keysOf('/app/')).toBe('/app/host=db1 /app/password=secret')
   })
 
-  test.each(['[]', '["beta"]', '0'])('reads lines with the flags %s as text', async (flags) => {
+  test.each(['[]', '["beta"]'])('reads lines with the flags %s as text', async (flags) => {
     await succeed('import - --to-prefix /app', `{"key":"blog","flags":${flags},"value":"true"}\n`)
     expect(await keysOf('/app/')).toBe(`/app/blog=true ${original}`)
   })

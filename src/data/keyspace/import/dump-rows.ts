@@ -31,7 +31,7 @@ export async function examineDumpRows(text: TextInput): Promise<DumpRows | undef
       if (fields.value) values.add(fields.value)
     }
   }
-  if (isConsul && !(values.isAllBase64 && values.printableCount > 0)) return undefined
+  if (isConsul && !(values.isAllBase64 && values.count > 0)) return undefined
   const isAllBase64 = keys.isAllBase64 && values.isAllBase64
   const isBase64 = !isConsul && isAllBase64 && keys.printableCount === keys.count
   const hasValues = values.count > 0
