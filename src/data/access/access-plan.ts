@@ -63,9 +63,7 @@ export interface AccessPlan {
 }
 
 export interface CheckedAccessPlan extends AccessPlan {
-  /** Whether there are changes, or passwords are missing that no change can add. */
-  readonly hasDrift: boolean
-  /** Why the plan must not be applied: it would leave a password that the file rules out. */
+  /** Why the plan must not be applied: it cannot add or remove a password as the file demands. */
   readonly refusal: string | undefined
 }
 
@@ -116,19 +114,20 @@ export function planAccess(
     ...recreations,
     ...(isEnabling ? [{ kind: 'enable' } as const] : []),
   ]
-  const { missingPasswords = [] } = rules
   const notices = [
     ...unlisted.notices,
     ...(current.isEnabled || keptPasswords === undefined ? [] : [keptPasswords]),
-    ...missingPasswords.map(
-      (user) =>
-        `despite passwordFrom, user ${user} has no password, and etcd cannot add one; ` +
-        'delete the user and import the file again',
-    ),
   ]
-  const refusal = current.isEnabled ? keptPasswords : undefined
-  const hasDrift = changes.length > 0 || missingPasswords.length > 0
-  return { changes, notices, hasDrift, refusal }
+  const refusal = current.isEnabled
+    ? (keptPasswords ?? describeMissingPassword(rules.missingPasswords ?? []))
+    : undefined
+  return { changes, notices, refusal }
+}
+
+export function describeMissingPassword([user]: readonly string[]): string | undefined {
+  if (user === undefined) return undefined
+  const problem = `despite passwordFrom, user ${user} has no password, and etcd cannot add one`
+  return `${problem}; delete the user and import the file again`
 }
 
 export const lineError = (file: AccessFile, line: number, problem: string): InputError =>

@@ -8,6 +8,7 @@ import { describePatterns, parseAccessFile } from '../../../data/access/access-f
 import {
   type AccessChange,
   describeKeptPasswords,
+  describeMissingPassword,
   planAccess,
 } from '../../../data/access/access-plan.js'
 import {
@@ -16,7 +17,11 @@ import {
   readClusterAccess,
 } from '../../../data/access/cluster-access.js'
 import { readPasswords, usersNeedingPasswords } from '../../../data/access/passwords.js'
-import { createMistakeReporter } from '../../../data/documents/likely-mistakes.js'
+import { describeWildcard } from '../../../data/access/pattern-syntax.js'
+import {
+  createMistakeReporter,
+  type MistakeReporter,
+} from '../../../data/documents/likely-mistakes.js'
 import { formatCount } from '../../../platform/plural.js'
 import { ExitCode } from '../../../platform/process/exit-codes.js'
 import type { Secret } from '../../../platform/secret.js'
@@ -41,10 +46,11 @@ export interface AuthImportOptions {
 
 export async function importAccess(ctx: CommandContext, options: AuthImportOptions): Promise<void> {
   const isPiped = options.file === '-'
+  const reportMistake = createMistakeReporter(options, ctx.warning)
   const file = await parseAccessFile(
     await (isPiped ? ctx.input.readAll() : ctx.files.readFile(options.file)),
     isPiped ? 'standard input' : options.file,
-    createMistakeReporter(options, ctx.warning),
+    reportMistake,
     (text) => ctx.warning(`Warning: ${text}`),
   )
   for (const text of describePatterns(file)) ctx.warning(text)
@@ -65,12 +71,12 @@ export async function importAccess(ctx: CommandContext, options: AuthImportOptio
     current.isEnabled && certificateUsers.length > 0
       ? await findUsersWithPasswords((await connectForLogins(ctx)).auth, certificateUsers, call)
       : certificateUsers
-  // Each test is a failed login that costs the server a hash, so only a check for drift does it.
   const passwordUsers = [...current.users.keys()].filter(
     (user) => typeof file.users?.get(user)?.login === 'object',
   )
-  const missingPasswords =
-    current.isEnabled && options.exitCode ? await findUsersWithoutPasswords(ctx, passwordUsers) : []
+  const missingPasswords = current.isEnabled
+    ? await findUsersWithoutPasswords(ctx, passwordUsers)
+    : []
   // An unknown caller is safe: the plan then protects every user who has the role root.
   const certificateUser = await readCertificateUser(ctx)
   const rules = {
@@ -81,12 +87,13 @@ export async function importAccess(ctx: CommandContext, options: AuthImportOptio
     caller: findCaller(ctx, certificateUser),
     certificateUser,
   }
-  const { changes, notices, hasDrift, refusal } = planAccess(current, file, rules)
+  const { changes, notices, refusal } = planAccess(current, file, rules)
+  checkReplacedGrants(changes, reportMistake)
   if (options.dryRun) {
     await printChanges(ctx, changes)
     printNotices(ctx, notices)
     refuse('without --dry-run, this would fail', refusal)
-    if (options.exitCode && hasDrift) throw new CommandExit(ExitCode.conditionNotMet)
+    if (options.exitCode && changes.length > 0) throw new CommandExit(ExitCode.conditionNotMet)
     return
   }
   refuse('nothing changed', refusal)
@@ -108,14 +115,26 @@ export async function importAccess(ctx: CommandContext, options: AuthImportOptio
     ctx,
     [...resetPasswords].filter(([user]) => passwordResets.has(user)),
   )
-  if (current.isEnabled || options.resetPasswords || certificateUsers.length === 0) return
+  if (current.isEnabled || options.resetPasswords || current.users.size === 0) return
   // The import has enabled authentication, so these users can be tested only now.
   const { auth } = await connectForLogins(ctx)
   const users = await findUsersWithPasswords(auth, certificateUsers, call)
   const unwantedPasswords = { users, areRemoved: false }
   const input = { current: { ...current, isEnabled: true }, file }
   const problem = describeKeptPasswords({ ...input, rules: { ...rules, unwantedPasswords } })
-  refuse('the import is incomplete', problem)
+  const missing = await findUsersWithoutPasswords(ctx, passwordUsers)
+  refuse('the import is incomplete', problem ?? describeMissingPassword(missing))
+}
+
+/** A new key with a final * only causes a warning, because an export may have a real one. */
+function checkReplacedGrants(changes: readonly AccessChange[], report: MistakeReporter): void {
+  for (const change of changes) {
+    const wildcard = change.kind === 'grant' && describeWildcard(String(change.grant.key))
+    if (!wildcard || !changes.some((it) => it.kind === 'revoke' && it.role === change.role))
+      continue
+    const role = displayName(change.role)
+    report(`role ${role} would lose a permission, and gain one in which ${wildcard}`)
+  }
 }
 
 function refuse(outcome: string, reason: string | undefined): void {

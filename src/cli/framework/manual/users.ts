@@ -51,7 +51,8 @@ docs/reference/file-formats.md describes the file. This command requires the roo
 
 When the command creates a user, it reads the password from the variable or file that the user's
 field \`passwordFrom\` names. Existing users keep their passwords, unless --reset-passwords is set.
-If a user with \`certificateOnly\` could still log in with a password, the exit code is 7.
+If a user with \`certificateOnly\` could still log in with a password, or one with \`passwordFrom\`
+has no password, the exit code is 7.
 
 The whole file is checked before the first change. Additions are applied first, and authentication
 is enabled last. After an interruption, run the same command again to finish.

@@ -202,7 +202,32 @@ function declareTests(
     const asNewRoot = { stdin: firstFile, env: { ETCDCTL_USER: 'root:s3cret-new' } }
     expect(await auth(reset, asNewRoot)).toMatch(/^0/)
     const stdin = 'users: { old: { passwordFrom: { env: SHOP } } }'
-    expect(await auth(reset, { stdin })).toMatch(/^1.*user old cannot log in/s)
+    expect(await auth(reset, { stdin })).toMatch(/^7.*user old has no password/s)
+    expect(await auth(['import', '-'], { stdin })).toMatch(/^7.*user old has no password/s)
+    await admin.auth.userDelete({ name: 'old' })
+    expect(await auth(['import', '-'], { stdin })).toMatch(/^0/)
+  })
+
+  test.each([
+    [[], /^7.*incomplete.*user shop has no password/s],
+    [['--reset-passwords'], /^1.*user shop cannot log in/s],
+  ])(
+    'an import that enables authentication with %j finds a missing password',
+    async (flags, output) => {
+      await admin.auth.userAdd({ name: 'shop', options: { no_password: true } })
+      expect(await importText(firstFile, ...flags)).toMatch(output)
+    },
+  )
+
+  test('a prefix with a final * replaces a permission only with --force', async () => {
+    await importText('roles: { shop: [read: /shop/] }')
+    const before = await auth(['export'])
+    const pattern = 'roles: { shop: [read: { prefix: /shop/* }] }'
+    expect(await importText(pattern)).toMatch(/^1.*role shop would lose a permission.*--force/s)
+    expect(await auth(['export'])).toBe(before)
+    expect(await importText(pattern.replace('shop:', 'dns:'))).toMatch(/^0.*not a wildcard/s)
+    expect(await importText(pattern, '--force')).toMatch(/^0/)
+    expect(await auth(['export'])).not.toContain('/shop/\n')
   })
 
   test('the password of a user who becomes certificateOnly stops the import, and is removed on request', async () => {
