@@ -127,7 +127,7 @@ export function planAccess(
 export function describeMissingPassword([user]: readonly string[]): string | undefined {
   if (user === undefined) return undefined
   const problem = `despite passwordFrom, user ${user} has no password, and etcd cannot add one`
-  return `${problem}; delete the user and import the file again`
+  return `${problem}; declare it certificateOnly, or delete the user and import the file again`
 }
 
 export const lineError = (file: AccessFile, line: number, problem: string): InputError =>
