@@ -36,6 +36,8 @@ export interface Column<Row> {
   value(row: Row): Value
   /** For a number that some sources lack: returns false if 0 or no value means "unknown". */
   isRecorded?(row: Row): boolean
+  /** For a stored value or its field: returns why it is unknown, as in `is broken JSON`. */
+  describeUnreadable?(row: Row): string | undefined
   /** Returns the human-readable form of the value. Bytes are rendered like any key or value. */
   cell?(row: Row): Value
   /** Whether `cell` shortens the value, so that a format with complete values cannot use it. */
@@ -124,6 +126,15 @@ export interface RowQuery {
    * result `isFinal`, a text that a later row may well have is left alone, and so is a wrong unit.
    */
   refuseMistyped(options: { isFinal: boolean }): void
+}
+
+/** Rows that a condition, a group or an order could not judge. */
+export interface UnjudgedRows {
+  readonly count: number
+  /** The key of the first, if the rows have keys. */
+  readonly key: Uint8Array | undefined
+  /** It continues a sentence about the first, as in `has text in value.n`. It shows no value. */
+  readonly reason: string
 }
 
 export interface RowFilter<Row> {

@@ -8,6 +8,7 @@ import {
   defaultColumns,
   type RowFilter,
   type RowQuery,
+  type UnjudgedRows,
 } from '../columns/column.js'
 import { type FormatSettings, UnknownColumnError, UnsupportedFormatError } from '../result.js'
 import { findTitleProblem, splitTitle } from './column-titles.js'
@@ -17,6 +18,9 @@ export interface RowOrder<Row> {
   readonly columns: readonly Column<Row>[]
   readonly isDescending: boolean
   readonly onNotice?: FormatSettings['onNotice']
+  keyOf?(row: Row): Uint8Array | undefined
+  /** Receives the rows of another kind than the others. `isCut` is whether --limit dropped rows. */
+  onMixedKinds?(rows: UnjudgedRows, options: { isCut: boolean }): void
 }
 
 export interface RowSelection<Row> extends Omit<RowFilter<Row>, 'columns'> {
