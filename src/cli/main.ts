@@ -55,6 +55,7 @@ import {
 } from './host/process-io.js'
 import { interruptSignal } from './host/signals.js'
 import { planAudience } from './output/audience.js'
+import { hasCheckFlag } from './output/plan.js'
 
 export type { Io } from './framework/command-run/io.js'
 // The golden tests of the formats also run on the build, where only this module's names are kept.
@@ -206,7 +207,7 @@ async function prepareStreams(
     await io.recordInheritance?.()
   if (isLongRunning) await io.useNonBlockingOutput?.()
   // The exit code is then the result, which `| head` must not turn into 0.
-  if (isGate(parsed) && !output.isPaged)
+  if (hasCheckFlag(parsed.values) && !output.isPaged)
     output.writer = createOutputWriter(io.stdout, { outlastsReader: true })
   if (endsWithReader)
     output.observeReader = (listener) => io.onReaderGone?.(() => listener(output.writer.markClosed))
@@ -238,14 +239,14 @@ async function openCommandRun(
 
 async function runCommand(invocation: Invocation, prepared: PreparedCommand): Promise<void> {
   const { run } = prepared
-  const { argv, parsed, command, io } = invocation
+  const { argv, command, io } = invocation
   const { context: ctx, printer, close } = await openCommandRun(invocation, prepared)
   const stopKeepingAlive = io.stayAwake()
   let hasFailed = false
   try {
     await printer.checkRowFlags(argv)
     if (!command.isServer) checkLine(ctx, declaredLine(invocation))
-    await (isGate(parsed) ? runAsGate(ctx, run) : run(ctx))
+    await runJudged(ctx, run)
     await printer.finish()
   } catch (thrown) {
     const error = originalError(thrown)
@@ -271,19 +272,12 @@ async function explainError(
   if (output.explanation === '') await printRemedy(error, ctx, failed)
 }
 
-/** Returns whether the exit code is the result that the caller has requested. */
-const isGate = ({ values }: ParsedArgs): boolean =>
-  values.exitCode === true || values.expectCount !== undefined
-
-/** Runs a command that `isGate()`, whose 0 or 7 must not come from a mistyped condition. */
-async function runAsGate(ctx: CommandContext, run: (ctx: CommandContext) => Promise<void>) {
-  await run(ctx).catch((error: unknown) => {
-    if (exitCodeOf(error) === ExitCode.conditionNotMet)
-      ctx.out.refuseMistypedConditions({ isFinal: true })
+/** Runs a command whose code 7 must not come from rows that were misjudged. */
+const runJudged = (ctx: CommandContext, run: PreparedCommand['run']): Promise<void> =>
+  run(ctx).catch((error: unknown) => {
+    if (exitCodeOf(error) === ExitCode.conditionNotMet) ctx.out.refuseDoubtfulResult()
     throw error
   })
-  ctx.out.refuseMistypedConditions({ isFinal: true })
-}
 
 /**
  * Returns the values of the command's own flags, with defaults applied and without the global

@@ -10,13 +10,8 @@ import {
   type FlagsOf,
 } from '../framework/arguments/declaration.js'
 import { ValueError, withKind } from '../framework/arguments/flag-values.js'
-import {
-  type CommandContext,
-  defineCommand,
-  goQuote,
-  UsageError,
-  whereFlag,
-} from '../framework/command.js'
+import { type CommandContext, defineCommand, goQuote, UsageError } from '../framework/command.js'
+import { declareWhereFlags } from '../framework/flags/check-flags.js'
 import {
   checkRangeFlags,
   declareRangeArgs,
@@ -49,12 +44,11 @@ interface Doubt {
 }
 
 const declareArgs = (command: ArgsDeclaration) =>
-  declareRangeArgs(command)
+  declareWhereFlags(declareRangeArgs(command))
     .option('--prev-kv', 'print the deleted keys and values', false)
     .option('--range', 'confirm that two arguments mean all keys from key to range_end', false)
     .option('--dry-run', 'print the keys without deleting them', false)
     .option('--yes', 'confirm the deletion of many keys, or of all keys', false)
-    .option(...whereFlag)
     .option('--name <glob>', 'only keys whose last path segment matches, as in find', parsePattern)
     .option('--regex <re>', 'only keys that match this regular expression', parsePattern)
     .conflicts('prev-kv', ['where', 'name', 'regex'])
@@ -126,6 +120,7 @@ async function explainNoDeletion(
     command,
     isUnchecked: selectors !== undefined,
     isShown,
+    isDecisive: selectors !== undefined,
     hasKeyPattern: (selectors?.name ?? selectors?.regex) !== undefined,
   })
 }

@@ -69,7 +69,7 @@ export const duCommand = defineCommand({
           for (const cell of cells) if (cell !== undefined) out.text(`${cell.padStart(8)} `)
           out.text(' ').line(path)
         },
-        { header, omittedCount, order: 'none' },
+        { header, omittedCount, order: 'none', isFiltered: true },
       )
       if (total.keyCount === 0 && !total.pastBytes && entries.length === 0)
         return reportNoKeys(ctx, source, directory)

@@ -68,7 +68,7 @@ export const findCommand = defineCommand({
       .option(...managedFieldsFlag)
       .option(...fromFlag)
       .option(...separatorFlag),
-  options(flags, args) {
+  options(flags, args, { explicitFlags }) {
     const [prefix = '', ...rest] = args
     if (rest.length > 0) throw new UsageError('find takes one prefix')
     const { value, newerThan, larger: largerThan, lease, from } = flags
@@ -83,7 +83,7 @@ export const findCommand = defineCommand({
     }
     const directory = { prefix: argToBytes(prefix), separator: search.separator }
     const { null: endsWithNul, long: isLong } = flags
-    const sortWord = findWord(sortWords, flags.sortBy)
+    const sortWord = explicitFlags.has('count-by') ? undefined : findWord(sortWords, flags.sortBy)
     checkDeletedFlags(flags)
     if (flags.includeLeased && !flags.deleted) {
       throw new UsageError('--include-leased needs --deleted')
@@ -100,6 +100,7 @@ export const findCommand = defineCommand({
     return { columns: (await import('./find/deleted.js')).deletedColumns(columns, false) }
   },
   sorting: { words: sortWords, defaultField: 'key', ownFlags: ['sort-by'] },
+  countBy: { conflicts: ['null', 'long'] },
   async run(ctx, options) {
     const { directory, endsWithNul, sortWord } = options
     const isForReading = ctx.out.isTerminal && ctx.out.format.isForTerminal

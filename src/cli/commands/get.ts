@@ -13,10 +13,10 @@ import {
   type CommandLine,
   decodeFlagHelp,
   defineCommand,
-  expectCountFlag,
   goQuote,
   UsageError,
 } from '../framework/command.js'
+import { declareCheckFlags } from '../framework/flags/check-flags.js'
 import {
   encryptionConfigFlag,
   managedFieldsFlag,
@@ -46,7 +46,7 @@ import type { RowOptions } from './get/rows.js'
 import { parseSortFields, sortOrder, sortWords, withTsctlOrder } from './get/sorting.js'
 
 const declareArgs = (command: ArgsDeclaration) =>
-  command
+  declareCheckFlags(command)
     .argument('<key>', 'key')
     .argument('[range_end]', 'key')
     .option(
@@ -73,8 +73,6 @@ const declareArgs = (command: ArgsDeclaration) =>
     .option('--default <text>', 'like --raw, but print this text if the key is missing', anyText)
     .conflicts('default', ['exit-code', 'expect-count'])
     .option('--exit-code', 'exit with code 7 if no key matches', false)
-    .option(...expectCountFlag)
-    .conflicts('expect-count', ['limit', 'exit-code'])
     .option('--min-create-rev <int>', 'only keys created at this revision or later', parseInt64, 0n)
     .option(
       '--max-create-rev <int>',
@@ -109,7 +107,7 @@ const declareArgs = (command: ArgsDeclaration) =>
 export type GetFlags = FlagsOf<typeof declareArgs>
 
 interface GetOptions extends HintOptions, RowOptions {
-  hasRowFlags: boolean // Whether --where or --columns is given.
+  hasRowFlags: boolean // Whether --where, --require or --columns is given.
   exitCode: boolean
   raw: boolean
   defaultValue: Buffer | undefined
@@ -122,6 +120,7 @@ export const getCommand = defineCommand({
   rows: async (flags) => (await import('./get/rows.js')).declareRows(flags),
   // The server counts for --count-only, unless `get/rows.ts` must count the matching rows.
   countFlags: [],
+  countBy: { conflicts: ['keys-only', 'print-value-only'] },
   sorting: { words: sortWords, defaultField: 'KEY', ownFlags: ['sort-by', 'order', 'limit'] },
   async run(ctx, options) {
     const mode = chooseMode(ctx, options)
@@ -185,7 +184,9 @@ function noMatchError({ exitCode, request }: GetOptions): CommandError {
 }
 
 function parseCommandOptions(flags: GetFlags, args: readonly string[], line: CommandLine) {
-  const options = parseGetOptions(line.program === 'tsctl' ? withTsctlOrder(flags) : flags, args)
+  const isGrouped = line.explicitFlags.has('count-by')
+  const isOwnOrder = line.program === 'tsctl' || isGrouped
+  const options = parseGetOptions(isOwnOrder ? withTsctlOrder(flags, { isGrouped }) : flags, args)
   const { decode, exitCode, expectCount: expectedCount } = flags
   const defaultValue = flags.default === undefined ? undefined : argToBytes(flags.default)
   const raw = flags.raw || defaultValue !== undefined
@@ -197,7 +198,7 @@ function parseCommandOptions(flags: GetFlags, args: readonly string[], line: Com
   const isValue = (item: string): boolean => /^value(\.|$)/i.test(withoutTitle(item))
   if (options.valuesOnly && Array.isArray(columns) && !columns.every(isValue))
     throw new UsageError('with --print-value-only, --columns may name only value and its fields')
-  const hasRowFlags = line.explicitFlags.has('where') || line.explicitFlags.has('columns')
+  const hasRowFlags = ['where', 'require', 'columns'].some((name) => line.explicitFlags.has(name))
   const selection = { keyArgs: toKeyArgs(flags, args), hasRevisionFilter, hasRowFlags }
   const tests = { exitCode, expectedCount }
   return { ...options, ...selection, ...tests, decode, raw, defaultValue } satisfies GetOptions

@@ -1,6 +1,7 @@
 // `history <key|prefix/>` prints every retained change to a key, or to all keys under a prefix,
 // oldest first. On a running cluster, these are the changes that have not been compacted.
 
+import { childPrefix } from '../../data/keyspace/key-directory.js'
 import { formatChangeTime } from '../../data/keyspace/sources/time-spec.js'
 import { prefixRange } from '../../protocol/etcd/key-range.js'
 import type { Change } from '../../protocol/etcd/key-value-view.js'
@@ -16,9 +17,10 @@ import {
   managedFieldsFlag,
   parseDecodeOptions,
 } from '../framework/flags/decode-flags.js'
-import { parsePeriodBound, requireCompletePeriod } from '../framework/flags/deleted-flags.js'
+import { parsePeriodBound, refuseCheckAcrossGap, requireCompletePeriod } from '../framework/flags/deleted-flags.js'
 import { separatorFlag } from '../framework/flags/source-flag.js'
-import { describeKeysBelow } from '../framework/hints/keys-below.js'
+import { describeKeysBelow, refuseKeysBelow } from '../framework/hints/keys-below.js'
+import { suggestSeparator } from '../framework/hints/suggested-command.js'
 import { resolveLocation } from '../framework/sources/location.js'
 import {
   fromFlag,
@@ -45,7 +47,7 @@ import {
   rememberAllValues,
   rememberRecentValues,
 } from './history/previous-values.js'
-import { resolvePeriod } from './history/since.js'
+import { findLastGapEnd, resolvePeriod } from './history/since.js'
 
 export const historyCommand = defineCommand({
   isPaged: true,
@@ -68,7 +70,7 @@ export const historyCommand = defineCommand({
       )
       .option(...separatorFlag),
   /** `/app` selects that key, and `/app/` selects all keys under it. */
-  options(flags, args) {
+  options(flags, args, { values }) {
     const [keyArg, ...rest] = args
     if (keyArg === undefined || keyArg === '' || rest.length > 0) {
       throw new UsageError(
@@ -81,7 +83,8 @@ export const historyCommand = defineCommand({
     const range = isPrefix ? prefixRange(name) : { key: name, range_end: Buffer.alloc(0) }
     const { diff: withDiff, who: withAuthors, from, since } = flags
     const { shouldDecode } = parseDecodeOptions(flags)
-    return { name, separator, range, withDiff, shouldDecode, from, withAuthors, since }
+    const isLiteral = values.literal === true
+    return { name, separator, range, withDiff, shouldDecode, from, withAuthors, since, isLiteral }
   },
   formats: 'rows',
   rows: ({ diff, who }) => ({
@@ -91,6 +94,7 @@ export const historyCommand = defineCommand({
     ],
   }),
   sorting: { defaultField: 'modRevision' },
+  countBy: { conflicts: ['diff'] },
   async run(ctx, options) {
     const { name, separator, range, withDiff, since } = options
     const isPrefix = range.range_end.length > 0
@@ -123,10 +127,14 @@ export const historyCommand = defineCommand({
       const offered = addAuthors === undefined ? columns : [...columns, authorColumn]
       const header = formatHistoryHeader(layout)
       const list = { header, retention: eventRetention<HistoryRow>() }
-      await ctx.out.printRows(offered, rows(), createHistoryWriter(layout), list)
+      const rowCount = await ctx.out.printRows(offered, rows(), createHistoryWriter(layout), list)
       if (period !== undefined) requireCompletePeriod(period)
+      else if (withTime && ctx.out.isCheck)
+        refuseCheckAcrossGap(ctx, { lastGapEnd: await findLastGapEnd(source, range), rowCount })
       const directory = { prefix: name, separator }
       if (isPrefix && isEmpty) await reportNoKeys(ctx, source, directory)
+      if (!isPrefix && isEmpty && ctx.out.plan.expectedCount === 0 && !options.isLiteral)
+        await refuseKeysBelow(source, directory, (prefix) => adviseOnPrefix(prefix, separator))
       if (!ctx.stderr.isTTY) return
       const key = displayText(name)
       if (isPeriodEmpty && !isEmpty)
@@ -140,6 +148,12 @@ export const historyCommand = defineCommand({
     })
   },
 })
+
+function adviseOnPrefix(prefix: Buffer, separator: Buffer): string {
+  const isDirectory = childPrefix({ prefix, separator }) === prefix
+  const advice = isDirectory ? `write ${displayText(prefix)} for them` : suggestSeparator(prefix)
+  return `${advice}, or add --literal for this one key`
+}
 
 const authorColumn: Column<HistoryRow> = {
   name: 'who',

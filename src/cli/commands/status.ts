@@ -46,13 +46,13 @@ export const statusCommand = defineCommand({
   declareArgs: (command) =>
     command
       .option('--watch', 'refresh every 2 seconds until interrupted', false)
-      .conflicts('watch', ['wait', 'exit-code', 'expect-count', 'count-only', 'count'])
+      .conflicts('watch', ['wait', 'exit-code', 'expect-count', 'require', 'count-only', 'count'])
       .option(
         '--count <int>',
         'require at least this many members that match --where; exit with code 7 otherwise',
         parseWholeNumber,
       )
-      .conflicts('count', ['expect-count', 'limit'])
+      .conflicts('count', ['expect-count', 'require', 'limit'])
       .option(
         '--wait <duration>',
         'wait until the cluster is healthy; exit with code 7 after this time',
@@ -79,7 +79,7 @@ export const statusCommand = defineCommand({
     return { isWatch, waitMs, goal, timeout: timeoutFromFlag(timeoutMs, line) }
   },
   formats: 'rows',
-  rows: { columns: statusColumns },
+  rows: ({ count }) => ({ columns: statusColumns, isCheck: count !== undefined }),
   async run(ctx, { isWatch, waitMs, goal, timeout }) {
     if (isWatch) return watchStatus(ctx, timeout)
     const survey = await readHealth(ctx, { timeout, waitMs, goal })
@@ -88,7 +88,6 @@ export const statusCommand = defineCommand({
     const rowCount = await printStatus(ctx, health)
     await printBackupHealth(ctx, await readBackup(ctx, health, timeout))
     if (health.verdict === 'healthy') {
-      if (goal.count !== undefined) ctx.out.refuseMistypedConditions({ isFinal: true })
       if (rowCount >= goal.rowCountMin) return
       const suffix = waitMs === undefined ? '' : ` after ${waitMs / 1000}s`
       throw new CommandError(describeTooFew(rowCount, goal) + suffix, { code: 'conditionNotMet' })

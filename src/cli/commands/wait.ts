@@ -25,7 +25,7 @@ import { type KeyArgs, toKeyArgs } from '../framework/flags/range-flags.js'
 import { reportOutages, scheduleNoKeysHint } from '../framework/hints/waiting-notice.js'
 import { keyValueColumns, toKeyValueRow } from '../output/columns/key-value-columns.js'
 import { describeTimeout, describeValue, isReached, type WaitGoal } from './wait/goal.js'
-import { type DescribeMismatch, KeyTally } from './wait/key-tally.js'
+import { type FindMismatch, KeyTally } from './wait/key-tally.js'
 import { WatchTimeout } from './watch/timeout.js'
 
 export interface WaitOptions extends WaitGoal {
@@ -49,7 +49,7 @@ export const waitCommand = defineCommand({
           .default(30_000, '30s')
           .argParser(parseShortDurationMs),
       ),
-  options(flags, args, { explicitFlags }): WaitOptions {
+  options(flags, args, { explicitFlags, values }): WaitOptions {
     const key = requireOneArg(args, 'wait needs one key')
     const { prefix: isPrefix = false, count, deleted, value, timeout: timeoutMs } = flags
     if (count !== undefined && !isPrefix) throw new UsageError('--count needs --prefix')
@@ -64,12 +64,18 @@ export const waitCommand = defineCommand({
       until,
       value,
       hasConditions,
+      allowsUnjudged: values.allowUnjudged === true,
       timeoutMs,
       keyArgs: toKeyArgs(flags, args),
     }
   },
   formats: 'any',
-  rows: { columns: [], comparable: keyValueColumns(), followsChanges: true },
+  rows: ({ deleted }) => ({
+    columns: [],
+    comparable: keyValueColumns(),
+    followsChanges: true,
+    isCheck: deleted,
+  }),
   countFlags: [],
   sorting: 'none',
   async run(ctx, options) {
@@ -88,29 +94,41 @@ export const waitCommand = defineCommand({
       const state = { tally, timeout, progress, ctx, onWaiting: hint.checkDirectoryNow }
       if (await waitForGoal(connection, options, state)) {
         isDone = true
+        if (options.until === 'deleted') addUnjudged(ctx, tally)
         if (tally.hadKeys) return
-        // With --deleted, a mistaken key succeeds at once, so a script gets the hint too.
+        // With --deleted, a mistaken key would succeed at once, so a script gets the hint too.
         const { explainNoKeys } = await import('../framework/hints/no-keys.js')
-        return await explainNoKeys(ctx, { ...hintOptions, isShown: ctx.program === 'tsctl' })
+        const isShown = ctx.program === 'tsctl'
+        return await explainNoKeys(ctx, { ...hintOptions, isShown, isDecisive: true })
       }
     } catch (error) {
       if (!timeout.hasExpired) throw error
     }
     if (ctx.signal.aborted) return
     timeout.throwIfUnconfirmed()
-    ctx.out.refuseMistypedConditions({ isFinal: true })
+    addUnjudged(ctx, tally)
     const problem = describeTimeout(options, tally, `after ${timeoutMs / 1000}s`)
     throw new CommandError(problem, { code: 'conditionNotMet' })
   },
 })
 
-async function loadConditions(ctx: CommandContext, goal: WaitGoal): Promise<DescribeMismatch> {
+async function loadConditions(ctx: CommandContext, goal: WaitGoal): Promise<FindMismatch> {
   const selection = goal.hasConditions ? await ctx.out.selectRows([], keyValueColumns()) : undefined
   const value = goal.value === undefined ? undefined : argToBytes(goal.value)
-  return (kv) =>
-    value?.equals(kv.value) === false
-      ? describeValue(kv.value)
-      : selection?.describeMismatch(toKeyValueRow(kv))
+  return (kv) => {
+    if (value?.equals(kv.value) === false) return { description: describeValue(kv.value) }
+    if (selection === undefined) return undefined
+    const row = toKeyValueRow(kv)
+    const verdict = selection.judge(row)
+    if (verdict === true) return undefined
+    const description = selection.describeMismatch(row)
+    return verdict === false ? { description } : { description, unjudgedReason: verdict }
+  }
+}
+
+/** Only the keys that are unjudged at the end count, whatever they held before. */
+function addUnjudged(ctx: CommandContext, { unjudged }: KeyTally): void {
+  if (unjudged !== undefined) ctx.out.query?.addUnjudged(unjudged)
 }
 
 interface WaitState {
@@ -129,10 +147,8 @@ async function waitForGoal(
   { ctx, tally, timeout, progress, onWaiting }: WaitState,
 ): Promise<boolean> {
   function isDone(): boolean {
-    const isFinal = isReached(goal, tally)
-    ctx.out.refuseMistypedConditions({ isFinal })
-    if (!isFinal) ctx.out.reportUnjudgedRows()
-    return isFinal
+    ctx.out.query?.refuseMistyped({ isFinal: false })
+    return isReached(goal, tally)
   }
   const { signal, onInterrupt, onResume } = timeout
   const request = requestOf(goal)

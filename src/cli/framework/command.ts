@@ -11,14 +11,19 @@ import type { Notice } from '../output/notice.js'
 import type { CountFlag, OutputFlags, SortDeclaration } from '../output/plan.js'
 import { goQuote } from './arguments/argument.js'
 import { type ArgsDeclaration, type ArgsDeclarer, toArgsDeclarer } from './arguments/declaration.js'
-import { withKind } from './arguments/flag-values.js'
 import type { Environment, HostDeps } from './command-run/io.js'
 import type { CommandOutput } from './command-run/printer.js'
 import type { CommandInput } from './command-run/standard-input.js'
 import { UsageError } from './errors.js'
+import {
+  allCountFlags,
+  declareCountBy,
+  declareCountFlags,
+  declareWhereFlags,
+} from './flags/check-flags.js'
 import type { GlobalOptions, Settings } from './flags/global-flags.js'
 import type { DeclaredRows } from './flags/row-flags.js'
-import { declareSortFlags, parseRowCount } from './flags/sort-flags.js'
+import { declareSortFlags } from './flags/sort-flags.js'
 import type { SupportedFormats } from './flags/supported-formats.js'
 import { describeIdForm } from './hints/id-form.js'
 import type { ProgramName } from './process/program.js'
@@ -214,35 +219,14 @@ export interface CommandSpec<Flags, Options> {
    * or whose rows never end.
    */
   readonly sorting?: SortDeclaration | 'none'
+  /** The `rows` get --count-by, which needs `printRows()`. It conflicts with these own flags. */
+  readonly countBy?: { readonly conflicts: string[] }
   /** The rows in which a command that changes data prints its outcome or its preview. */
   readonly outcome?: RowsDeclaration<Flags>
   run(ctx: CommandContext, options: Options): Promise<void>
 }
 
 type KeyEffect = 'store' | 'delete' | 'grant' | 'revoke' | 'acquire'
-
-const allCountFlags: readonly CountFlag[] = ['count-only', 'exit-code', 'expect-count']
-
-export const expectCountFlag = [
-  '--expect-count <int>',
-  'exit with code 7 unless exactly this many rows match',
-  parseRowCount,
-] as const
-
-function declareCountFlags(
-  command: ArgsDeclaration,
-  { names, hasLimit }: { names: readonly CountFlag[]; hasLimit: boolean },
-): void {
-  if (names.includes('count-only')) {
-    command.option('--count-only', 'print only the number of rows', false)
-    command.conflicts('count-only', ['columns'])
-  }
-  if (names.includes('exit-code'))
-    command.option('--exit-code', 'exit with code 7 if there is no row', false)
-  if (!names.includes('expect-count')) return
-  command.option(...expectCountFlag)
-  command.conflicts('expect-count', hasLimit ? ['limit', 'exit-code'] : ['exit-code'])
-}
 
 /** A function may load the columns lazily, and returns undefined if these flags print no rows. */
 type RowsDeclaration<Flags> =
@@ -310,9 +294,10 @@ export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>)
     effect: spec.effect,
     declareArgs: toArgsDeclarer((command) => {
       spec.declareArgs?.(command)
-      if (spec.rows !== undefined) command.option(...whereFlag)
+      if (spec.rows !== undefined) declareWhereFlags(command)
       if (sorting !== undefined) declareSortFlags(command, sorting)
-      declareCountFlags(command, { names: countFlags, hasLimit: sorting !== undefined })
+      declareCountFlags(command, countFlags)
+      if (spec.countBy) declareCountBy(command, spec.countBy.conflicts)
     }),
     // The casts are safe: the parser sets exactly the flags that `declareArgs()` declares, with
     // their declared types.
@@ -344,12 +329,6 @@ export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>)
     },
   }
 }
-
-export const whereFlag = [
-  '--where <condition>',
-  'select by FIELD=TEXT, or with !=, <, <=, > or >=; repeat it for several conditions',
-  withKind('condition', (text: string, previous: readonly string[] = []) => [...previous, text]),
-] as const
 
 /** Defines a subcommand for `defineGroup`, in place or from a command that is defined elsewhere. */
 export function subcommand<Flags, Options>(

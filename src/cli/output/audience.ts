@@ -18,7 +18,15 @@ const raw = ['raw', 'default']
 /** With these flags, the caller expects that `get` may find nothing. */
 const mayBeEmpty = [...raw, 'exitCode', 'minCreateRev', 'maxCreateRev', 'minModRev', 'maxModRev']
 /** With these flags, a script takes a bare result or a verdict. */
-const scripted = [...raw, 'exitCode', 'expectCount', 'printValueOnly', 'keysOnly', 'countOnly']
+const scripted = [
+  ...raw,
+  'exitCode',
+  'expectCount',
+  'require',
+  'printValueOnly',
+  'keysOnly',
+  'countOnly',
+]
 
 /**
  * Every message also needs the name `tsctl`, because the output of `etcdctl` must not change.

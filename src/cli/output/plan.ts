@@ -26,6 +26,8 @@ export interface DeclaredColumns {
   readonly isSimpleText?: boolean | undefined
   /** Whether the rows are changes that arrive for as long as the command runs. */
   readonly followsChanges?: boolean | undefined
+  /** Whether one of the command's own flags makes it a check, as --exit-code does. */
+  readonly isCheck?: boolean | undefined
   /** Whether only the simple format applies --columns: see `printsAllColumns()`. */
   readonly printsAllColumns?: boolean
 }
@@ -52,8 +54,12 @@ export interface OutputPlan {
   readonly format: OutputFormat
   /** The names of the columns to print. Without any, the default columns are printed. */
   readonly columns: readonly string[]
+  /** Whether `columns` are the fields of --count-by, whose groups are the rows from then on. */
+  readonly isGrouped: boolean
   /** The arguments of --where. */
   readonly conditions: readonly string[]
+  /** The arguments of --require. The rows that fail them are the output. */
+  readonly requirements: readonly string[]
   /** The field by which the stages sort. It is undefined for one of the command's own words. */
   readonly sortField: string | undefined
   /** It is undefined without --order. */
@@ -79,7 +85,14 @@ export type RefusalMoment = 'beforeNames' | 'afterNames' | 'beforeConnecting'
 export const directions = ['ascend', 'descend'] as const
 type Direction = (typeof directions)[number]
 
-type RowFlags = Pick<OutputPlan, 'conditions' | 'sortField' | 'limit'>
+type RowFlags = Pick<
+  OutputPlan,
+  'conditions' | 'requirements' | 'isGrouped' | 'sortField' | 'limit'
+>
+
+/** Returns whether a flag makes the exit code the result that the caller has requested. */
+export const hasCheckFlag = ({ exitCode, expectCount, require }: OutputFlags['values']): boolean =>
+  exitCode === true || (expectCount ?? require) !== undefined
 
 export const hasRowFlags = (flags: OutputFlags): boolean =>
   flags.explicitFlags.has('columns') ||
@@ -87,21 +100,29 @@ export const hasRowFlags = (flags: OutputFlags): boolean =>
   lacksSortField(flags)
 
 /** Returns the name of a flag that removes or reorders rows, if there is one. */
-export function findRowFlag({ conditions, sortField, limit }: RowFlags): string | undefined {
+export function findRowFlag(flags: RowFlags): string | undefined {
+  const { conditions, requirements, sortField, limit } = flags
+  if (flags.isGrouped) return '--count-by'
+  if (requirements.length > 0) return '--require'
   if (conditions.length > 0) return '--where'
   if (sortField !== undefined) return '--sort-by'
   return limit > 0 ? '--limit' : undefined
 }
 
 function readRowFlags({ values, filtersRows, sorting }: OutputFlags): RowFlags {
-  const { where, sortBy, order, limit } = values
+  const { where, require, countBy, sortBy, order, limit } = values
   const conditions = filtersRows && Array.isArray(where) ? where : []
-  if (sorting === undefined) return { conditions, sortField: undefined, limit: 0 }
-  const { words = [], defaultField, ownFlags = [] } = sorting
+  const isGrouped = Array.isArray(countBy)
+  const selection = { conditions, requirements: Array.isArray(require) ? require : [], isGrouped }
+  if (sorting === undefined) return { ...selection, sortField: undefined, limit: 0 }
+  const { ownFlags = [] } = sorting
+  const { words = [], defaultField }: SortDeclaration = isGrouped
+    ? { defaultField: 'count' }
+    : sorting
   const name = sortBy || (order && defaultField)
   const isField = typeof name === 'string' && name !== '' && !findWord(words, name)
   return {
-    conditions,
+    ...selection,
     sortField: isField ? name : undefined,
     limit: typeof limit === 'number' && !ownFlags.includes('limit') ? limit : 0,
   }
@@ -127,7 +148,7 @@ export function planOutput(request: OutputRequest, declared?: DeclaredColumns): 
   const needsRow = values.exitCode === true && countFlags.includes('exit-code')
   const { expectCount } = values
   const isExpected = typeof expectCount === 'number' && countFlags.includes('expect-count')
-  const isTested = needsRow || isExpected
+  const isTested = needsRow || isExpected || rowFlags.requirements.length > 0
   const columns = isCountOnly ? [] : chooseColumns(request, { requested, isTested }, declared)
   const replacesText = isCountOnly || (requested.isText && columns.length > 0)
   const format = replacesText ? scriptFormat(isCountOnly ? 'count' : 'tab-separated') : requested
@@ -158,10 +179,11 @@ export function planFormat(writeOut: string): OutputPlan {
 }
 
 function chooseColumns(
-  { explicitFlags, columns }: OutputRequest,
+  { explicitFlags, columns, values: { countBy } }: OutputRequest,
   { requested, isTested }: { requested: OutputFormat; isTested: boolean },
   declared: DeclaredColumns | undefined,
 ): readonly string[] {
+  if (Array.isArray(countBy)) return countBy
   // A value from ETCDCTL_COLUMNS or a context may be meant for other commands, so only the formats
   // that always print columns apply it.
   if (columns.length > 0 && (explicitFlags.has('columns') || requested.hasColumns)) return columns
@@ -229,8 +251,9 @@ const refusalRules: readonly RefusalRule[] = [
   },
 ]
 
-function unselectableError({ format, columns, rowFlag }: Facts): Error {
-  const problem = `${columns.length > 0 ? '--columns' : rowFlag} does not work with the format`
+function unselectableError({ format, columns, isGrouped, rowFlag }: Facts): Error {
+  const flag = columns.length > 0 && !isGrouped ? '--columns' : rowFlag
+  const problem = `${flag} does not work with the format`
   const names = formatsWith('isSelectable').toSorted().join(', ')
   return new UnsupportedFormatError(`${problem} ${format.name}; use one of: ${names}`)
 }

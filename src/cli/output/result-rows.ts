@@ -1,5 +1,6 @@
 // This module passes the rows of a response through the stages. A watch has a response for each
 // batch of its events.
+import { expandColumns } from './columns/column.js'
 import { columnNamesFor, isExpiredLease, tableOf, withRows } from './columns/result-columns.js'
 import { OutputBuffer } from './output-buffer.js'
 import { findRowFlag, type OutputPlan } from './plan.js'
@@ -33,9 +34,10 @@ export function withStages(format: ResultRowsFormat, deps: StagesDeps): Format {
     const selection = selectRows(offered.columns, { ...settings, columns: names })
     // An expired lease is printed as a row, but does not count as one.
     const isCounted = !isExpiredLease(result)
-    const rows = plan.isCountOnly && !isCounted ? [] : pickRows(offered.rows, selection)
+    const isHidden = !isCounted && (plan.isCountOnly || plan.requirements.length > 0)
+    const rows = isHidden ? [] : pickRows(offered.rows, selection)
     onCount(isCounted ? rows.length : 0)
-    return { columns: selection.columns, rows }
+    return { columns: expandColumns(selection.columns, rows), rows }
   }
 
   return {

@@ -243,9 +243,11 @@ export interface FormatSettings {
   color: boolean
   /** See `OutputPlan.columns`. */
   columns?: readonly string[]
+  /** See `OutputPlan.isGrouped`. */
+  isGrouped?: boolean
   /** The field of --sort-by. `words` are the other values that the command takes there. */
   sort?: { field: string; isDescending: boolean; words: readonly string[] } | undefined
-  /** It is set if there is a --where, or if another flag may name a field of a value. */
+  /** It is set if there is a condition, an order or a group, or if a column may be a field. */
   query?: RowQuery | undefined
   /** Whether the program was invoked as etcdctl or etcdutl, whose tables must stay the same. */
   imitatesEtcdctl?: boolean

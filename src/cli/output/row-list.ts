@@ -1,8 +1,8 @@
 // This module passes a list of any length through the stages. Each batch is written as it arrives
 // and then discarded, so that output starts immediately and memory use stays constant. Only a
-// sort and the table format have to wait for the last row.
+// sort, --count-by, a column such as `value.*` and the table format have to wait for the last row.
 
-import type { Column } from './columns/column.js'
+import { type Column, expandColumns } from './columns/column.js'
 import { loadRowFormat } from './format.js'
 import { OutputBuffer } from './output-buffer.js'
 import type { OutputPlan } from './plan.js'
@@ -38,53 +38,75 @@ export interface RowList<Row> {
   limit?: number | undefined
   /** The number of further matching rows, which are counted but too many to list. */
   omittedCount?: number
+  /** Whether a compaction would end the batches, which must then not wait for a slow reader. */
+  isExpiring?: boolean
 }
 
 interface RowListDeps {
   readonly plan: OutputPlan
   readonly settings: FormatSettings
   readonly write: WriteChunk
-  /** It may throw after the last row. A list without rows has then printed nothing. */
-  beforeEnd?(): void
+  /** It copies a chunk instead of waiting for the reader. */
+  readonly enqueue?: WriteChunk
 }
 
 /** Returns the number of matching rows. */
-export async function printRowList<Row>(
-  list: RowList<Row>,
-  { plan, settings, write, beforeEnd }: RowListDeps,
-): Promise<number> {
+export async function printRowList<Row>(list: RowList<Row>, deps: RowListDeps): Promise<number> {
+  const { plan, settings, write } = deps
   const { hex, isTerminal, decodedText, paint } = settings
   const out = new OutputBuffer({ hex, quotesUnprintable: isTerminal, decodedText, paint })
   const sort = list.order === undefined ? settings.sort : undefined
   const comparable = list.isFiltered ? 'none' : list.columns
   const selection = selectRows(list.columns, { ...settings, sort }, comparable)
-  const writer = await loadRowWriter(list, selection.columns, { plan, settings })
+  if (settings.isGrouped) return printGroups(list, selection, deps)
   const limit = list.limit ?? plan.limit
   // The order does not change a count.
   const order =
     plan.isCountOnly || list.order === 'none' ? undefined : (list.order ?? selection.order)
-  const batches = order ? [await sortMatches(list, selection, { order, limit })] : list.batches
-  const choice = chooseRows<Row>(order ? { matches: () => true } : selection, limit)
-  for await (const batch of batches) {
-    await writeChunks(formatRows(batch, { choice, writer, out }), write)
+  const needsAllRows = order !== undefined || selection.columns.some(({ expand }) => expand)
+  const held = needsAllRows ? await holdMatches(list, selection, { order, limit }) : undefined
+  const columns = held ? expandColumns(selection.columns, held) : selection.columns
+  const writer = await loadRowWriter(list, columns, { plan, settings })
+  const choice = chooseRows<Row>(held ? { matches: () => true } : selection, limit)
+  const writeBatch = (list.isExpiring && !held && deps.enqueue) || write
+  for await (const batch of held ? [held] : list.batches) {
+    await writeChunks(formatRows(batch, { choice, writer, out }), writeBatch)
     if (choice.isComplete()) break
   }
-  beforeEnd?.()
   const rowCount = Math.min(choice.count() + (list.omittedCount ?? 0), limit > 0 ? limit : Infinity)
   writer.end(out, { rowCount, emptyReport: list.emptyReport })
   await writeChunks(out.stream(writer.drawBuffered?.() ?? []), write)
   return rowCount
 }
 
-async function sortMatches<Row>(
+/** Returns the rows to print. Without an order, it reads no more of them than the limit needs. */
+async function holdMatches<Row>(
   { batches, retention }: RowList<Row>,
-  { matches }: RowSelection<Row>,
-  { order, limit }: { order: RowOrder<Row>; limit: number },
+  selection: RowSelection<Row>,
+  { order, limit }: { order: RowOrder<Row> | undefined; limit: number },
 ): Promise<readonly Row[]> {
   const { RowSorter } = await loadSorting()
-  const sorter = new RowSorter(order, { limit, retention })
-  for await (const batch of batches) sorter.addBatch(batch, matches)
+  const sorter = new RowSorter(order ?? { columns: [], isDescending: false }, { limit, retention })
+  const choice = chooseRows(selection, order ? 0 : limit)
+  for await (const batch of batches) {
+    sorter.addBatch(batch, (row) => !choice.isComplete() && choice.accepts(row))
+    if (choice.isComplete()) break
+  }
   return sorter.finish()
+}
+
+/** The groups of --count-by are a list of their own, which passes the stages after the first. */
+async function printGroups<Row>(
+  { batches, columns: offered, limit }: RowList<Row>,
+  { columns: fields, matches }: RowSelection<Row>,
+  deps: RowListDeps,
+): Promise<number> {
+  const { RowGrouper, groupColumns } = await import('./selection/row-groups.js')
+  const grouper = new RowGrouper(fields, { offered, query: deps.settings.query })
+  for await (const batch of batches) for (const row of batch) if (matches(row)) grouper.add(row)
+  const groups = { columns: groupColumns(fields), batches: [grouper.finish()], limit }
+  const settings = { ...deps.settings, isGrouped: false, columns: [] }
+  return printRowList({ ...groups, isFiltered: true, writeSimpleRow() {} }, { ...deps, settings })
 }
 
 async function loadRowWriter<Row>(

@@ -30,7 +30,7 @@ export const verifyCommand = defineCommand({
     printsRow:
       explicitFormat(line)?.isText === false ||
       line.values.countOnly === true ||
-      ['columns', 'where'].some((name) => line.explicitFlags.has(name)),
+      ['columns', 'where', 'require'].some((name) => line.explicitFlags.has(name)),
   }),
   formats: 'rows',
   rows: () => ({ columns, isSimpleText: true }),

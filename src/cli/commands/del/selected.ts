@@ -29,10 +29,10 @@ export async function deleteSelected(
   ctx: CommandContext,
   { range, selectors, isDryRun, prompts, isDoubtful }: SelectedDeletion,
 ): Promise<number> {
-  const read = createSelection(ctx, range, selectors)
+  const { read, finish } = createSelection(ctx, range, selectors)
   const destination = await openDestination(ctx)
   const { connection, call } = destination
-  return withSource(ctx, destination, async (source) => {
+  const count = await withSource(ctx, destination, async (source) => {
     if (isDryRun) return printSelection(ctx, read(source), connection.guard)
     async function* changes(): AsyncGenerator<PlannedChange[]> {
       for await (const kvs of read(source))
@@ -67,6 +67,8 @@ export async function deleteSelected(
     }
     return deleted.count
   })
+  finish()
+  return count
 }
 
 /** Returns the number of keys. The guard checks each selected key, and not their range. */

@@ -12,13 +12,14 @@ import { RemainingTtls } from '../../framework/sources/remaining-ttls.js'
 import type { Column } from '../../output/columns/column.js'
 import { type KeyValueRow, keyValueColumns } from '../../output/columns/key-value-columns.js'
 import { equalityPattern } from '../../output/selection/condition.js'
-import { createDeletionFilter } from '../../output/selection/deletion-conditions.js'
 import { createRowQuery } from '../../output/selection/row-query.js'
 import { selectRows } from '../../output/selection/select-rows.js'
 import { parseGlob, parseRegex, toKeySearch } from '../find/patterns.js'
 
 export interface Selectors {
   readonly where?: readonly string[] | undefined
+  readonly literal?: boolean
+  readonly allowUnjudged?: boolean
   readonly name?: string | undefined
   readonly regex?: string | undefined
 }
@@ -32,39 +33,41 @@ export const comparableColumns = (ttls = new RemainingTtls()): readonly Column<K
 export function createSelection(
   ctx: CommandContext,
   range: KeyRange,
-  { where = [], ...patterns }: Selectors,
+  { where = [], literal = false, allowUnjudged = false, ...patterns }: Selectors,
 ) {
   const empty = where.find((it) => equalityPattern.exec(it)?.[0] === it)
   if (empty !== undefined) throw new UsageError(describeEmpty(`the text of --where ${empty}`))
   const isWanted = createKeyMatcher(patterns)
   if (patterns.regex !== undefined) refuseEmptyAlternative(patterns.regex, range)
   const conditions = where.map(argToBytes)
-  const nowMs = ctx.clock.wall()
   const query = createRowQuery({
     conditions,
-    nowMs,
-    isDeletion: true,
+    nowMs: ctx.clock.wall(),
     decode: undefined,
-    onWarning: (text, severity) => (severity === 'mistake' ? ctx.mistake(text) : ctx.warning(text)),
+    purpose: 'deletion',
+    isLiteral: literal,
+    allowsUnjudged: allowUnjudged,
+    onWarning: (text) => ctx.warning(text),
   })
   const ttls = new RemainingTtls()
-  const columns = comparableColumns(ttls)
-  const printed = selectRows([], { query }, columns)
-  const filter = createDeletionFilter(conditions, columns, { warn: ctx.warning, nowMs })
-  const matches = (row: KeyValueRow) => filter.selects(row, { isMatch: printed.matches(row) })
-  const selection = { ...printed, matches }
-
-  /** Yields the selected keys, and throws at the end if the conditions were mistyped. */
-  return async function* read(source: Source): AsyncGenerator<KeyValueView[]> {
-    // The undo on a terminal needs the values too.
-    const detail = conditions.length > 0 || ctx.isInteractive ? 'values' : 'keys'
-    const batches = source.keyValues(range, { detail, isWanted })
-    const currentCluster = source.liveCluster?.connection
-    for await (const kvs of ttls.select<KeyValueView>(ctx, { selection, currentCluster }, batches))
-      yield [...kvs]
-    filter.refuseMistyped()
-    query.refuseWrongUnits()
-    query.reportDoubts()
+  const selection = selectRows([], { query }, comparableColumns(ttls))
+  return {
+    /** Yields the selected keys, and throws at the end if the conditions were mistyped. */
+    async *read(source: Source): AsyncGenerator<KeyValueView[]> {
+      query.restartCounts()
+      // The undo on a terminal needs the values too.
+      const detail = conditions.length > 0 || ctx.isInteractive ? 'values' : 'keys'
+      const batches = source.keyValues(range, { detail, isWanted })
+      const ttlSource = { selection, currentCluster: source.liveCluster?.connection }
+      for await (const kvs of ttls.select<KeyValueView>(ctx, ttlSource, batches)) yield [...kvs]
+      query.refuseMistyped({ isFinal: true })
+      query.warnOfMistakes()
+    },
+    /** Call it after the deletion. It throws if keys have stayed because they were not judged. */
+    finish(): void {
+      query.refuseUnjudged()
+      query.warnOfUnjudged()
+    },
   }
 }
 

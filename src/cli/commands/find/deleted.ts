@@ -9,6 +9,7 @@ import {
   formatDeletionRevision,
   formatDeletionTime,
   openDeletedKeys,
+  refuseCheckAcrossGap,
   reportSearch,
   requireCompletePeriod,
   type Since,
@@ -49,9 +50,12 @@ export async function printDeletedKeys(
   let [keyCount, leasedCount] = [0, 0]
   async function* matchingKeys(): AsyncGenerator<readonly DeletedKey[]> {
     for await (const batch of deleted.read()) {
-      const matching = batch.filter((row) => matches(row.kv) && selection.matches(row))
-      const listed = includesLeased ? matching : matching.filter(({ kv }) => kv.lease === 0n)
-      leasedCount += matching.length - listed.length
+      const listed = batch.filter((row) => {
+        if (!matches(row.kv)) return false
+        if (includesLeased || row.kv.lease === 0n) return selection.matches(row)
+        if (selection.judge(row) === true) leasedCount++
+        return false
+      })
       keyCount += listed.length
       yield listed
     }
@@ -74,10 +78,11 @@ export async function printDeletedKeys(
     const keys = formatCount(leasedCount, 'key had a lease and is', 'keys had a lease and are')
     ctx.warning(`${keys} left out; --include-leased lists such keys`)
   }
-  const { limit } = ctx.out.plan
-  const isPartial = order === undefined && limit > 0 && keyCount >= limit
+  const { limit, isGrouped } = ctx.out.plan
+  const isPartial = order === undefined && !isGrouped && limit > 0 && keyCount >= limit
   reportSearch(ctx, deleted, { prefix: directory.prefix, keyCount, isPartial })
   requireCompletePeriod(deleted)
+  refuseCheckAcrossGap(ctx, { lastGapEnd: deleted.lastGapEnd, rowCount: keyCount })
 }
 
 /** The rows are not reused, so they need no copy. */

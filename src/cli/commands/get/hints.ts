@@ -40,11 +40,9 @@ async function explainEmptyResult(
   ctx: CommandContext,
   { request, keyArgs, from, snapshot, hasRevisionFilter, expectedCount }: HintOptions,
 ): Promise<void> {
-  // Without --prefix, a check for no matching key would pass for ever, so a script is warned too.
-  const isSingleKey = keyArgs.end === undefined && !keyArgs.hasRangeFlag
-  const isVacuousCheck = isSingleKey && expectedCount === 0 && ctx.out.plan.conditions.length > 0
-  const isShown = isVacuousCheck || ctx.audience.gets('emptyGetHint')
-  if (!isShown && !(looksLikePrefix(keyArgs.key) && ctx.isStrict)) return
+  const isShown = ctx.audience.gets('emptyGetHint')
+  const isDecisive = expectedCount === 0
+  if (!isShown && !isDecisive && !(looksLikePrefix(keyArgs.key) && ctx.isStrict)) return
   const { explainNoKeys } = await import('../../framework/hints/no-keys.js')
   const moment = request.revision === '0' ? undefined : { revision: Number(request.revision) }
   const source: SourceSpec | undefined =
@@ -59,7 +57,7 @@ async function explainEmptyResult(
     await explainMissingKey(ctx, { keyArgs, request, from: source, revision: moment?.revision })
   }
   const lookup = { from: source, isUnchecked: hasRevisionFilter, explainOtherwise }
-  await explainNoKeys(ctx, { ...keyArgs, ...lookup, command: 'get', isShown })
+  await explainNoKeys(ctx, { ...keyArgs, ...lookup, command: 'get', isShown, isDecisive })
 }
 
 const printsEncodedValues = (ctx: CommandContext, { request, decode }: HintOptions): boolean =>

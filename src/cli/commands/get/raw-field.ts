@@ -6,6 +6,8 @@ import { toKeyValueRow, valueColumn } from '../../output/columns/key-value-colum
 import { withoutTitle } from '../../output/selection/column-titles.js'
 import { fieldText } from '../../output/selection/field-text.js'
 import { FieldReader } from '../../output/selection/value-fields.js'
+import { decodeValue } from '../../output/text/decode.js'
+import { displayText } from '../../output/text/display-text.js'
 
 export async function printRawField(
   ctx: CommandContext,
@@ -13,17 +15,13 @@ export async function printRawField(
   { exitCode, defaultValue }: { exitCode: boolean; defaultValue: Buffer | undefined },
 ): Promise<void> {
   const name = withoutTitle(ctx.globals.columns[0] ?? '')
-  let problem: string | undefined
-  const fields = new FieldReader({
-    decode: (await ctx.out.loadDecoder())?.decode,
-    onWarning(text) {
-      problem = text
-    },
-  })
+  const decode = (await ctx.out.loadDecoder())?.decode ?? decodeValue
+  const fields = new FieldReader(decode)
   const field = fields.findColumn([valueColumn({})], name)?.value(toKeyValueRow(kv))
   if (field !== undefined) return ctx.out.write(fieldText(field))
-  const isDocument = problem === undefined
-  if (fields.hasSuggestion) fields.reportUnseenFields()
+  const isDocument = typeof decode(kv.value, kv.key) === 'object'
+  const notJson = `the value of ${displayText(kv.key)} is not JSON, so it has no fields`
+  let problem = isDocument ? fields.describeSuggestion() : (fields.describeUnreadable() ?? notJson)
   if (defaultValue !== undefined && isDocument) {
     if (problem !== undefined) ctx.warning(problem)
     return ctx.out.write(defaultValue)

@@ -18,6 +18,8 @@ export interface ReadOptions {
   request: Request
   /** Whether to request the response in chunks (--stream). */
   stream: boolean
+  /** Whether a range may be read in several requests, each with its own timeout. */
+  isBatched?: boolean
   /** The snapshot file or backup to read instead of a server. */
   snapshot: string | undefined
   /** The source to read instead of the server. */
@@ -40,7 +42,7 @@ export async function withRangeReader<T>(
   options: ReadOptions,
   use: (reader: RangeReader) => Promise<T>,
 ): Promise<T> {
-  const { snapshot, from, stream } = options
+  const { snapshot, from, stream, isBatched = false } = options
   if (snapshot !== undefined) {
     return use({ currentCluster: undefined, read: (it) => readSnapshot(ctx, snapshot, it) })
   }
@@ -49,7 +51,7 @@ export async function withRangeReader<T>(
     const connection = await ctx.connect()
     return use({
       currentCluster: options.request.revision === '0' ? connection : undefined,
-      read: (request) => readFromServer(ctx, { connection, budget, stream }, request),
+      read: (request) => readFromServer(ctx, { connection, budget, stream, isBatched }, request),
     })
   }
   const { currentClusterOf, withSource } = await import('../../framework/sources/sources.js')
@@ -59,7 +61,7 @@ export async function withRangeReader<T>(
       const { serveRangeFromSource } = await import('../../../data/keyspace/sources/serve-range.js')
       return use({ currentCluster: undefined, read: (it) => serveRangeFromSource(source, it) })
     }
-    const server = { connection, budget: ctx.startCommandTimeout(), stream }
+    const server = { connection, budget: ctx.startCommandTimeout(), stream, isBatched }
     const revision = String(from.revision === undefined ? 0 : await source.revision())
     return use({
       currentCluster: currentClusterOf(source, from),
@@ -94,9 +96,11 @@ interface Server {
 
 async function* readFromServer(
   ctx: CommandContext,
-  { connection, budget, stream }: Server & { stream: boolean },
+  { connection, budget, stream, isBatched }: Server & { stream: boolean; isBatched: boolean },
   request: Request,
 ): AsyncGenerator<Buffer> {
+  if (isBatched && isWholeRange(request))
+    return yield* (await import('./batches.js')).readInBatches(ctx, connection, request)
   if (!stream)
     return yield await connection.rangeRaw(request, budget()).catch(suggestStream(request))
   const isChecked = ctx.program === 'tsctl' && isSortedStream(request)
@@ -107,6 +111,11 @@ async function* readFromServer(
   if (!ctx.out.format.isVerbatim) yield* readChunks(request)
   else yield* streamWithHeaderFirst({ connection, budget }, request, readChunks)
 }
+
+/** Returns whether a request is for all keys of a range, in their own order. */
+const isWholeRange = (request: Request): boolean =>
+  Boolean(request.range_end?.length) &&
+  !(request.count_only || request.sort_order || request.sort_target || Number(request.limit) > 0)
 
 /** A server refuses to stream with an explicit order, and `withTsctlOrder()` gives a limit one. */
 const isSortedStream = ({ range_end, sort_target, sort_order, count_only }: Request): boolean =>

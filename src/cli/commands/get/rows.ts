@@ -75,7 +75,8 @@ export async function printKeyRows(
     if (request.keys_only) out.ascii('\n')
     else out.valueLine(row)
   }
-  return withRangeReader(ctx, options, async (reader) => {
+  const isBatched = !(ctx.isDropIn || options.stream || hasRevisionFilter)
+  return withRangeReader(ctx, { ...options, isBatched }, async (reader) => {
     const { currentCluster } = reader
     const { hasConditions, order } = selection
     const read = (sent: Request) => readInspected(reader, sent, inspect)
@@ -83,21 +84,22 @@ export async function printKeyRows(
     if (countOnly && !hasConditions && !hasRevisionFilter)
       return printCount(ctx, await readCount(read(request)))
     const printsValues = !request.keys_only && !countOnly
-    const keys_only = !printsValues && (await isKeysOnlyEnough(ctx, selection, currentCluster))
+    const withValues = ctx.out.format.isText ? printsValues : readsValues(selection, request)
+    // One value is not worth the request that `isKeysOnlyEnough()` may send.
+    const mayOmitValues = isBatched && !withValues && request.range_end?.length && !request.sort_target
+    const keys_only = Boolean(!printsValues || mayOmitValues) && (await isKeysOnlyEnough(ctx, selection, currentCluster))
     // The server would count the keys that --where excludes, and cannot sort by a field.
-    const limit = hasConditions || order || countOnly ? '0' : (request.limit ?? '0')
+    const needsAllKeys = hasConditions || order || countOnly || ctx.out.plan.isGrouped
+    const limit = needsAllKeys ? '0' : (request.limit ?? '0')
     const batches = readKeys(read({ ...request, keys_only, count_only: false, limit }))
     const rows = ttls.select<KeyValueRow>(ctx, { selection, currentCluster }, batches)
-    if (countOnly) {
-      const count = await countRows(rows)
-      ctx.out.refuseWrongUnits()
-      return printCount(ctx, count)
-    }
-    const withValues = ctx.out.format.isText ? printsValues : readsValues(selection, request)
-    const retention = keyRetention({ withValues })
+    if (countOnly) return printCount(ctx, await countRows(rows))
+    const held = keyRetention({ withValues })
+    // A table has a limit of its own, which counts only what its cells show.
+    const retention = table && !order ? { ...held, sizeOf: () => 0 } : held
     // As in etcd, a negative limit is none.
     const list = { isFiltered: true, order, retention, limit: Math.max(0, Number(request.limit)) }
-    const count = await ctx.out.printRows(columns, rows, writeKey, list)
+    const count = await ctx.out.printRows(columns, rows, writeKey, { ...list, isExpiring: isBatched })
     printHint?.()
     return count
   })

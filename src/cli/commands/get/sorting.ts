@@ -42,12 +42,15 @@ export function parseSortFields(flags: SortFlags): Request {
 }
 
 /** Returns the flags as the server gets them under the name `tsctl`. */
-export function withTsctlOrder<Flags extends SortFlags>(flags: Flags): Flags {
-  if (flags.sortBy === '') return flags
+export function withTsctlOrder<Flags extends SortFlags>(
+  flags: Flags,
+  { isGrouped }: { isGrouped: boolean },
+): Flags {
+  if (flags.sortBy === '' && !isGrouped) return flags
   const order = sortOrder.resolve(flags.order)
   const word = findWord(sortWords, flags.sortBy)
-  // `rows.ts` sorts by any other field.
-  if (word === undefined) return { ...flags, sortBy: '', order: '' }
+  // `rows.ts` sorts by any other field, and the groups of --count-by.
+  if (word === undefined || isGrouped) return { ...flags, sortBy: '', order: '' }
   // Without an order, etcd applies the limit before it sorts. It streams only unsorted ranges.
   const isLimitedFirst = word !== 'KEY' && order === SortOrder.NONE && flags.limit > 0n
   return isLimitedFirst ? { ...flags, order: 'ASCEND', stream: false } : flags

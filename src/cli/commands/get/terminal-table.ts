@@ -1,14 +1,13 @@
 // This module adapts the columns of `get -w table` to a person at a terminal, and derives the
-// table's hints from the values that it shows.
+// table's hint from the values that it shows.
 
-import { JsonText } from '../../../data/values/json-text.js'
-import { formatShortDuration } from '../../../platform/time/durations.js'
+import { classifyValue } from '../../../data/values/value-kind.js'
 import { RangeRequest_SortTarget as SortTarget } from '../../../protocol/etcd/gen/rpc.js'
 import type { CommandContext } from '../../framework/command.js'
-import type { Column } from '../../output/columns/column.js'
+import { type Column, requestedColumn } from '../../output/columns/column.js'
 import type { KeyValueRow } from '../../output/columns/key-value-columns.js'
-import { advisePath } from '../../output/selection/foreign-paths.js'
 import { readValue } from '../../output/selection/ordered-value.js'
+import { FieldReader } from '../../output/selection/value-fields.js'
 import type { Request } from './read.js'
 
 type KeyColumn = Column<KeyValueRow>
@@ -19,35 +18,24 @@ export function adaptToTerminal(
   columns: readonly KeyColumn[],
   { keys_only, sort_target }: Request,
 ): { columns: readonly KeyColumn[]; printHint?(): void } {
-  let rowCount = 0
   /** The kinds of the values, if they are sorted by their bytes. */
   const kinds = new Set<string | undefined>()
-  /** A table that shortens any JSON value shortens the longest. */
-  let longestJson: { readonly index: number; readonly value: Buffer } | undefined
 
   const observeValues = (column: KeyColumn): KeyColumn => ({
     ...column,
     cell(row) {
-      const { value } = row
-      if (sort_target === SortTarget.VALUE) kinds.add(readValue(value, column)?.kind)
-      if (value.length > (longestJson?.value.length ?? 0) && mayBeJson(value))
-        longestJson = { index: rowCount, value: Buffer.from(value) }
-      rowCount++
+      if (sort_target === SortTarget.VALUE) kinds.add(readValue(row.value, column)?.kind)
       return column.value(row)
-    },
-    fit: {
-      ...column.fit,
-      suggestField: (isCut) =>
-        longestJson && isCut(longestJson.index) ? findField(longestJson.value) : undefined,
     },
   })
 
+  const adapted = columns.map((column) => {
+    if (column.name !== 'value') return column
+    return keys_only ? { ...column, isNamedOnly: true } : observeValues(column)
+  })
+  const mayShowFields = !keys_only && !ctx.globals.hex && ctx.out.plan.columns.length === 0
   return {
-    columns: columns.map((column) => {
-      if (column.name === 'ttl') return withTimeUnits(column)
-      if (column.name !== 'value') return column
-      return keys_only ? { ...column, isNamedOnly: true } : observeValues(column)
-    }),
+    columns: mayShowFields ? withFieldsOfObjects(adapted) : adapted,
     printHint() {
       const kind = ['number', 'duration', 'size'].find((it) => kinds.has(it) && kinds.size === 1)
       if (kind !== undefined && ctx.audience.gets('hint'))
@@ -56,30 +44,41 @@ export function adaptToTerminal(
   }
 }
 
-const withTimeUnits = (column: KeyColumn): KeyColumn => ({
-  ...column,
-  cell(row) {
-    const seconds = column.value(row)
-    return typeof seconds === 'number' ? formatShortDuration(seconds) : seconds
-  },
-})
-
-const mayBeJson = (value: Uint8Array): boolean =>
-  '{['.includes(String.fromCharCode(value.find((byte) => byte > 0x20) ?? 0))
-
-/** Returns the first field that is not an object or a list, as it is typed in a shell. */
-function findField(value: Buffer): string | undefined {
-  const document = JsonText.parse(value.toString())
-  const names = document && findScalar(document)
-  return names && advisePath(['value', ...names], []).path
+/** If the values `areRecords()`, their fields replace the value and the revisions. */
+function withFieldsOfObjects(columns: readonly KeyColumn[]): readonly KeyColumn[] {
+  const fields = new FieldReader(parseJson).findColumn(columns, 'value.*', { expandsStar: true })
+  let hasRecords: boolean | undefined
+  return columns.map((column) => ({
+    ...column,
+    expand(rows) {
+      hasRecords ??= areRecords(rows)
+      if (!hasRecords || column.name === 'key') return [column]
+      if (column.name === 'value') return fields?.expand?.(rows) ?? []
+      const isShown = column.name === 'lease' && rows.some(({ lease }) => lease !== 0n)
+      return isShown ? [requestedColumn(column)] : []
+    },
+  }))
 }
 
-function findScalar(json: JsonText): string[] | undefined {
-  if (json.type === 'scalar') return []
-  for (const [name, child] of json.children()) {
-    // Other names would need more quotes in the list of --columns.
-    const rest = /^[^\p{C},"`]+$/u.test(name) ? findScalar(child) : undefined
-    if (rest !== undefined) return [name, ...rest]
+function parseJson(value: Uint8Array) {
+  const classified = classifyValue(value)
+  return classified.kind === 'json' ? classified.json : undefined
+}
+
+/** More columns than this hardly fit a screen. */
+const fieldCountMax = 12
+
+/** Returns whether all values are JSON objects with a shared field, and with few fields in all. */
+function areRecords(rows: readonly KeyValueRow[]): boolean {
+  const counts = new Map<string, number>()
+  for (const { value } of rows) {
+    const json = parseJson(value)
+    if (json?.type !== 'object') return false
+    const members = json.children()
+    // The top-level fields of a Kubernetes object, such as `spec`, say nothing in a cell.
+    if (['apiVersion', 'kind', 'metadata'].every((name) => members.has(name))) return false
+    for (const name of members.keys()) counts.set(name, (counts.get(name) ?? 0) + 1)
+    if (counts.size > fieldCountMax) return false
   }
-  return undefined
+  return [...counts.values()].includes(rows.length)
 }

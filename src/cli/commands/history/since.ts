@@ -1,4 +1,4 @@
-// This module finds the revision at which `history --since` begins.
+// This module finds the revision at which `history --since` begins, and the gaps of a history.
 
 import {
   describeIncompletePeriod,
@@ -8,6 +8,12 @@ import { type Source, SourceError } from '../../../data/keyspace/sources/source.
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { CommandContext } from '../../framework/command.js'
 import type { Since } from '../../framework/flags/deleted-flags.js'
+
+/** Returns the last revision whose changes are missing after the start of the history, or 0. */
+export async function findLastGapEnd(source: Source, range: KeyRange): Promise<number> {
+  const { spans = [] } = (await source.recordedHistory?.([range])) ?? {}
+  return spans.findLast(({ after }, index) => after > (spans[index - 1]?.to ?? after))?.after ?? 0
+}
 
 /** Returns the last revision before `since`, and whether the history has all changes after it. */
 export async function resolvePeriod(

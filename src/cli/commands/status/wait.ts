@@ -66,11 +66,12 @@ async function hasEnoughRows(
   health: ClusterHealth,
   goal: MemberGoal,
 ): Promise<boolean> {
+  if (!ctx.out.isCheck && goal.rowCountMin === 0) return true
   const { expectedCount } = ctx.out.plan
-  if (goal.rowCountMin === 0 && expectedCount === undefined) return true
   requireCountable(health, goal)
   const rows = await ctx.out.filterRows(statusColumns, buildStatusRows(health))
-  ctx.out.refuseMistypedConditions({ isFinal: false })
+  ctx.out.query?.refuseMistyped({ isFinal: false })
+  if (ctx.out.query?.describeUnmet() !== undefined) return false
   return expectedCount === undefined
     ? rows.length >= goal.rowCountMin
     : rows.length === expectedCount

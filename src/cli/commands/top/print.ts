@@ -39,14 +39,14 @@ export async function checkReportFormat(ctx: CommandContext): Promise<void> {
 export async function loadPrefixOrder(
   ctx: CommandContext,
 ): Promise<Pick<Ranking, 'compare' | 'isAscending'>> {
-  const { order, hasConditions, matches } = await ctx.out.selectRows(flatColumns)
+  const { order, hasConditions, judge } = await ctx.out.selectRows(flatColumns)
   const isAscending = order === undefined && ctx.out.plan.direction === 'ascend'
   if (order === undefined && !hasConditions) return { isAscending }
   const compareFields = order && (await loadSorting()).compareRows(order)
   // The other prefixes are only ranked last, so that `--where kind=others` keeps its sum.
   function compare(first: PrefixRow, second: PrefixRow): number {
     const [a, b] = [toFlatPrefixRow(first), toFlatPrefixRow(second)]
-    return Number(matches(b)) - Number(matches(a)) || (compareFields?.(a, b) ?? 0)
+    return Number(judge(b) === true) - Number(judge(a) === true) || (compareFields?.(a, b) ?? 0)
   }
   return { isAscending, compare }
 }

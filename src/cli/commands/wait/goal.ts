@@ -13,10 +13,14 @@ export interface WaitGoal {
   readonly value: string | undefined
   /** Whether a key must meet --where to match. */
   readonly hasConditions: boolean
+  /** Whether a key that cannot be judged counts as gone. */
+  readonly allowsUnjudged: boolean
 }
 
-export const isReached = ({ until }: WaitGoal, { matchCount }: KeyTally): boolean =>
-  until === 'deleted' ? matchCount === 0 : matchCount >= until
+export const isReached = ({ until, allowsUnjudged }: WaitGoal, tally: KeyTally): boolean =>
+  until === 'deleted'
+    ? tally.matchCount === 0 && (allowsUnjudged || tally.unjudged === undefined)
+    : tally.matchCount >= until
 
 /** A longer value may be a certificate or a key, which does not belong in a log. */
 const shownValueBytesMax = 60

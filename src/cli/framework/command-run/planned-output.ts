@@ -8,6 +8,7 @@ import type { OutputFormat } from '../../output/format-traits.js'
 import type { Notice } from '../../output/notice.js'
 import {
   type DeclaredColumns,
+  hasCheckFlag,
   hasRowFlags,
   type OutputFlags,
   type OutputPlan,
@@ -61,7 +62,17 @@ export class PlannedOutput {
     const settings = await this.settings()
     throwIfRefused(this.plan, 'beforeNames')
     const ignoresNames = printsAllColumns && !this.deps.flags.explicitFlags.has('columns')
-    selectRows(printable, ignoresNames ? { ...settings, columns: [] } : settings, comparable)
+    const named = ignoresNames ? { ...settings, columns: [] } : settings
+    const { columns } = selectRows(printable, named, comparable)
+    const expanded = columns.find(({ expand }) => expand)
+    if (expanded && (this.#declared.followsChanges || settings.isGrouped)) {
+      const user = settings.isGrouped ? '--count-by' : 'a command that keeps running'
+      throw new UnsupportedFormatError(`${user} cannot expand ${expanded.name}; name the fields`)
+    }
+    if (settings.isGrouped) {
+      const { groupColumns } = await import('../../output/selection/row-groups.js')
+      selectRows(groupColumns(columns), { sort: settings.sort })
+    }
     throwIfRefused(this.plan, 'afterNames')
     this.printNotices()
   }
@@ -111,27 +122,35 @@ export class PlannedOutput {
     return new Set(names.filter((name) => compares(name) || (columns?.length && prints(name))))
   }
 
-  /** Prints the warnings about --where and --columns now. A command that may never end calls it. */
+  /** Prints the warnings about fields and conditions now. A command that may never end calls it. */
   reportOnRows(options: { reportMistake?(text: string): void; awaitsRows?: boolean } = {}): void {
     // After `| head`, a field may be in the rows that were not read.
-    if (!this.deps.output.writer.isReaderGone()) this.#query?.reportDoubts(options)
+    if (!this.deps.output.writer.isReaderGone()) this.#query?.warnOfMistakes()
+    if (!options.awaitsRows) this.#query?.warnOfUnjudged()
     this.printNotices(options.reportMistake)
   }
 
-  /** Warns now of the rows that could not be compared, for a command that waits for more rows. */
+  /** Warns now of the rows that could not be judged, for a command that waits for more rows. */
   reportUnjudgedRows(): void {
-    this.#query?.reportUnjudged()
+    this.#query?.warnOfUnjudged()
     this.printNotices()
   }
 
-  /** For a command whose exit code tests a condition: see `RowQuery.refuseMistyped()`. */
-  refuseMistypedConditions(options: { isFinal: boolean }): void {
-    this.#query?.refuseMistyped(options)
-    if (!options.isFinal || !this.expectsCount) return
-    // Any mistyped condition may find no row, and a script may expect just that.
-    this.#query?.reportDoubts()
-    if (this.#mistakes.length > 0)
-      throw new UnsupportedFormatError(this.#mistakes.splice(0).join('; '))
+  /** It is undefined until the settings are loaded, and for a line that does not need one. */
+  get query(): RowQuery | undefined {
+    return this.#query
+  }
+
+  /** Whether the exit code is a result that the caller has requested. */
+  get isCheck(): boolean {
+    return hasCheckFlag(this.deps.flags.values) || this.#declared?.isCheck === true
+  }
+
+  /** Call it after the last row. Neither 0 nor 7 may come from rows that were misjudged. */
+  refuseDoubtfulResult(): void {
+    if (this.isCheck || !this.deps.output.writer.isReaderGone())
+      this.#query?.refuseMistyped({ isFinal: true })
+    this.#query?.refuseUnjudged()
   }
 
   /** For a full screen, which escapes and draws its own lines. Other commands write spans. */
@@ -160,8 +179,8 @@ export class PlannedOutput {
 
   protected readonly settings = once(async (): Promise<FormatSettings> => {
     const { hex, tableStyle } = this.deps.globals()
-    const { columns, sortField: field, direction } = this.plan
-    const words = this.deps.flags.sorting?.words ?? []
+    const { columns, isGrouped, sortField: field, direction } = this.plan
+    const words = (!isGrouped && this.deps.flags.sorting?.words) || []
     const decoder = await this.loadDecoder()
     this.#query = await this.#loadQuery(decoder)
     return {
@@ -174,6 +193,7 @@ export class PlannedOutput {
       isOnScreen: this.deps.audience.gets('screenDetail'),
       imitatesEtcdctl: !isTsctl(this.io),
       columns,
+      isGrouped,
       sort:
         field === undefined ? undefined : { field, isDescending: direction === 'descend', words },
       query: this.#query,
@@ -184,30 +204,25 @@ export class PlannedOutput {
 
   /** Fields are read from decoded values even without --decode, which only adds its keys. */
   async #loadQuery(decoder: ValueDecoder | undefined): Promise<RowQuery | undefined> {
-    const { columns, conditions, sortField = '' } = this.plan
-    const hasPath = [...columns, sortField].some((name) => name.includes('.'))
-    if (conditions.length === 0 && !hasPath) return undefined
+    const { columns, conditions, requirements, isGrouped, sortField } = this.plan
+    const isNeeded = conditions.length + requirements.length > 0 || isGrouped || sortField
+    if (!isNeeded && !columns.some((name) => name.includes('.'))) return undefined
     const { createRowQuery } = await import('../../output/selection/row-query.js')
+    const { literal, allowUnjudged } = this.deps.flags.values
+    const { followsChanges, printable } = this.#declared ?? {}
     return createRowQuery({
       conditions: conditions.map(argToBytes),
+      requirements: requirements.map(argToBytes),
       // A fixed `now` would grow stale, and a moving one would change results without an event.
-      nowMs: this.#declared?.followsChanges ? undefined : this.io.clock.wall(),
+      nowMs: followsChanges ? undefined : this.io.clock.wall(),
       decode: decoder?.decode,
-      onWarning: (text, severity) => {
-        if (severity === 'mistake' || (severity === 'likelyMistake' && this.expectsCount))
-          this.#mistakes.push(text)
-        else this.#notices.push({ kind: 'warning', text })
-      },
+      purpose: this.isCheck ? 'check' : 'report',
+      isLiteral: literal === true,
+      // A command that prints changes for as long as it runs has no end at which to fail.
+      allowsUnjudged: allowUnjudged === true || Boolean(followsChanges && printable?.length),
+      onWarning: (text, { isMistake }) =>
+        isMistake ? this.#mistakes.push(text) : this.#notices.push({ kind: 'warning', text }),
     })
-  }
-
-  /** Call it after the last row. A later change may have the unit, so `watch` only warns. */
-  refuseWrongUnits(): void {
-    if (!this.#declared?.followsChanges) this.#query?.refuseWrongUnits()
-  }
-
-  protected get expectsCount(): boolean {
-    return this.deps.flags.values.expectCount !== undefined
   }
 
   protected get hasNotices(): boolean {
@@ -218,8 +233,6 @@ export class PlannedOutput {
     // A watch calls this for every response.
     if (!this.hasNotices) return
     for (const notice of this.#notices.splice(0)) this.deps.output.notify(notice)
-    // `refuseMistypedConditions()` turns them into an error.
-    if (this.expectsCount) return
     for (const text of this.#mistakes.splice(0)) reportMistake(text)
   }
 }

@@ -57,10 +57,10 @@ export class Printer extends PlannedOutput {
     const { printRowList } = await import('../../output/row-list.js')
     const header = this.terminalWidth === undefined ? undefined : options?.header
     const list = { columns, batches, writeSimpleRow, ...options, header }
-    const write = this.deps.output.writer.writeThrough
+    const { writeThrough: write, enqueue, flush } = this.deps.output.writer
     const settings = await this.settings()
-    const beforeEnd = (): void => this.refuseWrongUnits()
-    this.#rowCount = await printRowList(list, { plan: this.plan, settings, write, beforeEnd })
+    this.#rowCount = await printRowList(list, { plan: this.plan, settings, write, enqueue })
+    if (list.isExpiring) await flush()
     this.printNotices()
     return this.#rowCount
   }
@@ -113,7 +113,9 @@ export class Printer extends PlannedOutput {
   /** Picks and counts rows as `printRows()` does, for a command that formats them by itself. */
   async filterRows<Row>(columns: readonly Column<Row>[], rows: readonly Row[]): Promise<Row[]> {
     const pickRows = await loadPickRows(this.plan)
-    const matching = pickRows(rows, await this.selectRows(columns))
+    const selection = await this.selectRows(columns)
+    this.query?.restartCounts()
+    const matching = pickRows(rows, selection)
     this.#rowCount = matching.length
     return matching
   }
@@ -132,11 +134,13 @@ export class Printer extends PlannedOutput {
   async finish(): Promise<void> {
     const { end } = (await this.#format) ?? {}
     if (end !== undefined) await this.#writeOutput(end())
-    this.refuseWrongUnits()
+    this.refuseDoubtfulResult()
+    const unmet = this.query?.describeUnmet()
+    if (unmet !== undefined) throw new CommandError(unmet, { code: 'conditionNotMet' })
     if (this.#rowCount === 0 && this.plan.needsRow)
       throw new CommandError('', { code: 'conditionNotMet' })
     // Making the plan would fail for an invalid variable, even in a command that prints no rows.
-    const expectedCount = this.expectsCount ? this.plan.expectedCount : undefined
+    const expectedCount = this.isCheck ? this.plan.expectedCount : undefined
     if (expectedCount === undefined) return
     if (this.#rowCount === undefined) throw new Error('internal error: the rows were not counted')
     checkExpectedCount({ expected: expectedCount, found: this.#rowCount })

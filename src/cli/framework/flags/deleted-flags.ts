@@ -71,6 +71,17 @@ export function requireCompletePeriod(period: Pick<DeletedKeys, 'incompleteness'
     throw new CommandError(period.incompleteness, { code: 'unsupportedValue' })
 }
 
+/** Fails a check that would pass only because a gap of the history may hide rows. */
+export function refuseCheckAcrossGap(
+  { out }: CommandContext,
+  { lastGapEnd, rowCount }: { lastGapEnd: number; rowCount: number },
+): void {
+  if (lastGapEnd === 0 || !out.isCheck || (out.plan.needsRow && rowCount > 0)) return
+  const problem = `the history has a gap up to revision ${lastGapEnd}, so the check lacks changes`
+  const message = `${problem}; --since ${lastGapEnd + 1} checks only the later ones`
+  throw new CommandError(message, { code: 'unsupportedValue' })
+}
+
 async function describeUnsearchedRevisions(
   source: Source,
   { isHistoryCut, afterRevision }: DeletedKeys,

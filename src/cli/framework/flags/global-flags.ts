@@ -207,7 +207,7 @@ export class ColumnListError extends ValueError {
   }
 }
 
-function parseColumns(arg: string, previous: unknown): readonly string[] {
+export function parseColumns(arg: string, previous: unknown): readonly string[] {
   try {
     return listKind().parse(arg, previous)
   } catch (cause) {

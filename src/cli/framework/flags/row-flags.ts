@@ -15,8 +15,9 @@ export type DeclaredRows = (
   readonly comparable?: readonly Column<never>[]
   /** Whether the simple format is a text, from which --where cannot remove rows. */
   readonly isSimpleText?: boolean
-  /** See `DeclaredColumns.followsChanges`. */
+  /** See `DeclaredColumns` for these two. */
   readonly followsChanges?: boolean
+  readonly isCheck?: boolean
 }
 
 export async function loadDeclaredColumns(rows: DeclaredRows): Promise<DeclaredColumns> {

@@ -7,6 +7,7 @@ import { formatCount } from '../../../platform/plural.js'
 import { prefixRange } from '../../../protocol/etcd/key-range.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { displayText } from '../../output/text/display-text.js'
+import { CommandError } from '../errors.js'
 
 /** Returns a text such as `3 keys are below /app/`, or undefined if there are none to read. */
 export async function describeKeysBelow(
@@ -15,6 +16,25 @@ export async function describeKeysBelow(
 ): Promise<string | undefined> {
   const count = await countKeysBelow(source, directory)
   return count ? formatKeysBelow(count, directory) : undefined
+}
+
+/**
+ * Throws for a check or a deletion that has found nothing, if there are keys below its argument.
+ * `job:1` is below `job:`, which ends with punctuation, but `/jobs/10` is not below `/jobs/1`.
+ */
+export async function refuseKeysBelow(
+  source: Pick<Source, 'countKeys'>,
+  { prefix, separator }: KeyDirectory,
+  advise: (prefixBelow: Buffer) => string,
+): Promise<void> {
+  const isPunctuated = /[\p{P}\p{S}]$/u.test(`${prefix}`.replaceAll('\ufffd', 'x'))
+  const directory = { prefix, separator: isPunctuated ? prefix.subarray(-1) : separator }
+  const keysBelow = await describeKeysBelow(source, directory)
+  if (keysBelow === undefined) return
+  const message = `${displayText(prefix)} selects no key, but ${keysBelow}`
+  throw new CommandError(`${message}; ${advise(childPrefix(directory))}`, {
+    code: 'unsupportedValue',
+  })
 }
 
 /** Returns undefined if the server refuses to count the keys. */

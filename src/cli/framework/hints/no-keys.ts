@@ -10,7 +10,8 @@ import type { KeyArgs } from '../flags/range-flags.js'
 import { describeEmptyRange, looksLikePrefix } from '../mistakes/key-checks.js'
 import { withSource } from '../sources/sources.js'
 import { commandArgs } from './command-args.js'
-import { countKeysBelow, formatKeysBelow } from './keys-below.js'
+import { countKeysBelow, formatKeysBelow, refuseKeysBelow } from './keys-below.js'
+import { shellQuote } from './shell-quote.js'
 import { formatSuggestedCommand } from './suggested-command.js'
 
 export interface NoKeysOptions extends KeyArgs {
@@ -23,6 +24,8 @@ export interface NoKeysOptions extends KeyArgs {
   readonly hasKeyPattern?: boolean
   /** Whether to print a hint that --strict does not refuse. By default, only people get one. */
   readonly isShown?: boolean
+  /** Whether a check or a deletion depends on the key, so that keys below it are an error. */
+  readonly isDecisive?: boolean
   /** Whether to suggest --prefix even if no key is below the key yet. It is never a mistake. */
   readonly expectsKeysBelow?: boolean
   /** Looks for another cause, if the argument is neither a prefix with keys nor a pattern. */
@@ -34,7 +37,7 @@ const separator = Buffer.from('/')
 /** A `?` before `name=` begins the query of a URL, which is a common part of a key. */
 const wildcardPattern = /\*|\?(?![^/]*=)/
 
-/** Prints a hint if a mistake is likely. Its own requests never fail the command. */
+/** Prints a hint if a mistake is likely. The requests for a hint never fail the command. */
 export async function explainNoKeys(ctx: CommandContext, options: NoKeysOptions): Promise<void> {
   const { command, key, end, hasRangeFlag, isUnchecked } = options
   const { isShown = ctx.audience.gets('hint') } = options
@@ -43,6 +46,8 @@ export async function explainNoKeys(ctx: CommandContext, options: NoKeysOptions)
     if (command === 'get' && isShown) ctx.hint(describeEmptyRange(end))
     return
   }
+  if (options.isDecisive && !hasRangeFlag && !options.isOneKeyMeant)
+    await refuseMissingPrefix(ctx, options)
   const isMistake = looksLikePrefix(key) && !hasRangeFlag
   if (options.isOneKeyMeant || !(isShown || (isMistake && ctx.isStrict))) return
   const report = (text: string, command?: string) =>
@@ -54,6 +59,15 @@ export async function explainNoKeys(ctx: CommandContext, options: NoKeysOptions)
   if (hasWildcard) return report(...suggestFind(ctx, options))
   if (exists) return suggestPrefix(ctx, options, 'only this key was compared', ctx.hint)
   return suggestPrefix(ctx, options, 'there is no such key', report)
+}
+
+async function refuseMissingPrefix(ctx: CommandContext, options: NoKeysOptions): Promise<void> {
+  if (options.isUnchecked && (await mayExist(ctx, options))) return
+  const directory = { prefix: argToBytes(options.key), separator }
+  const advise = (prefix: Buffer): string =>
+    `write \`${shellQuote(bytesToArg(prefix))} --prefix\` to select them, ` +
+    'or add --prefix=false for this one key'
+  await withSource(ctx, options.from, (source) => refuseKeysBelow(source, directory, advise))
 }
 
 async function suggestPrefix(

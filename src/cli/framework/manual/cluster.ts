@@ -26,7 +26,8 @@ $ tsctl status --where role=leader --columns name
 * The exit code is 1 if a member is unhealthy or cannot be checked, or if an alarm is active. With
 --wait, the exit code is 7 instead. The command checks all members, even those that --where does not
 select.
-* With both --wait and --exit-code, the command also waits until a member matches --where.
+* With both --wait and --exit-code, the command also waits until a member matches --where. With
+--require, it waits until every member meets that condition.
 * With --count, the exit code is 7 if the cluster is healthy but too few members match --where.
 Learners count too, unless you add \`--where role!=learner\`.
 * If the cluster has no leader, tsctl cannot log in to read the member list. It then prints one row

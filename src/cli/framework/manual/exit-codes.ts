@@ -41,8 +41,9 @@ export const exitCodeDescriptions: Readonly<
   },
   4: {
     meaning:
-      '`-w`, `--columns`, `--where`, `--sort-by` or `get --order` has an unsupported value, or ' +
-      'the history does not cover the period that a read names with `--since`.',
+      '`-w`, `--columns`, `--where`, `--sort-by` or `get --order` has an unsupported value, a row ' +
+      '[cannot be judged](../reference/output-formats.md#rows-that-cannot-be-judged), a check ' +
+      'seems mistyped, or the history does not cover the period of a read.',
   },
   5: {
     meaning: 'The command [did not finish](../reference/exit-codes.md#code-5).',
@@ -65,6 +66,7 @@ export const exitCodeDescriptions: Readonly<
       '`auth can-i` found that the user lacks the permission.',
       '`get --raw` did not find the key or the field.',
       '`diff --exit-code` found a difference.',
+      'A command had `--require`, and found no row, or one that does not meet the condition.',
       'A command had `--expect-count`, and found another number of rows.',
       'A command such as `get` or `ls` had `--exit-code`, and ' +
         '[found nothing](output-formats.md#counts-and-exit-codes).',

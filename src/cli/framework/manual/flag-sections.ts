@@ -26,8 +26,8 @@ const offlineCommands = [
 
 /** The flags that select, sort, limit and count rows, in the order in which they apply. */
 const rowFlagNames = [
-  ...['where', 'sort-by', 'order', 'limit'],
-  ...['count-only', 'exit-code', 'expect-count'],
+  ...['where', 'count-by', 'sort-by', 'order', 'limit'],
+  ...['count-only', 'exit-code', 'expect-count', 'require', 'literal', 'allow-unjudged'],
 ]
 
 const findGlobalFlags = (names: readonly string[]): GlobalFlag[] =>
@@ -54,7 +54,7 @@ export async function findReportSection(
   const [fields] = await listFields(resolved, 'printable')
   if (node.kind === 'group' || fields === undefined) return undefined
   // The --where of `del` selects the keys to delete, so it must not look like a filter of output.
-  const names = rowFlagNames.filter((name) => name !== 'where' || node.filtersRows)
+  const names = node.filtersRows ? rowFlagNames : []
   const options = names.flatMap((name) =>
     declaredFlags.filter((flag) => flag.name === name).map(({ option }) => option),
   )

@@ -60,8 +60,9 @@ There are no templates or jq expressions; pass -w jsonl to jq for those.
 Columns
 
 --columns selects the fields to print, and their order. value.PATH is a field
-inside a JSON value, such as value.owner, value.db.host or value.ports.0. The
-simple format separates the fields with tabs, and prints no header.
+inside a JSON value, such as value.owner, value.db.host or value.ports.0, and
+'value.*' is all of them. The simple format separates the fields with tabs, and
+prints no header.
 
   $ tsctl get /demo/web --columns key,version,value.owner -w jsonl
   {"key":"/demo/web","version":1,"value.owner":"ann"}
@@ -93,7 +94,11 @@ takes them for redirections. FIELD= selects the rows that lack a field.
   'value.memory>=512Mi'     a size, such as 10k, 10MB or 4GiB
   'value.due<2026-01-31'    a date, or a time such as 2026-01-31T12:00Z
   'value.started<now-24h'   a time that is older than a day
-  value.owner=              a missing or empty field
+  value.owner=              a missing, null or empty field
+
+If a row cannot be judged, as n/a cannot beside a number, the exit code is 4.
+--allow-unjudged only warns. A text such as a,b or run* is no list or pattern,
+and is refused if the rows show that one was meant. --literal accepts it.
 
 Sorting
 
@@ -109,11 +114,19 @@ Commas separate several fields, as in --sort-by value.owner,value.replicas.
 
 Counts
 
---count-only prints the number of rows. For scripts, --exit-code gives exit code
-7 if there is no row, and --expect-count N does so unless there are exactly N.
+--count-only prints the number of rows, and --count-by FIELD their number for
+each value of a field.
 
   $ tsctl get /demo/ --prefix --where value.owner=ann --count-only
   2
+
+Checks
+
+--require CONDITION gives exit code 7 unless there are rows and all of them meet
+it, and prints those that do not. --exit-code gives 7 if there is no row, and
+--expect-count N does so unless there are exactly N.
+
+  $ tsctl get /demo/ --prefix --require 'value.replicas>=1'
 
 docs/reference/output-formats.md has the details.
 `

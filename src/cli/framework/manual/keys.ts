@@ -115,9 +115,8 @@ flag, a terminal asks, and a script gets exit code 7.
 + With --where, --name or --regex, tsctl first reads the keys, and then deletes them in batches. The
 deletion is therefore not atomic. If another client changes a key after tsctl has read it, that key
 is kept, and the exit code is 7.
-+ With --where, a key is not deleted if its value lacks the field that the condition tests. If the
-condition uses <, <=, > or >=, the key is also kept if that field cannot be compared, for example
-because it is null or text.
++ With --where, a key is not deleted if its value lacks the field that the condition tests. A key is
+also kept if it cannot be judged, as text cannot by < or >. The exit code is then 4.
 
 # txn
 Runs a transaction atomically: if all comparisons are true, one list of requests runs, and otherwise
@@ -286,6 +285,8 @@ $ tsctl wait jobs/finished --where 'value>=10'
 $ tsctl wait jobs/ --prefix --deleted --where value.state=running
 * The exit code is 7 if the timeout expires, or 2 if it expires during an outage. The command first
 takes up to --command-timeout more to reach a server and to check the changes that it has missed.
+* A key that --where cannot judge neither matches nor is gone. If it is still there at the timeout,
+the exit code is 4.
 
 # lease
 A lease is a timer on the server. When it expires, its keys are deleted. A program renews its lease

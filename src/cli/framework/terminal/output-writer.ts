@@ -33,6 +33,8 @@ export interface OutputWriter {
   writeLines(data: string | Uint8Array): Promise<void>
   /** Writes data and resolves once it has been written, so that the caller can reuse the buffer. */
   writeThrough(data: string | Uint8Array): Promise<void>
+  /** Queues a copy of the data, and never waits for the reader. The caller must `flush`. */
+  enqueue(data: Uint8Array): Promise<void>
   /** Resolves when all data has been written or the reader has gone away. */
   flush(): Promise<void>
   /**
@@ -129,6 +131,15 @@ export function createOutputWriter(
         await writeThrough(chunk)
     },
     writeThrough,
+    async enqueue(data) {
+      throwIfFailed()
+      if (isDiscarding()) return
+      await new Promise<void>((resolve) => {
+        startWrite(Buffer.from(data), resolve)
+        // One turn of the event loop for each chunk keeps the queue of a fast reader short.
+        setImmediate(resolve)
+      })
+    },
     async flush() {
       if (pendingWrites > 0) await new Promise<void>((resolve) => (onIdle = resolve))
       if (failure !== undefined && failure.code !== 'EPIPE') throwIfFailed()

@@ -36,7 +36,7 @@ export interface Column<Row> {
   value(row: Row): Value
   /** For a number that some sources lack: returns false if 0 or no value means "unknown". */
   isRecorded?(row: Row): boolean
-  /** For a stored value or its field: returns why it is unknown, as in `is broken JSON`. */
+  /** For a stored value or its field: returns why it is unknown, as in `is not valid JSON`. */
   describeUnreadable?(row: Row): string | undefined
   /** Returns the human-readable form of the value. Bytes are rendered like any key or value. */
   cell?(row: Row): Value
@@ -47,6 +47,8 @@ export interface Column<Row> {
    * is therefore never cut. Returns undefined if the row has nothing to compare.
    */
   comparedCell?(row: Row, renderer: CellRenderer): string | undefined
+  /** For a column such as `value.*`: returns those that it stands for, given all rows. */
+  expand?(rows: readonly Row[]): readonly Column<Row>[]
   /** For a column whose fields are the columns `NAME.PATH`: returns the value that has them. */
   fieldSource?(row: Row): StoredValue | undefined
 }
@@ -86,9 +88,10 @@ export interface StoredValue {
 
 /** Adapts a column to rows that contain its row. The cell is empty if `partOf` finds none. */
 export function columnOfPart<Row, Part>(
-  { value, cell, fieldSource, isRecorded, comparedCell: _, ...column }: Column<Part>,
+  { value, cell, fieldSource, isRecorded, ...rest }: Column<Part>,
   partOf: (row: Row) => Part | undefined,
 ): Column<Row> {
+  const { comparedCell: _, describeUnreadable: __, expand: ___, ...column } = rest
   const adapt =
     <T>(read: (part: Part) => T) =>
     (row: Row): T | undefined => {
@@ -104,29 +107,53 @@ export function columnOfPart<Row, Part>(
   }
 }
 
-/** The conditions of --where and the fields of values, for one run of a command. */
+/** The conditions and the fields of values, for one run of a command. */
 export interface RowQuery {
   readonly hasConditions: boolean
+  readonly isLiteral: boolean
   /** Returns the column for a name such as `value.host`, or undefined for any other name. */
-  findField<Row>(offered: readonly Column<Row>[], name: string): Column<Row> | undefined
+  findField<Row>(
+    offered: readonly Column<Row>[],
+    name: string,
+    use?: FieldUse,
+  ): Column<Row> | undefined
+  /** Adds `describeUnreadable` to a column of whole values. */
+  observeEncryption<Row>(column: Column<Row>): Column<Row>
   /** Returns the filter for rows with these columns. With `'none'`, every row matches. */
   createFilter<Row>(comparable: readonly Column<Row>[] | 'none'): RowFilter<Row>
-  /** Warns of the fields and conditions that the rows so far make doubtful, once for each. */
-  reportDoubts(options?: { awaitsRows?: boolean }): void
-  /**
-   * Warns only of the rows that looked comparable and were not. `reportDoubts()` includes it,
-   * unless it awaits rows that would change their number.
-   */
-  reportUnjudged(): void
-  /** Throws if a bound has a unit, no row has had that kind, and some a number or a time. */
-  refuseWrongUnits(): void
-  /**
-   * Throws if no row has had the text of a condition, and reading its quotes or commas as syntax
-   * would have selected other rows. An exit code must not depend on such a condition. Unless the
-   * result `isFinal`, a text that a later row may well have is left alone, and so is a wrong unit.
-   */
+  addUnjudged(rows: UnjudgedRows): void
+  /** Forgets the rows that were counted, for a command that reads them again. */
+  restartCounts(): void
+  /** These two warn once of what the rows so far have shown, unless it was refused. */
+  warnOfMistakes(): void
+  warnOfUnjudged(): void
+  /** Throws if the rows show that a condition was meant otherwise. More may come, unless final. */
   refuseMistyped(options: { isFinal: boolean }): void
+  refuseUnjudged(): void
+  /** Returns why the rows fail --require, if they do. */
+  describeUnmet(): string | undefined
 }
+
+export interface FieldUse {
+  /** Whether a final `.*` stands for all fields. */
+  readonly expandsStar?: boolean
+  /** Whether the line may check that no value has the field any longer, as `FIELD!=` does. */
+  readonly mayBeGone?: boolean
+}
+
+/** What the rows show about a field or a condition. */
+export interface Finding {
+  readonly text: string
+  /**
+   * A check or a deletion refuses a `likelyMistake`, and so does --strict. Every command refuses
+   * the last three at its end, and one that waits refuses `refusedAtOnce` earlier. --literal accepts
+   * all except `impossible`.
+   */
+  readonly severity: 'warning' | 'likelyMistake' | 'refused' | 'refusedAtOnce' | 'impossible'
+}
+
+/** Whether a row meets a condition, or else the `UnjudgedRows.reason` why that is unknown. */
+export type Verdict = boolean | string
 
 /** Rows that a condition, a group or an order could not judge. */
 export interface UnjudgedRows {
@@ -142,10 +169,15 @@ export interface RowFilter<Row> {
   readonly columns: readonly Column<Row>[]
   /** Returns whether a column has a condition with `<` or `>`. */
   hasComparison(name: string): boolean
-  /** Call it before the columns read a row whose object is reused, since fields are cached. */
+  /**
+   * Returns whether a row is to be printed, and counts it for the exit code. Call it once for each
+   * row, and before the columns read a row whose object is reused, since fields are cached.
+   */
   matches(row: Row): boolean
-  /** Returns what a row has instead, such as `value.state=running`, or undefined if it matches. */
-  describeMismatch(row: Row): string | undefined
+  /** Applies only --where, and counts nothing. */
+  judge(row: Row): Verdict
+  /** After `judge()` has excluded a row: returns what it has, such as `value.state=running`. */
+  describeMismatch(row: Row): string
 }
 
 /**
@@ -186,6 +218,14 @@ export const columnOfFlag = <Row>(column: Column<Row>, isSet = false): Column<Ro
 /** Returns the columns that are printed without --columns. */
 export const defaultColumns = <Row>(columns: readonly Column<Row>[]): readonly Column<Row>[] =>
   columns.filter(({ isNamedOnly }) => !isNamedOnly)
+
+/** Replaces each column that comes from the data. A column that is also named keeps that place. */
+export const expandColumns = <Row>(columns: readonly Column<Row>[], rows: readonly Row[]) =>
+  columns.flatMap((column) => {
+    const isNamed = ({ name }: Column<Row>): boolean =>
+      columns.some((it) => it.name === name && !it.expand && it.customTitle === undefined)
+    return column.expand?.(rows).filter((it) => !isNamed(it)) ?? column
+  })
 
 /** Returns the values of the default columns by name, for nesting a row in another value. */
 export const toRowObject = <Row>(
@@ -271,10 +311,3 @@ export function formatRowLine<Row>(columns: readonly Column<Row>[], row: Row): s
   const cells = defaultColumns(columns).map((column) => cellText(column, row, renderer))
   return `${cells.join(', ')}\n`
 }
-
-/**
- * What follows from a warning about --where or --columns. It is a `mistake` if the data shows what
- * was meant, and --strict and --expect-count refuse that. Only --expect-count refuses a
- * `likelyMistake`.
- */
-export type Severity = 'warning' | 'likelyMistake' | 'mistake'

@@ -1,4 +1,4 @@
-// This module implements the conditions of --where that have the operator `<`, `<=`, `>` or `>=`.
+// This module implements the conditions that have the operator `<`, `<=`, `>` or `>=`.
 // Their right side is called the bound.
 import { JsonText } from '../../../data/values/json-text.js'
 import {
@@ -7,12 +7,12 @@ import {
   tsctlUnits,
 } from '../../../protocol/etcd/duration.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
-import type { Column, ColumnKind } from '../columns/column.js'
+import type { Column, ColumnKind, Verdict } from '../columns/column.js'
 import { isList, type Value } from '../columns/value.js'
 import { UnsupportedFormatError } from '../result.js'
 import { parseSize } from '../text/parse-size.js'
+import { isEmptyField } from './field-text.js'
 import {
-  beginsWithDate,
   compareOrdered,
   isQuantity,
   lacksZone,
@@ -28,15 +28,8 @@ import {
 export interface Comparison<Row> {
   readonly kind: 'comparison'
   readonly column: Column<Row>
-  readonly bound: OrderedValue
-  /** Whether the bound could have been `now-24h`. */
-  readonly acceptsNow: boolean
-  /** Returns undefined if the value is missing, or cannot be compared with the bound. */
-  test(value: Value): boolean | undefined
+  test(value: Value): Verdict
 }
-
-/** The field and the operator of a comparison are valid, but its right side is not. */
-export class InvalidBoundError extends UnsupportedFormatError {}
 
 /** Without `nowMs`, a bound such as `now-24h` is refused. */
 export function createComparison<Row>(
@@ -48,19 +41,29 @@ export function createComparison<Row>(
   if (bound === undefined) {
     const condition = quoteGoString(column.name + operator + text)
     const advice = adviceForBound(text, column, { acceptsNow })
-    throw new InvalidBoundError(`invalid condition ${condition}; ${advice}`)
+    throw new UnsupportedFormatError(`invalid condition ${condition}; ${advice}`)
   }
   const wantsLess = operator.startsWith('<')
   const acceptsEqual = operator.endsWith('=')
-  function test(value: Value): boolean | undefined {
+  const test = (value: Value): Verdict => {
+    if (isEmptyField(value)) return false
     const actual = readValue(value, column)
-    if (actual === undefined || actual.kind === 'text' || actual.kind !== bound?.kind)
-      return undefined
-    const order = compareOrdered(actual, bound)
+    const order =
+      actual === undefined || actual.kind === 'text' ? undefined : compare(actual, bound)
+    if (order === undefined) return describeOtherKind(value, { column, bound, acceptsNow })
     return order === 0 ? acceptsEqual : order < 0 === wantsLess
   }
-  return { kind: 'comparison', column, bound, acceptsNow, test }
+  return { kind: 'comparison', column, test }
 }
+
+/** Returns undefined for values of different kinds. `0` is also a size and a duration. */
+function compare(a: OrderedValue, b: OrderedValue): number | undefined {
+  if (a.kind === b.kind) return compareOrdered(a, b)
+  if (isQuantity(a) && isZero(b)) return a.amount
+  return isZero(a) && isQuantity(b) ? -b.amount : undefined
+}
+
+const isZero = (value: OrderedValue): boolean => value.kind === 'number' && value.rounded === 0
 
 function parseBound(
   text: string,
@@ -104,7 +107,8 @@ function adviceForBound(
 ): string {
   if (text === '') return 'its right side is empty; is a shell variable unset?'
   if (/^[<>]/.test(text)) return 'the operators are =, !=, <, <=, > and >='
-  if (/.[<>=]/.test(text)) return 'repeat --where for several conditions'
+  if (/.[<>=]/.test(text))
+    return 'each condition needs its own flag; --literal allows < and > in a field'
   if (/^\s|\s$|["']/.test(text)) return 'write its right side without spaces or quotes'
   if (kind?.unit === 'bytes') return 'compare this field with a size, such as 500, 10k or 1Mi'
   if (kind?.unit === 'seconds')
@@ -127,52 +131,24 @@ function adviceForBound(
   )
 }
 
-type ComparedField = Pick<Comparison<never>, 'column' | 'bound'>
-
-/** Returns whether a stored value that cannot be compared may be meant as the kind of the bound. */
-export function looksComparable({ column, bound }: ComparedField, value: Value): boolean {
-  const actual = column.isStoredValue ? readValue(value, column) : undefined
-  if (actual === undefined) return false
-  if (bound.kind === 'time') return actual.kind === 'text' && beginsWithDate(actual.text)
-  if (bound.kind === 'number')
-    return actual.kind === 'text' ? parseDecimal(actual.text) !== undefined : isQuantity(actual)
-  // A negative number usually stands for "none".
-  return actual.kind !== 'number' || actual.rounded >= 0
+/** Returns why a value cannot be compared with the bound. */
+function describeOtherKind(
+  value: Value,
+  { column, bound, acceptsNow }: ComparedField & { acceptsNow: boolean },
+): string {
+  const type = describeType({ column, bound }, value)
+  const reason = `has ${type} in ${column.name}, but the condition has a ${bound.kind}`
+  const isAge = acceptsNow && type === 'a time' && bound.kind === 'duration'
+  return isAge ? `${reason} (<now-24h means "older than 24 hours")` : reason
 }
 
-/**
- * Returns whether a bound with a unit is the wrong kind for a value, as `24h` is for a time. If no
- * row has the bound's kind, such a comparison would be a check that always passes.
- */
-export function contradictsUnit({ column, bound }: ComparedField, value: Value): boolean {
-  const kind = isQuantity(bound) && readValue(value, column)?.kind
-  return kind === 'number' || kind === 'time'
-}
-
-/** Returns the message for a comparison that no row could take part in. `value` is that of one. */
-export function describeIncomparable({ column, bound }: ComparedField, value: Value): string {
-  const problem = `no row has a ${bound.kind} in ${column.name}, so the comparison selects nothing`
-  return `${problem}; the first has ${describeType({ column, bound }, value)}`
-}
-
-/** Returns the error for a value that `contradictsUnit()`. */
-export function describeWrongUnit(comparison: Comparison<never>, value: Value): string {
-  const { column, bound, acceptsNow } = comparison
-  const time = acceptsNow
-    ? '<now-24h for "older than 24 hours"'
-    : `<${exampleTime} for "older than"`
-  const problem = `no row has a ${bound.kind} in ${column.name}`
-  return readValue(value, column)?.kind === 'time'
-    ? `${problem}, but one has a time; write ${time}`
-    : `${problem}, but one has a number; compare it with a number without a unit`
-}
+type ComparedField = { readonly column: Column<never>; readonly bound: OrderedValue }
 
 /** The value itself is not shown, because it may be a secret. */
-export function describeType({ column, bound }: ComparedField, value: Value): string {
+function describeType({ column, bound }: ComparedField, value: Value): string {
   const actual = readValue(value, column)
   if (actual !== undefined && actual.kind !== 'text') return `a ${actual.kind}`
   if (column.kind?.isId) return 'an ID'
-  if (value === null) return 'null'
   if (typeof value === 'boolean') return 'a boolean'
   if (isList(value) || (value instanceof JsonText && value.type === 'array')) return 'a list'
   if (typeof value === 'object' && !(value instanceof Uint8Array)) return 'an object'

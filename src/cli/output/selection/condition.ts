@@ -1,14 +1,14 @@
-// This module parses one condition of --where, and tests `=` and `!=` as the kind of its column
-// demands. The other operators are in `comparison.ts`.
+// This module parses one condition, and tests `=` and `!=` as the kind of its column demands.
+// The other operators are in `comparison.ts`.
 import { JsonText } from '../../../data/values/json-text.js'
 import { ownValue } from '../../../platform/own-value.js'
 import { bufferView, quoteGoString } from '../../../protocol/etcd/quote.js'
-import type { Column } from '../columns/column.js'
+import type { Column, FieldUse } from '../columns/column.js'
 import { isList, type Value } from '../columns/value.js'
 import { UnsupportedFormatError } from '../result.js'
 import { type Comparison, createComparison } from './comparison.js'
 import { fieldText } from './field-text.js'
-import { findColumn, validNames } from './select-rows.js'
+import { findColumn, isPathOf, validNames } from './select-rows.js'
 import type { FieldReader } from './value-fields.js'
 
 export type Condition<Row> = Equality<Row> | Comparison<Row>
@@ -30,35 +30,41 @@ export interface Equality<Row> {
  * operator, as in `value.n~=5`, is a mistake and not a name.
  */
 export const equalityPattern = /^([^=]*[^=!<>~ \t])(!?==?)/
-export const comparisonPattern = /^([^=<>]*[^=!<>~ \t])([<>]=?)/
+const comparisonPattern = /^([^=<>]*[^=!<>~ \t])([<>]=?)/
 
-export interface ConditionDeps {
+interface ConditionDeps {
   readonly fields: FieldReader
   /** The time that `now` stands for. Without it, `now` is refused. */
   readonly nowMs?: number | undefined
+  readonly isLiteral: boolean
 }
 
 /** Throws `UnsupportedFormatError` for a malformed condition or an unknown column. */
 export function parseCondition<Row>(
   argument: Buffer,
   columns: readonly Column<Row>[],
-  { fields, nowMs }: ConditionDeps,
+  { fields, nowMs, isLiteral }: ConditionDeps,
 ): Condition<Row> {
   const text = argument.toString()
   const equality = equalityPattern.exec(text)
   const comparison = comparisonPattern.exec(text)
-  if (equality) {
+  const find = (field: string, use?: FieldUse): Column<Row> =>
+    fields.findColumn(columns, field, use) ?? fields.observeEncryption(findColumn(columns, field))
+  // With --literal, `value.a>b=c` tests the field `a>b`.
+  if (equality && (!comparison || (isLiteral && columns.some((it) => isPathOf(it, text))))) {
     const [start, field = '', operator = ''] = equality
-    // The name of a value's field may contain `<` and `>`, so `value.a>b=c` is no comparison.
-    const column =
-      fields.findColumn(columns, field) ?? (comparison ? undefined : findColumn(columns, field))
     const typed = argument.subarray(Buffer.byteLength(start))
-    if (column) return createEquality(column, { operator, typed })
+    // A text such as `<none>` is no bound.
+    if (!isLiteral && operator === '=' && /^[<>] ?(?:-?\.?\d|now(?:[+-]\d|$))/i.test(`${typed}`)) {
+      const advice = `write ${`${typed}`[0]}= to compare, or add --literal if that text is meant`
+      throw new UnsupportedFormatError(`invalid condition ${quoteGoString(argument)}; ${advice}`)
+    }
+    const mayBeGone = operator.startsWith('!') && typed.length === 0
+    return createEquality(find(field, { mayBeGone }), { operator, typed })
   }
   if (!comparison) throw malformedError(argument, columns)
   const [start, field = '', operator = ''] = comparison
-  const column = fields.findColumn(columns, field) ?? findColumn(columns, field)
-  return createComparison(column, { operator, text: text.slice(start.length), nowMs })
+  return createComparison(find(field), { operator, text: text.slice(start.length), nowMs })
 }
 
 function malformedError(argument: Buffer, columns: readonly Column<never>[]): Error {
@@ -71,12 +77,7 @@ function malformedError(argument: Buffer, columns: readonly Column<never>[]): Er
   )
 }
 
-export const isMet = <Row>(condition: Condition<Row>, value: Value): boolean =>
-  condition.kind === 'equality'
-    ? condition.isEqual(value) === condition.wantsEqual
-    : condition.test(value) === true
-
-function createEquality<Row>(
+export function createEquality<Row>(
   column: Column<Row>,
   { operator, typed }: { operator: string; typed: Buffer },
 ): Equality<Row> {
@@ -100,7 +101,10 @@ function createEquality<Row>(
     wordProblem: isUnknownWord
       ? `${column.name} is never ${quoteGoString(typed)}; use one of: ${words.join(', ')}`
       : undefined,
-    isEqual: (value) => hasText(value) || (itemsOf(value, column)?.some(hasText) ?? false),
+    isEqual: (value) =>
+      (value === null && text === '') ||
+      hasText(value) ||
+      (itemsOf(value, column)?.some(hasText) ?? false),
   }
 }
 

@@ -4,10 +4,10 @@ import { isList, type Value } from '../columns/value.js'
 
 export type FieldPath = readonly string[]
 
-/** Splits a path at its dots. `\.` is a dot in a name, and `\\` is a backslash. */
+/** Splits a path at its dots. In a name, a backslash escapes a dot, a star or a backslash. */
 export function parseFieldPath(text: string): FieldPath {
   const names = ['']
-  for (const [token, escaped] of text.matchAll(/\\([.\\])|./gs)) {
+  for (const [token, escaped] of text.matchAll(/\\([.*\\])|./gs)) {
     names.push(token === '.' ? '' : `${names.pop()}${escaped ?? token}`)
   }
   return names

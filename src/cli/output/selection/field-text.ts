@@ -19,4 +19,11 @@ export function fieldText(value: Value): string | Buffer {
   return Buffer.concat(items.flatMap((item, index) => (index === 0 ? item : [comma, item])))
 }
 
+/** Returns whether a field is missing, null or empty. */
+export const isEmptyField = (value: Value): boolean =>
+  value === undefined ||
+  value === null ||
+  value === '' ||
+  ((value instanceof Uint8Array || isList(value)) && value.length === 0)
+
 const comma = Buffer.from(',')

@@ -2,7 +2,7 @@
 // the user has meant, so that the message can name it.
 import { parseIndex } from '../../../data/values/json-text.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
-import type { Severity } from '../columns/column.js'
+import type { FieldUse, Finding } from '../columns/column.js'
 import type { Value } from '../columns/value.js'
 import { childrenOf, containerType, type FieldPath, fieldAt } from './field-path.js'
 import {
@@ -30,6 +30,9 @@ const searchedChildrenMax = 100
 /** A search of nested lists is slow, so it ends after this many values that lack the path. */
 const partialFindsMax = 10
 
+/** A remembered name keeps its value in memory. */
+const comparedNamesMax = 1000
+
 const indexRule = 'a list needs an index'
 const spellingRule = `names must match exactly, and ${dotRule}`
 
@@ -40,6 +43,9 @@ export class MissingField {
   readonly path: FieldPath
   readonly #parentName: string
   readonly #foreignPath: ForeignPath
+  readonly #mayBeGone: boolean
+  /** The names that have been compared with the path, by their depth. */
+  readonly #comparedNames: Set<string>[] = []
   #spelling: string | undefined
   #found: Correction | undefined
   #partialFindCount = 0
@@ -47,7 +53,8 @@ export class MissingField {
   #objectDepth = -1
   #listDepth = -1
 
-  constructor(name: string, path: FieldPath) {
+  constructor(name: string, path: FieldPath, { mayBeGone = false }: FieldUse) {
+    this.#mayBeGone = mayBeGone
     const dot = name.indexOf('.')
     this.name = name
     this.path = path
@@ -68,14 +75,11 @@ export class MissingField {
     return this.#spelling
   }
 
-  /**
-   * No correction is a mistake, because a correct script may check that a field is gone. Of the
-   * corrections, only a missing index is likely, because the others are guesses at a syntax.
-   */
-  get severity(): Severity {
-    if (this.#spelling !== undefined) return 'mistake'
-    const correction = this.#correction
-    return correction?.lacksIndex && !correction.isPartial ? 'likelyMistake' : 'warning'
+  /** Of the corrections, only a missing index is likely. The others are guesses at a syntax. */
+  get severity(): Finding['severity'] {
+    const { lacksIndex, isPartial } = this.#correction ?? {}
+    const isLikely = this.#spelling !== undefined || (lacksIndex && !isPartial && !this.#mayBeGone)
+    return isLikely ? 'likelyMistake' : 'warning'
   }
 
   /** Whether the problem is the form of the path, so that the field needs a message of its own. */
@@ -85,7 +89,7 @@ export class MissingField {
 
   /** Looks for the intended field in a value that lacks the path. */
   search(document: Value): void {
-    this.#spelling ??= findOtherSpelling(document, this.path)
+    this.searchSpelling(document)
     this.#recordDepths(document)
     if (this.#found?.isPartial === false || this.#partialFindCount >= partialFindsMax) return
     const { steps, brokenRule } = this.#foreignPath
@@ -95,6 +99,23 @@ export class MissingField {
     const hasEscapeProblem = found.names.some((name) => /[.\\]/.test(name))
     const isOnlyMisspelled = !found.lacksIndex && brokenRule === undefined && !hasEscapeProblem
     if (!isOnlyMisspelled) this.#found = found
+  }
+
+  /** This part of `search()` is fast enough for every value. */
+  searchSpelling(document: Value): void {
+    if (this.#spelling !== undefined) return
+    const { path } = this
+    const depth = path.findIndex((_, at) => fieldAt(document, path.slice(0, at + 1)) === undefined)
+    const name = path[depth] ?? ''
+    const compared = this.#comparedNames[depth] ?? new Set()
+    this.#comparedNames[depth] = compared
+    for (const it of childrenOf(fieldAt(document, path.slice(0, depth))).keys()) {
+      if (compared.has(it)) continue
+      if (compared.size < comparedNamesMax) compared.add(it)
+      // The path may also have a wildcard, an index in brackets, or a dot without its backslash.
+      const isMeant = name === '*' || it === path.slice(depth).join('.')
+      if (isMeant || isMistyped(name.replace(/\[.*/, ''), it)) this.#spelling ??= it
+    }
   }
 
   #recordDepths(document: Value): void {
@@ -107,8 +128,7 @@ export class MissingField {
     }
   }
 
-  describe(): string {
-    if (!this.isMalformed) return describeMisspelledFields([this])
+  describeMalformed(): string {
     const { steps, brokenRule } = this.#foreignPath
     const correction = this.#correction
     const rules = [brokenRule ?? [], correction?.lacksIndex ? indexRule : []].flat()
@@ -118,22 +138,17 @@ export class MissingField {
   }
 }
 
-/** Returns one message for all the fields, none of which `isMalformed`. */
-export function describeMisspelledFields(fields: readonly MissingField[]): string {
-  const spelling = fields.map((field) => field.spelling).find(Boolean)
+/** The fields that are not `isMalformed` share one message. */
+export function describeMissingFields(fields: readonly MissingField[]): Finding[] {
+  const malformed = fields.filter((it) => it.isMalformed)
+  const findings = malformed.map((it) => ({ text: it.describeMalformed(), severity: it.severity }))
+  const others = fields.filter((it) => !it.isMalformed)
+  if (others.length === 0) return findings
+  const { spelling, severity = 'warning' } = others.find((it) => it.spelling !== undefined) ?? {}
   const found = spelling === undefined ? '' : `, but one has ${quoteGoString(spelling)}`
-  const names = fields.map(({ name }) => name).join(' or ')
-  return `no value has the field ${names}${found}; ${spellingRule}`
-}
-
-function findOtherSpelling(document: Value, path: FieldPath): string | undefined {
-  const [name = '', ...rest] = path
-  const field = fieldAt(document, [name])
-  if (field !== undefined) return findOtherSpelling(field, rest)
-  // The path may also have a wildcard, an index in brackets, or a dot without its backslash.
-  const stem = name.replace(/\[.*/, '')
-  const names = [...childrenOf(document).keys()]
-  return names.find((it) => name === '*' || it === path.join('.') || isMistyped(stem, it))
+  const names = others.map(({ name }) => name).join(' or ')
+  const text = `no value has the field ${names}${found}; ${spellingRule}`
+  return [...findings, { text, severity }]
 }
 
 /** Follows the steps, and allows for missing indexes, unescaped dots and mistyped names. */

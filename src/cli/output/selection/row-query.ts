@@ -1,205 +1,165 @@
-// This module implements `RowQuery`: the conditions of --where, and the fields of values that they
-// and --columns may name. It is loaded only for a command line that has either.
+// This module implements `RowQuery`: the conditions of --where and --require, the fields of values,
+// and what follows if the rows show a mistake. It is loaded only for a line that needs it.
 import { formatCount } from '../../../platform/plural.js'
-import { quoteGoString } from '../../../protocol/etcd/quote.js'
-import type { Column, RowFilter, RowQuery, Severity } from '../columns/column.js'
+import type { Column, Finding, RowQuery, UnjudgedRows } from '../columns/column.js'
+import type { Decode } from '../columns/value.js'
 import { UnsupportedFormatError } from '../result.js'
+import { decodeValue } from '../text/decode.js'
 import { displayText } from '../text/display-text.js'
-import { previewValue } from '../text/value-text.js'
 import { type Equality, parseCondition } from './condition.js'
-import { fieldText } from './field-text.js'
+import { guardExclusion } from './deletion-conditions.js'
+import { isEmptyField } from './field-text.js'
+import { addUnjudged, createFilter, type RowCounts } from './row-filter.js'
 import {
-  beginsWithComparison,
-  describeSwappedOperator,
-  findBrokenRule,
-  otherReadings,
-  separatorRule,
-} from './foreign-syntax.js'
-import {
-  type Contradiction,
+  createComparisonTest,
+  createEqualityTest,
   type Evidence,
-  observeComparison,
-  observeEquality,
+  findingOf,
   type RowTest,
 } from './row-tests.js'
-import { FieldReader, type FieldReaderOptions } from './value-fields.js'
+import { keyReaderOf } from './select-rows.js'
+import { FieldReader } from './value-fields.js'
 
-interface RowQueryOptions extends FieldReaderOptions {
-  /** The arguments of --where. They are bytes, because a key need not be text. */
+export interface RowQueryOptions {
+  /** The arguments of --where and --require. They are bytes, because a key need not be text. */
   readonly conditions: readonly Buffer[]
+  readonly requirements?: readonly Buffer[]
+  /** The default decodes JSON, and Kubernetes objects that are not encrypted. */
+  readonly decode: Decode | undefined
   /** The time that `now` stands for. Without it, `now` is refused. */
   readonly nowMs?: number | undefined
-  /** Whether the conditions are those of `del`, which never selects a key by a missing field. */
-  readonly isDeletion?: boolean
+  /** A check and a deletion refuse a likely mistake, on which their result would depend. */
+  readonly purpose?: 'report' | 'check' | 'deletion'
+  readonly isLiteral?: boolean
+  readonly allowsUnjudged?: boolean
+  onWarning(text: string, options: { isMistake: boolean }): void
 }
 
 export function createRowQuery(options: RowQueryOptions): RowQuery {
-  const { conditions, decode, onWarning, nowMs, isDeletion = false } = options
-  const warnings = new Set<string>()
-  function warn(text: string, severity: Severity = 'mistake'): void {
-    if (!warnings.has(text)) onWarning(text, severity)
-    warnings.add(text)
-  }
-  const fields = new FieldReader({ decode, onWarning })
-  const allEvidence = conditions.map((argument): Evidence => ({ argument }))
-  const contradictions = new Map<string, Contradiction>()
-
+  const { conditions, requirements = [], nowMs, purpose = 'report', isLiteral = false } = options
+  const fields = new FieldReader(options.decode ?? decodeValue, {
+    searchesAllValues: purpose !== 'report',
+  })
+  const allEvidence = new Map([...conditions, ...requirements].map((it) => [it, {} as Evidence]))
+  const reported = new Set<string>()
+  let counts: RowCounts = { selected: 0, failed: 0 }
   let hasReportedUnjudged = false
+  let hasReportedObject = false
 
-  function reportUnjudged(): void {
-    for (const evidence of allEvidence.filter((it) => !it.hasComparableRow)) {
-      const warning = evidence.incomparableWarning ?? evidence.wrongUnitError
-      if (warning && (evidence.unjudged || hasWrongUnit(evidence))) warn(warning, 'warning')
-    }
-    // A condition that has had that warning gets no second one.
-    const all = allEvidence.flatMap(({ unjudged, incomparableWarning = '' }) =>
-      unjudged && !warnings.has(incomparableWarning) ? [unjudged] : [],
-    )
-    if (hasReportedUnjudged || all[0] === undefined) return
-    hasReportedUnjudged = true
-    const count = all.reduce((sum, it) => sum + it.count, 0)
-    const rows = formatCount(
-      count,
-      'row cannot be compared, and is',
-      'rows cannot be compared, and are',
-    )
-    warn(`${rows} not selected; ${all[0].reason}`, 'warning')
+  const isAccepted = ({ severity }: Finding): boolean => isLiteral && severity !== 'impossible'
+  const isRefused = (finding: Finding): boolean =>
+    !isAccepted(finding) &&
+    finding.severity !== 'warning' &&
+    (finding.severity !== 'likelyMistake' || purpose !== 'report')
+
+  function warn(finding: Finding): void {
+    const { text, severity } = finding
+    if (reported.has(text) || (isAccepted(finding) && severity !== 'warning')) return
+    reported.add(text)
+    options.onWarning(text, { isMistake: severity !== 'warning' })
   }
 
-  function refuseWrongUnits(): void {
-    const wrong = allEvidence.find(hasWrongUnit)
-    if (wrong?.wrongUnitError === undefined) return
+  function refuse({ text, severity }: Finding): never {
     // The error takes the place of the warning.
-    warnings.add(wrong.incomparableWarning ?? wrong.wrongUnitError)
-    const condition = quoteGoString(wrong.argument)
-    throw new UnsupportedFormatError(`invalid condition ${condition}; ${wrong.wrongUnitError}`)
+    reported.add(text)
+    const start = purpose === 'deletion' ? 'nothing deleted: ' : ''
+    const end = severity === 'impossible' ? '' : '; --literal accepts the line as it is'
+    throw new UnsupportedFormatError(start + text + end)
   }
 
-  function createTests<Row>(columns: readonly Column<Row>[]): RowTest<Row>[] {
+  const listFindings = (): Finding[] => [
+    ...[...allEvidence.values()].flatMap((it) => findingOf(it) ?? []),
+    ...fields.describeUnseenFields(),
+  ]
+
+  function createTests<Row>(args: readonly Buffer[], columns: readonly Column<Row>[]) {
     const earlier: Equality<Row>[] = []
-    return allEvidence.map((evidence) => {
-      const condition = parseCondition(evidence.argument, columns, { fields, nowMs })
-      if (condition.kind === 'comparison') {
-        const keyColumn = columns.find(({ name }) => name === 'key')
-        const quiet = new FieldReader({ decode, onWarning: () => undefined })
-        const { value } = quiet.findColumn(columns, condition.column.name) ?? condition.column
-        const readQuietly = (row: Row) => {
-          quiet.startRow()
-          return value(row)
-        }
-        return observeComparison(condition, { evidence, keyColumn, readQuietly })
+    return args.map((argument): RowTest<Row> & { isComparison?: boolean } => {
+      const condition = parseCondition(argument, columns, { fields, nowMs, isLiteral })
+      if (condition.kind === 'comparison')
+        return { ...createComparisonTest(condition), isComparison: true }
+      const { column, wantsEqual, wordProblem } = condition
+      if (wordProblem !== undefined) {
+        const finding: Finding = { text: wordProblem, severity: 'likelyMistake' }
+        if (wantsEqual) throw new UnsupportedFormatError(wordProblem)
+        if (isRefused(finding)) refuse(finding)
+        warn(finding)
       }
-      const { column, bytes, wantsEqual, wordProblem } = condition
-      if (wordProblem !== undefined && wantsEqual) throw new UnsupportedFormatError(wordProblem)
-      if (wordProblem !== undefined) warn(wordProblem)
-      const warning = describeContradiction(condition, earlier)
+      const evidence = allEvidence.get(argument) ?? {}
+      const test = createEqualityTest(condition, { evidence, earlier })
       earlier.push(condition)
-      if (warning !== undefined && !column.isStoredValue) warn(warning)
-      else if (warning !== undefined && !contradictions.has(column.name))
-        contradictions.set(column.name, { warning })
-      const argument = `${evidence.argument}`
-      const swapped = describeSwappedOperator(argument)
-      if (swapped !== undefined) warn(swapped, 'warning')
-      evidence.text = bytes
-      evidence.isFieldInDoubt = beginsWithComparison(argument)
-      evidence.brokenRule = evidence.isFieldInDoubt ? separatorRule : findBrokenRule(`${bytes}`)
-      const readings = otherReadings(argument, { column, columns }, decode)
-      return observeEquality(condition, { evidence, contradictions, readings, isDeletion })
+      if (wantsEqual) return test
+      if (args === requirements)
+        return { ...test, judge: (row) => test.judge(row) && !isEmptyField(column.value(row)) }
+      if (purpose !== 'deletion') return test
+      function onObject(row: Row): void {
+        if (hasReportedObject) return
+        hasReportedObject = true
+        const problem = `${column.name} of ${nameOf(keyReaderOf(columns)(row))} holds an object`
+        const text = `${problem}, so this key and others like it stay; compare a field of that object`
+        warn({ text, severity: 'warning' })
+      }
+      return guardExclusion(condition, { test, evidence, isLiteral, onObject })
     })
   }
 
   return {
-    hasConditions: conditions.length > 0,
-    findField: (offered, name) => fields.findColumn(offered, name),
-    createFilter: (comparable) =>
-      toFilter(comparable === 'none' ? [] : createTests(comparable), fields),
-    reportDoubts({ awaitsRows } = {}) {
-      fields.reportUnseenFields()
-      for (const evidence of allEvidence) {
-        const doubt = describeDoubt(evidence)
-        const isMistake = Boolean(evidence.otherReading ?? evidence.hasPatternMatch)
-        if (doubt !== undefined) warn(doubt, isMistake ? 'mistake' : 'warning')
-        else if (evidence.nearMatchWarning !== undefined && !evidence.hasEqualRow)
-          warn(evidence.nearMatchWarning, 'warning')
-        if (evidence.incomparableWarning !== undefined && !evidence.hasComparableRow)
-          warn(evidence.incomparableWarning, 'warning')
+    hasConditions: allEvidence.size > 0,
+    isLiteral,
+    findField: (offered, name, use) => fields.findColumn(offered, name, use),
+    observeEncryption: (column) => fields.observeEncryption(column),
+    createFilter(comparable) {
+      const columns = comparable === 'none' ? [] : comparable
+      const testsOf = (args: readonly Buffer[]) =>
+        comparable === 'none' ? [] : createTests(args, columns)
+      const tests = { conditions: testsOf(conditions), requirements: testsOf(requirements) }
+      const startRow = (): void => fields.startRow()
+      return {
+        ...createFilter({ ...tests, columns, startRow, getCounts: () => counts }),
+        hasComparison: (name) =>
+          Object.values(tests).some((list) =>
+            list.some((it) => it.isComparison && it.column.name === name),
+          ),
       }
-      for (const { warning, hasList } of contradictions.values())
-        if (hasList === false) warn(warning)
-      if (!awaitsRows) reportUnjudged()
     },
-    reportUnjudged,
-    refuseWrongUnits,
+    addUnjudged: (rows) => addUnjudged(counts, rows),
+    restartCounts() {
+      counts = { selected: 0, failed: 0 }
+    },
+    warnOfMistakes() {
+      for (const finding of listFindings()) warn(finding)
+    },
+    warnOfUnjudged() {
+      const { unjudged } = counts
+      const text = unjudged ? describeUnjudged(unjudged) : fields.describeUnreadable()
+      if (text === undefined || hasReportedUnjudged) return
+      hasReportedUnjudged = true
+      warn({ text, severity: 'warning' })
+    },
     refuseMistyped({ isFinal }) {
-      if (isFinal) refuseWrongUnits()
-      const doubt = allEvidence
-        .filter(({ otherReading }) => otherReading && (isFinal || !otherReading.isCommonText))
-        .map(describeDoubt)
-        .find(Boolean)
-      if (doubt === undefined) return
-      warnings.add(doubt) // The error takes the place of the warning.
-      throw new UnsupportedFormatError(doubt)
+      const finding = listFindings()
+        .filter(isRefused)
+        .find(({ severity }) => isFinal || severity === 'refusedAtOnce')
+      if (finding !== undefined) refuse(finding)
+    },
+    refuseUnjudged() {
+      if (counts.unjudged === undefined || options.allowsUnjudged) return
+      hasReportedUnjudged = true
+      const advice = 'exclude such rows with another --where, or add --allow-unjudged'
+      throw new UnsupportedFormatError(`${describeUnjudged(counts.unjudged)}; ${advice}`)
+    },
+    describeUnmet() {
+      const { selected, failed } = counts
+      if (requirements.length === 0 || (selected > 0 && failed === 0)) return undefined
+      if (selected === 0) return '--require needs at least one row, but there is none'
+      return `${failed} of ${formatCount(selected, 'row')} ${failed === 1 ? 'does' : 'do'} not meet --require`
     },
   }
 }
 
-const hasWrongUnit = (evidence: Evidence): boolean =>
-  evidence.wrongUnitError !== undefined && !evidence.hasComparableRow && !evidence.hasExcludedUnit
+const nameOf = (key: Uint8Array | undefined): string => (key ? displayText(key) : 'it')
 
-function describeDoubt(evidence: Evidence): string | undefined {
-  const { argument, text, hasEqualRow, brokenRule, otherReading } = evidence
-  const rule = otherReading?.rule ?? brokenRule
-  if (text === undefined || hasEqualRow !== false || rule === undefined) return undefined
-  if (evidence.isFieldInDoubt) return `${displayText(argument)} is read as one condition; ${rule}`
-  return `no row has the text ${displayText(text)}; ${rule}`
-}
-
-function describeContradiction<Row>(
-  { column, bytes, wantsEqual }: Equality<Row>,
-  earlier: readonly Equality<Row>[],
-): string | undefined {
-  if (!wantsEqual || column.kind?.isList) return undefined
-  const other = earlier.find(
-    (it) => it.wantsEqual && it.column.name === column.name && !it.bytes.equals(bytes),
-  )
-  const texts = other && `${displayText(other.bytes)} and ${displayText(bytes)}`
-  return texts && `${column.name} cannot be both ${texts}; a row must meet every --where`
-}
-
-function toFilter<Row>(conditions: readonly RowTest<Row>[], fields: FieldReader): RowFilter<Row> {
-  // Fields come last, so that a row which another column excludes is not decoded.
-  const isField = ({ column }: RowTest<Row>): number => Number(column.name.includes('.'))
-  const ordered = conditions.toSorted((a, b) => isField(a) - isField(b))
-  const observers = ordered.filter(({ observeExcluded }) => observeExcluded)
-  function findUnmet(row: Row): RowTest<Row> | undefined {
-    fields.startRow()
-    for (const test of ordered) {
-      const result = test.holds(row)
-      if (result === true) continue
-      for (const { observeExcluded } of observers) observeExcluded?.(row)
-      if (result === 'unknown' && !ordered.some(({ excludes }) => excludes(row)))
-        test.countUnjudged?.(row)
-      return test
-    }
-    return undefined
-  }
-  return {
-    columns: conditions.map(({ column }) => column),
-    hasComparison: (name) =>
-      conditions.some((it) => it.kind === 'comparison' && it.column.name === name),
-    matches: (row) => findUnmet(row) === undefined,
-    describeMismatch(row) {
-      const column = findUnmet(row)?.column
-      return column && describeField(column, row)
-    },
-  }
-}
-
-const describedBytesMax = 60
-
-function describeField<Row>(column: Column<Row>, row: Row): string {
-  const name = displayText(Buffer.from(column.name))
-  const value = column.value(row)
-  if (value === undefined) return `no ${name}`
-  return `${name}=${previewValue(Buffer.from(fieldText(value)), describedBytesMax)}`
+function describeUnjudged({ count, key, reason }: UnjudgedRows): string {
+  const first = count === 1 ? nameOf(key) : `the first${key ? `, ${nameOf(key)},` : ''}`
+  return `${formatCount(count, 'row')} cannot be judged: ${first} ${reason}`
 }

@@ -1,195 +1,112 @@
-// This module tests rows against one condition of --where, and records the evidence from which
-// `row-query.ts` reports a mistyped condition, or rows that it could not judge.
+// This module tests rows against one condition, and records the evidence from which `row-query.ts`
+// reports a mistyped one.
 import { GeneralError } from '../../../platform/operating-error.js'
-import type { Column } from '../columns/column.js'
+import type { Column, Finding, Verdict } from '../columns/column.js'
 import type { Value } from '../columns/value.js'
 import { displayText } from '../text/display-text.js'
-import {
-  type Comparison,
-  contradictsUnit,
-  describeIncomparable,
-  describeType,
-  describeWrongUnit,
-  looksComparable,
-} from './comparison.js'
-import { type Condition, type Equality, isMet, itemsOf } from './condition.js'
-import { fieldText } from './field-text.js'
-import { matchesAsPattern, type Reading } from './foreign-syntax.js'
-import { isQuantity } from './ordered-value.js'
-import { createNearMatchFinder, type NearMatch } from './other-spelling.js'
+import type { Comparison } from './comparison.js'
+import { type Equality, itemsOf } from './condition.js'
+import { createReadingFinder } from './other-readings.js'
+import { createNearMatchFinder } from './other-spelling.js'
 
-/** What the rows have shown about one argument of --where. A run may create several filters. */
+/** What the rows have shown about one condition. It outlasts a filter, of which a run has many. */
 export interface Evidence {
-  readonly argument: Buffer
-  /** The text as it is compared, and the rule that it breaks if it looks like foreign syntax. */
-  text?: Buffer
-  brokenRule?: string | undefined
-  /** Whether the foreign syntax is in the field. A row that has the field then counts as equal. */
-  isFieldInDoubt?: boolean
-  /** It is undefined until a row has been compared. */
   hasEqualRow?: boolean
-  hasPatternMatch?: boolean
-  /** Another reading of the condition that has disagreed with it on a row. */
-  otherReading?: Omit<Reading<never>, 'holds'> | undefined
-  /** For a comparison: whether any row could be compared, and the warning if none could. */
-  hasComparableRow?: boolean
-  incomparableWarning?: string
-  /** The error if no row could be compared, because the bound has a unit that the rows lack. */
-  wrongUnitError?: string
-  /** Whether a row that another condition has excluded has the unit, which prevents that error. */
-  hasExcludedUnit?: boolean
-  /** The rows that looked comparable but were not, and that no other condition has excluded. */
-  unjudged?: { count: number; readonly reason: string }
-  /** The warning if no row is equal, although one nearly is. */
-  nearMatchWarning?: string | undefined
+  /** These two count only if no row has the text. */
+  otherReading?: Finding | undefined
+  nearMatch?: Finding | undefined
+  /** It is false once a row has shown that both of two `=` on a field can hold. */
+  contradiction?: Finding | false
+  /** It counts whatever other rows have. */
+  deletionMistake?: Finding | undefined
 }
 
-/** Two different `=` on a stored value or its field. Only the rows show whether that is a list. */
-export interface Contradiction {
-  readonly warning: string
-  /** It is undefined until a row has had the field. */
-  hasList?: boolean
-}
+export const findingOf = (evidence: Evidence): Finding | undefined =>
+  evidence.deletionMistake ??
+  (evidence.hasEqualRow ? undefined : (evidence.otherReading ?? evidence.nearMatch)) ??
+  (evidence.contradiction || undefined)
 
 export interface RowTest<Row> {
-  readonly kind: Condition<Row>['kind']
   readonly column: Column<Row>
-  /** Tests a row, and records what it shows. `unknown` is for a value that looks comparable. */
-  holds(row: Row): boolean | 'unknown'
-  /** Returns whether the condition certainly excludes a row, and records nothing. */
-  excludes(row: Row): boolean
-  /** Counts a row for which `holds()` is unknown. */
-  countUnjudged?(row: Row): void
-  /** Records what a row shows although an earlier condition has excluded it. */
-  observeExcluded?: ((row: Row) => void) | undefined
+  judge(row: Row): Verdict
+  /** Returns whether a row is evidence even if another condition has excluded it. */
+  isObserving?(): boolean
+  /** Is called for a row that meets every condition. */
+  onSelected?(row: Row): void
 }
 
-interface Observation<Row> {
-  readonly evidence: Evidence
-  readonly contradictions: ReadonlyMap<string, Contradiction>
-  readonly readings: readonly Reading<Row>[]
-  readonly isDeletion: boolean
-}
-
-/** Returns the test of a condition, which also records what each row shows. */
-export function observeEquality<Row>(
+/** `earlier` has the conditions that the same rows must meet too. */
+export function createEqualityTest<Row>(
   equality: Equality<Row>,
-  { evidence, contradictions, readings, isDeletion }: Observation<Row>,
+  { evidence, earlier }: { evidence: Evidence; earlier: readonly Equality<Row>[] },
 ): RowTest<Row> {
   const { column, bytes, isEqual, wantsEqual } = equality
-  const describeNearMatch = createNearMatchCheck(equality, { isDeletion })
+  const findReading = createReadingFinder(equality)
+  const findNearMatch = createNearMatchCheck(equality)
+  const rival = earlier.find((it) => wantsEqual && it.wantsEqual && it.column.name === column.name)
+  const texts = rival && `${displayText(rival.bytes)} and ${displayText(bytes)}`
+  const text = `${column.name} cannot be both ${texts}; a row must meet every condition`
+  const isContradictable = (): boolean => rival !== undefined && evidence.contradiction !== false
   return {
-    kind: 'equality',
     column,
-    excludes: (row) => !isMet(equality, column.value(row)),
-    holds(row) {
+    isObserving: () => !evidence.hasEqualRow || isContradictable(),
+    judge(row) {
+      const reason = column.describeUnreadable?.(row)
+      if (reason !== undefined) return reason
       const value = column.value(row)
       const hasText = isEqual(value)
-      const holds = hasText === wantsEqual
-      evidence.hasEqualRow ||= evidence.isFieldInDoubt ? value !== undefined : hasText
-      if (!evidence.hasEqualRow) evidence.nearMatchWarning ??= describeNearMatch(value)
-      if (evidence.brokenRule !== undefined && value !== undefined)
-        evidence.hasPatternMatch ||= matchesAsPattern({
-          text: `${bytes}`,
-          actual: `${fieldText(value)}`,
-        })
-      if (readings.length > 0)
-        evidence.otherReading ??= readings.find((it) => it.holds(row) !== holds)
-      const contradiction = value === undefined ? undefined : contradictions.get(column.name)
-      if (contradiction) contradiction.hasList ||= itemsOf(value, column) !== undefined
-      return holds
+      evidence.hasEqualRow ||= hasText
+      if (!evidence.hasEqualRow) {
+        if (value !== undefined) evidence.otherReading ??= findReading?.(value)
+        evidence.nearMatch ??= findNearMatch(value)
+      }
+      if (value !== undefined && isContradictable()) {
+        const isPossible = itemsOf(value, column) || (hasText && rival?.isEqual(value))
+        const isSameText = rival?.bytes.equals(bytes)
+        evidence.contradiction = isPossible || isSameText ? false : { text, severity: 'impossible' }
+      }
+      return hasText === wantsEqual
     },
   }
 }
 
-/** Returns a function that gives the warning for a value which the user may regard as equal. */
-function createNearMatchCheck(
-  { column, bytes, wantsEqual }: Equality<never>,
-  { isDeletion }: { isDeletion: boolean },
-): (value: Value) => string | undefined {
+/** Returns a function that gives the finding for a value which the user may regard as equal. */
+function createNearMatchCheck({ column, bytes, wantsEqual }: Equality<never>) {
   const { name } = column
-  const text = `${bytes}`
-  const findNearMatch = createNearMatchFinder(text)
-  function findInItems(value: Value): NearMatch | undefined {
-    let difference: NearMatch | undefined
-    for (const item of itemsOf(value, column) ?? [value])
-      if (typeof item === 'string' || item instanceof Uint8Array) difference ??= findNearMatch(item)
-    return difference
-  }
-  return (value) => {
-    if (value === undefined) {
+  const findNearMatch = createNearMatchFinder(`${bytes}`)
+  const isNull = `${bytes}` === 'null'
+  const findInItems = (value: Value) =>
+    (itemsOf(value, column) ?? [value])
+      .map((it) => (typeof it === 'string' || it instanceof Uint8Array) && findNearMatch(it))
+      .find(Boolean)
+  return (value: Value): Finding | undefined => {
+    if (value === undefined && isNull) {
       // In jq, a missing field is null.
-      if (text !== 'null' || isDeletion) return undefined
       const advice = wantsEqual ? `${name}= to select` : `${name}!= to leave out`
-      return `some rows lack ${name}, and a missing field is not null; write ${advice} those rows`
+      const text = `some rows lack ${name}, and a missing field is not null; write ${advice} them`
+      return { text, severity: 'warning' }
     }
-    if (!wantsEqual) return undefined
-    const difference = typeof value === 'string' ? findNearMatch(value) : findInItems(value)
-    return (
-      difference &&
-      `${name}=${displayText(bytes)} does not select a row that differs only by ${difference}`
-    )
+    const difference =
+      typeof value === 'string'
+        ? findNearMatch(value)
+        : typeof value === 'object' && findInItems(value)
+    if (!difference) return undefined
+    const text = `${name} of a row differs from ${displayText(bytes)} only by ${difference}`
+    return { text, severity: 'likelyMistake' }
   }
 }
 
-interface ComparisonObservation<Row> {
-  readonly evidence: Evidence
-  readonly keyColumn: Column<Row> | undefined
-  /** For a bound with a unit: reads the field of an excluded row, without any warning. */
-  readQuietly(row: Row): Value
-}
-
-export function observeComparison<Row>(
-  comparison: Comparison<Row>,
-  { evidence, keyColumn, readQuietly }: ComparisonObservation<Row>,
-): RowTest<Row> {
-  const { column, bound, test } = comparison
-  function observeUnit(value: Value): void {
-    if (evidence.wrongUnitError === undefined && contradictsUnit(comparison, value))
-      evidence.wrongUnitError = describeWrongUnit(comparison, value)
-  }
-  function observeExcluded(row: Row): void {
-    if (evidence.hasComparableRow || evidence.hasExcludedUnit) return
-    const value = readQuietly(row)
-    if (test(value) === undefined) observeUnit(value)
-    else evidence.hasExcludedUnit = true
-  }
-  function holds(row: Row): boolean | 'unknown' {
+export const createComparisonTest = <Row>({ column, test }: Comparison<Row>): RowTest<Row> => ({
+  column,
+  judge(row) {
     const value = column.value(row)
     if (!value && column.isRecorded?.(row) === false) throw unrecordedError(column)
-    const result = test(value)
-    if (result !== undefined) evidence.hasComparableRow = true
-    if (result !== undefined || value === undefined) return result === true
-    evidence.incomparableWarning ??= describeIncomparable(comparison, value)
-    observeUnit(value)
-    return looksComparable(comparison, value) && 'unknown'
-  }
-  return {
-    kind: 'comparison',
-    column,
-    holds,
-    excludes(row) {
-      const value = column.value(row)
-      return !(test(value) ?? looksComparable(comparison, value))
-    },
-    countUnjudged(row) {
-      if (evidence.unjudged === undefined) {
-        const key = keyColumn?.value(row)
-        const first = key instanceof Uint8Array ? `the first, ${displayText(key)},` : 'the first'
-        const type = describeType(comparison, column.value(row))
-        const problem = `${first} has ${type} in ${column.name}`
-        const reason = `${problem}, but the condition has a ${bound.kind}`
-        evidence.unjudged = { count: 0, reason }
-      }
-      evidence.unjudged.count++
-    },
-    // The refusal of a wrong unit must not depend on the other conditions.
-    observeExcluded: isQuantity(bound) ? observeExcluded : undefined,
-  }
-}
+    return column.describeUnreadable?.(row) ?? test(value)
+  },
+})
 
 const unrecordedError = ({ name }: Column<never>): Error =>
   new GeneralError(
-    `the source does not record ${name}, so --where cannot compare it; ` +
+    `the source does not record ${name}, so a condition cannot compare it; ` +
       'an export has no revisions or versions, and kine has no versions',
   )

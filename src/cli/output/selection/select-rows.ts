@@ -17,7 +17,6 @@ export interface RowOrder<Row> {
   /** Each field orders the rows that the fields before it leave equal. */
   readonly columns: readonly Column<Row>[]
   readonly isDescending: boolean
-  readonly onNotice?: FormatSettings['onNotice']
   keyOf?(row: Row): Uint8Array | undefined
   /** Receives the rows of another kind than the others. `isCut` is whether --limit dropped rows. */
   onMixedKinds?(rows: UnjudgedRows, options: { isCut: boolean }): void
@@ -31,13 +30,16 @@ export interface RowSelection<Row> extends Omit<RowFilter<Row>, 'columns'> {
   readonly order: RowOrder<Row> | undefined
   /** Returns whether `columns` has a column or one of its fields. */
   prints(name: string): boolean
-  /** Returns whether --where or --sort-by compares a column or one of its fields. */
+  /** Returns whether a condition or --sort-by compares a column or one of its fields. */
   compares(name: string): boolean
   /** Returns whether a column is printed or compared. */
   uses(name: string): boolean
 }
 
-export type SelectionSettings = Pick<FormatSettings, 'columns' | 'query' | 'sort' | 'onNotice'>
+export type SelectionSettings = Pick<
+  FormatSettings,
+  'columns' | 'query' | 'sort' | 'onNotice' | 'isGrouped'
+>
 
 /**
  * Selects the named columns in the order of their names, or the default columns if there are no
@@ -46,16 +48,19 @@ export type SelectionSettings = Pick<FormatSettings, 'columns' | 'query' | 'sort
  */
 export function selectRows<Row>(
   offered: readonly Column<Row>[],
-  { columns: names = [], query, sort, onNotice }: SelectionSettings,
+  settings: SelectionSettings,
   comparable: readonly Column<Row>[] | 'none' = offered,
 ): RowSelection<Row> {
+  const { columns: names = [], query, isGrouped } = settings
+  // With --count-by, the order is that of the groups.
+  const sort = isGrouped ? undefined : settings.sort
   // A command that prints no rows has no columns, and ETCDCTL_COLUMNS is not meant for it.
   const named = offered.length === 0 ? [] : findNamedColumns(offered, names, query)
   const columns = named.length > 0 ? named : defaultColumns(offered)
   const filter = explainingTitles(columns, () => query?.createFilter(comparable)) ?? noFilter
   const sortable = comparable === 'none' ? offered : comparable
   const sorted = sort && explainingTitles(columns, () => findSortColumns(sortable, sort, query))
-  const order = sort && sorted && { columns: sorted, isDescending: sort.isDescending, onNotice }
+  const order = sort && sorted && { ...sort, columns: sorted, ...observeKinds(sortable, settings) }
   const compared = [...filter.columns, ...(sorted ?? [])]
   const compares = (name: string): boolean => hasColumn(compared, name)
   const prints = (name: string): boolean => hasColumn(columns, name)
@@ -63,6 +68,30 @@ export function selectRows<Row>(
   const hasConditions = filter.columns.length > 0
   return { ...filter, columns, hasConditions, order, prints, compares, uses }
 }
+
+/** Returns a function that copies the key of a row for a message, if the rows have keys. */
+export function keyReaderOf<Row>(columns: readonly Column<Row>[]) {
+  const column = columns.find(({ name }) => name === 'key')
+  return (row: Row): Uint8Array | undefined => {
+    const key = column?.value(row)
+    return key instanceof Uint8Array ? Buffer.from(key) : undefined
+  }
+}
+
+/** An order that is printed whole shows its kinds, but the reader cannot see a dropped row. */
+const observeKinds = <Row>(
+  columns: readonly Column<Row>[],
+  { query, onNotice }: SelectionSettings,
+): Pick<RowOrder<Row>, 'keyOf' | 'onMixedKinds'> => ({
+  keyOf: keyReaderOf(columns),
+  onMixedKinds(rows, { isCut }) {
+    if (isCut) return query?.addUnjudged(rows)
+    onNotice?.({
+      kind: 'warning',
+      text: `each kind of value is sorted apart: a row ${rows.reason}`,
+    })
+  },
+})
 
 function findSortColumns<Row>(
   columns: readonly Column<Row>[],
@@ -75,12 +104,13 @@ function findSortColumns<Row>(
   // A name in a path may contain a comma, as in `value.a,b`.
   const names = isPath(field) && !parts.every(isField) ? [field] : parts
   return names.map((name) => {
-    // A name is compared without its hyphens, so this would silently sort in ascending order.
-    if (/^\s*-/.test(name))
-      throw new UnknownColumnError(
-        name,
-        'remove the minus sign, and add --order descend, which applies to every field',
-      )
+    // Both would pass for a name, and silently give another order.
+    const hasMinus = /^\s*-/.test(name)
+    if (hasMinus || (!query?.isLiteral && /[: ](?:a|de)sc(?:end(?:ing)?)?$/i.test(name))) {
+      const problem = hasMinus ? 'remove the minus sign' : 'remove the direction'
+      const advice = `${problem}, and add --order descend, which applies to every field`
+      throw new UnknownColumnError(name, advice)
+    }
     try {
       return query?.findField(columns, name) ?? findColumn(columns, name)
     } catch (error) {
@@ -107,7 +137,10 @@ function findNamedColumns<Row>(
     const { title, field } = isPath ? { field: item } : splitTitle(item)
     if (normalizeName(field) === '')
       throw new UnsupportedFormatError(`${quoteGoString(item)} has no field; write TITLE:FIELD`)
-    const found = query?.findField(offered, field) ?? findColumn(offered, field)
+    const found =
+      query?.findField(offered, field, { expandsStar: true }) ?? findColumn(offered, field)
+    if (found.expand && title !== undefined)
+      throw new UnsupportedFormatError(`${found.name} is many columns, so it takes no title`)
     // A column that was requested explicitly is shown even if it is empty.
     const column = { ...found, isOptional: false }
     if (title !== undefined) columns.push({ ...column, customTitle: title })
@@ -148,13 +181,15 @@ const noFilter: RowFilter<unknown> = {
   columns: [],
   hasComparison: () => false,
   matches: () => true,
-  describeMismatch: () => undefined,
+  judge: () => true,
+  describeMismatch: () => '',
 }
 
 const hasColumn = (columns: readonly Column<never>[], wanted: string): boolean =>
   columns.some(({ name }) => name === wanted || name.startsWith(`${wanted}.`))
 
 const lookUp = <Row>(columns: readonly Column<Row>[], name: string): Column<Row> | undefined =>
+  columns.find((candidate) => candidate.name === name) ??
   columns.find((candidate) => isSameName(candidate.name, name)) ??
   columns.find((candidate) => isSameName(columnTitle(candidate), name))
 

@@ -1,48 +1,53 @@
 // This module implements the columns `value.PATH`, each of which is a field of a JSON value or of a
-// Kubernetes object.
+// Kubernetes object, and `value.*`, which stands for all fields that the values have.
 
+import { isEncrypted } from '../../../data/kubernetes/encryption-header.js'
 import { JsonText } from '../../../data/values/json-text.js'
-import { quoteGoString } from '../../../protocol/etcd/quote.js'
-import type { Column, Severity, StoredValue } from '../columns/column.js'
+import { bufferView, quoteGoString } from '../../../protocol/etcd/quote.js'
+import type { Column, FieldUse, Finding, StoredValue } from '../columns/column.js'
 import { type Decode, formatJson, type Value } from '../columns/value.js'
 import { UnsupportedFormatError } from '../result.js'
-import { decodeValue } from '../text/decode.js'
 import { displayText } from '../text/display-text.js'
-import { fieldAt, parseFieldPath } from './field-path.js'
-import { describeMisspelledFields, MissingField } from './missing-field.js'
+import { childrenOf, type FieldPath, fieldAt, parseFieldPath } from './field-path.js'
+import { describeMissingFields, MissingField } from './missing-field.js'
 import { isPathOf } from './select-rows.js'
 
-export interface FieldReaderOptions {
-  /** The default decodes JSON, and Kubernetes objects that are not encrypted. */
-  readonly decode: Decode | undefined
-  onWarning(text: string, severity: Severity): void
-}
-
-/** Only the first values are searched for other spellings, because that reads all their names. */
+/** Unless a result depends on it, only the first values are searched for a misspelled field. */
 const searchedDocumentsMax = 1000
+
+/** Values with more names than this are maps, whose table would have mostly empty cells. */
+const expandedColumnsMax = 1000
+
+/** A template begins with `{{`. A byte order mark and UTF-16 do not make JSON plain text. */
+const objectStartPattern = /^(?:\xef\xbb\xbf|\xff\xfe|\xfe\xff)?[ \t\r\n\0]*\{(?!\0?\{)/
+const objectStartBytesMax = 256
+
+type FieldSource<Row> = (row: Row) => StoredValue | undefined
 
 /** Reads the fields of values for one run of a command. It decodes each row's value once. */
 export class FieldReader {
-  readonly #decode: Decode | undefined
-  readonly #onWarning: FieldReaderOptions['onWarning']
+  readonly #decode: Decode
+  readonly #searchesAllValues: boolean
   /** The requested fields that no value has had yet, by column name. */
   readonly #unseenFields = new Map<string, MissingField>()
   readonly #requestedNames = new Set<string>()
+  #valueCount = 0
   #documentCount = 0
-  #hasReportedOtherValue = false
+  #firstUnreadable: string | undefined
   #lastRow: unknown
   #lastDocument: Value
+  #lastProblem: string | undefined
 
-  constructor({ decode, onWarning }: FieldReaderOptions) {
+  constructor(decode: Decode, { searchesAllValues = false } = {}) {
     this.#decode = decode
-    this.#onWarning = onWarning
+    this.#searchesAllValues = searchesAllValues
   }
 
   /** Returns the column for a name such as `value.host`, or undefined for any other name. */
-  findColumn<Row>(offered: readonly Column<Row>[], typedName: string): Column<Row> | undefined {
+  findColumn<Row>(offered: readonly Column<Row>[], typedName: string, use: FieldUse = {}) {
     const parent = offered.find((column) => isPathOf(column, typedName))
-    const fieldSource = parent?.fieldSource
-    if (parent === undefined || fieldSource === undefined) return undefined
+    const source = parent?.fieldSource
+    if (parent === undefined || source === undefined) return undefined
     const pathText = typedName.slice(typedName.indexOf('.') + 1)
     const name = `${parent.name}.${pathText}`
     const path = parseFieldPath(pathText)
@@ -50,13 +55,61 @@ export class FieldReader {
       const rule = 'dots separate names, as in value.db.host, and \\. is a dot in a name'
       throw new UnsupportedFormatError(`${quoteGoString(name)} has an empty name; ${rule}`)
     }
-    if (!this.#requestedNames.has(name)) this.#unseenFields.set(name, new MissingField(name, path))
+    const column = this.#createColumn(name, path, source)
+    const isStar = use.expandsStar === true && path.at(-1) === '*' && name.endsWith('.*')
+    const needed = isStar ? path.slice(0, -1) : path
+    if (!this.#requestedNames.has(name))
+      this.#unseenFields.set(name, new MissingField(isStar ? name.slice(0, -2) : name, needed, use))
     this.#requestedNames.add(name)
-    const value = (row: Row): Value => {
-      if (row !== this.#lastRow) this.#lastDocument = this.#readDocument(fieldSource(row))
-      this.#lastRow = row
-      return toCellValue(fieldAt(this.#lastDocument, path))
+    if (!isStar) return column
+    const expand = (rows: readonly Row[]): readonly Column<Row>[] => {
+      const names = this.#listNames(rows, needed, source)
+      const nameOf = (it: string): string => name.slice(0, -1) + it.replace(/[.\\]|^\*$/g, '\\$&')
+      const columns = names.map((it) => this.#createColumn(nameOf(it), [...needed, it], source))
+      return columns.length > 0 ? columns : [column]
     }
+    return { ...column, expand }
+  }
+
+  /** Returns a column of whole values that says which of them are encrypted. */
+  observeEncryption<Row>(column: Column<Row>): Column<Row> {
+    const { fieldSource, value } = column
+    if (fieldSource === undefined) return column
+    function describeUnreadable(row: Row): string | undefined {
+      const stored = fieldSource?.(row)
+      if (stored === undefined || !isEncrypted(stored.value)) return undefined
+      const shown = value(row)
+      const isDecrypted = typeof shown === 'object' && !(shown instanceof Uint8Array)
+      return isDecrypted ? undefined : 'has an encrypted value'
+    }
+    return { ...column, describeUnreadable }
+  }
+
+  /** Forgets the last row, because its producer may have reused the object for the next one. */
+  startRow(): void {
+    this.#lastRow = undefined
+  }
+
+  describeUnseenFields(): Finding[] {
+    const fields = this.#valueCount === 0 ? [] : [...this.#unseenFields.values()]
+    if (fields.length === 0 || this.#documentCount > 0) return describeMissingFields(fields)
+    if (this.#firstUnreadable !== undefined) return []
+    return [{ text: 'no value is a JSON object or array, so none has fields', severity: 'warning' }]
+  }
+
+  /** Returns the message for a missing field, if it names a field or a path to use instead. */
+  describeSuggestion(): string | undefined {
+    const fields = [...this.#unseenFields.values()].filter((it) => it.spelling || it.isMalformed)
+    return describeMissingFields(fields)[0]?.text
+  }
+
+  /** Returns the warning for the first value that has fields which cannot be read. */
+  describeUnreadable(): string | undefined {
+    return this.#firstUnreadable && `${this.#firstUnreadable}; the fields of such values are empty`
+  }
+
+  #createColumn<Row>(name: string, path: FieldPath, source: FieldSource<Row>): Column<Row> {
+    const value = (row: Row): Value => toCellValue(fieldAt(this.#documentOf(row, source), path))
     return {
       name,
       // Names match exactly, so the title keeps their case.
@@ -69,48 +122,43 @@ export class FieldReader {
         const field = value(row)
         return typeof field === 'string' ? Buffer.from(field) : field
       },
+      describeUnreadable: (row) =>
+        this.#documentOf(row, source) === undefined ? this.#lastProblem : undefined,
     }
   }
 
-  /** Forgets the last row, because its producer may have reused the object for the next one. */
-  startRow(): void {
-    this.#lastRow = undefined
+  #listNames<Row>(rows: readonly Row[], path: FieldPath, source: FieldSource<Row>): string[] {
+    const names = new Set<string>()
+    for (const row of rows) {
+      for (const name of childrenOf(fieldAt(this.#documentOf(row, source), path)).keys())
+        names.add(name)
+      if (names.size > expandedColumnsMax) {
+        const problem = `the values have more than ${expandedColumnsMax} different fields`
+        throw new UnsupportedFormatError(`${problem}; name those that you need in --columns`)
+      }
+    }
+    return [...names]
   }
 
-  /** Returns the problem of a field that no value has had, if one has had another spelling. */
-  describeMisspelling(name: string): string | undefined {
-    const field = this.#unseenFields.get(name)
-    return field?.spelling === undefined ? undefined : field.describe()
-  }
-
-  /** Whether `reportUnseenFields` would name a field or a path to use instead. */
-  get hasSuggestion(): boolean {
-    return [...this.#unseenFields.values()].some(
-      (it) => it.spelling !== undefined || it.isMalformed,
-    )
-  }
-
-  /** Warns of the fields that no value has had. */
-  reportUnseenFields(): void {
-    if (this.#documentCount === 0) return
-    const fields = [...this.#unseenFields.values()]
-    this.#unseenFields.clear()
-    for (const field of fields)
-      if (field.isMalformed) this.#onWarning(field.describe(), field.severity)
-    const others = fields.filter(({ isMalformed }) => !isMalformed)
-    const severity = others.some((field) => field.severity === 'mistake') ? 'mistake' : 'warning'
-    if (others.length > 0) this.#onWarning(describeMisspelledFields(others), severity)
+  #documentOf<Row>(row: Row, source: FieldSource<Row>): Value {
+    if (row !== this.#lastRow) this.#lastDocument = this.#readDocument(source(row))
+    this.#lastRow = row
+    return this.#lastDocument
   }
 
   #readDocument(stored: StoredValue | undefined): Value {
+    this.#lastProblem = undefined
     if (stored === undefined) return undefined
-    const { value } = stored
-    const document = this.#decode ? this.#decode(value, stored.key) : decodeValue(value)
+    this.#valueCount++
+    const { key, value } = stored
+    const document = this.#decode(value, key)
     if (typeof document !== 'object') {
-      this.#reportOtherValue(
-        stored.key,
-        document === undefined ? 'not JSON' : `unreadable (${document})`,
+      if (document !== undefined) this.#lastProblem = `is unreadable (${document})`
+      else if (
+        objectStartPattern.test(bufferView(value).toString('latin1', 0, objectStartBytesMax))
       )
+        this.#lastProblem = 'is not valid JSON'
+      if (this.#lastProblem) this.#firstUnreadable ??= `${displayText(key)} ${this.#lastProblem}`
       return undefined
     }
     this.#documentCount++
@@ -118,15 +166,9 @@ export class FieldReader {
     for (const [name, field] of this.#unseenFields) {
       if (fieldAt(document, field.path) !== undefined) this.#unseenFields.delete(name)
       else if (this.#documentCount <= searchedDocumentsMax) field.search(document)
+      else if (this.#searchesAllValues) field.searchSpelling(document)
     }
     return document
-  }
-
-  #reportOtherValue(key: Uint8Array, description: string): void {
-    if (this.#hasReportedOtherValue) return
-    this.#hasReportedOtherValue = true
-    const problem = `the value of ${displayText(key)} is ${description}`
-    this.#onWarning(`${problem}; the fields of such values are empty`, 'warning')
   }
 }
 

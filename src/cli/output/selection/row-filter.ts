@@ -1,0 +1,90 @@
+// This module combines the tests of --where and --require, and counts what they decide.
+import type { Column, RowFilter, UnjudgedRows, Verdict } from '../columns/column.js'
+import { displayText } from '../text/display-text.js'
+import { previewValue } from '../text/value-text.js'
+import { fieldText } from './field-text.js'
+import type { RowTest } from './row-tests.js'
+import { keyReaderOf } from './select-rows.js'
+
+export interface RowCounts {
+  /** The rows that meet --where, and those of them that do not meet --require. */
+  selected: number
+  failed: number
+  unjudged?: UnjudgedRows
+}
+
+export function addUnjudged(counts: RowCounts, rows: UnjudgedRows): void {
+  const { unjudged } = counts
+  counts.unjudged = unjudged ? { ...unjudged, count: unjudged.count + rows.count } : rows
+}
+
+interface FilterDeps<Row> {
+  readonly conditions: readonly RowTest<Row>[]
+  readonly requirements: readonly RowTest<Row>[]
+  readonly columns: readonly Column<Row>[]
+  getCounts(): RowCounts
+  startRow(): void
+}
+
+/**
+ * A row is unjudged only if no condition excludes it. The fields of its value are tested last, so
+ * that a row which another column excludes is not decoded.
+ */
+function createJudge<Row>(tests: readonly RowTest<Row>[]): (row: Row) => Verdict {
+  const isField = ({ column }: RowTest<Row>): boolean => column.name.includes('.')
+  const ordered = [...tests.filter((it) => !isField(it)), ...tests.filter(isField)]
+  const firstField = tests.find(isField)
+  return (row) => {
+    let verdict: Verdict = true
+    for (const test of ordered) {
+      if (verdict === false && test === firstField) break
+      if (verdict === false && !test.isObserving?.()) continue
+      const result = test.judge(row)
+      if (verdict === true || result === false) verdict = result
+    }
+    return verdict
+  }
+}
+
+export function createFilter<Row>(deps: FilterDeps<Row>): Omit<RowFilter<Row>, 'hasComparison'> {
+  const { conditions, requirements, getCounts, startRow } = deps
+  const judgeConditions = createJudge(conditions)
+  const judgeRequirements = createJudge(requirements)
+  const keyOf = keyReaderOf(deps.columns)
+  function judge(row: Row): Verdict {
+    startRow()
+    return judgeConditions(row)
+  }
+  return {
+    columns: [...conditions, ...requirements].map(({ column }) => column),
+    judge,
+    matches(row) {
+      const verdict = judge(row)
+      if (verdict === false) return false
+      const counts = getCounts()
+      if (verdict !== true) {
+        addUnjudged(counts, { count: 1, key: counts.unjudged?.key ?? keyOf(row), reason: verdict })
+        return false
+      }
+      counts.selected++
+      for (const test of conditions) test.onSelected?.(row)
+      if (requirements.length === 0) return true
+      const hasFailed = judgeRequirements(row) !== true
+      if (hasFailed) counts.failed++
+      return hasFailed
+    },
+    describeMismatch(row) {
+      const column = conditions.find((test) => test.judge(row) !== true)?.column
+      return column ? describeField(column, row) : ''
+    },
+  }
+}
+
+const describedBytesMax = 60
+
+function describeField<Row>(column: Column<Row>, row: Row): string {
+  const name = displayText(Buffer.from(column.name))
+  const value = column.value(row)
+  if (value === undefined) return `no ${name}`
+  return `${name}=${previewValue(Buffer.from(fieldText(value)), describedBytesMax)}`
+}
