@@ -7,7 +7,7 @@
 //   a later version than `1.9`.
 // - Text in the form of an RFC 3339 date or time is a time.
 // - Only a stored value or its field may also be a duration such as `90s`, a size such as `128Mi`,
-//   or a time in one of the spellings of `parseTime()`. A name such as `3d` stays text.
+//   or a time in one of the spellings of `parseStoredTime()`. A name such as `3d` stays text.
 // - Null, booleans, empty text, lists, objects and IDs have no order.
 import { JsonText } from '../../../data/values/json-text.js'
 import { parseDuration, tsctlUnits } from '../../../protocol/etcd/duration.js'
@@ -38,7 +38,6 @@ export interface Quantity {
   readonly kind: 'duration' | 'size'
   /** The number of milliseconds or bytes. */
   readonly amount: number
-  readonly text: string
 }
 
 /** A stored text that begins like a number but has no order, such as `1.10` or `10.0.0.1`. */
@@ -79,7 +78,7 @@ const zero = 0x30
 
 const mayBeDate = (text: string): boolean => text.charCodeAt(4) === hyphen
 
-export function hasDigitAt(text: string, index: number): boolean {
+function hasDigitAt(text: string, index: number): boolean {
   const code = text.charCodeAt(index)
   return code >= zero && code < colon
 }
@@ -98,7 +97,7 @@ function parseStoredText(text: string): ValueReading | undefined {
   if (integerPattern.test(text)) return toNumber(text)
   // A unit ends with a letter, so an address or a version needs no further pattern.
   const mayHaveUnit = !hasDigitAt(text, text.length - 1)
-  const ordered = parseTime(text) ?? (mayHaveUnit ? parseQuantity(text) : undefined)
+  const ordered = parseStoredTime(text) ?? (mayHaveUnit ? parseQuantity(text) : undefined)
   const isNumeric = hasDigitAt(text, text.charCodeAt(0) === hyphen ? 1 : 0)
   return ordered ?? (isNumeric ? { kind: 'text', text } : undefined)
 }
@@ -117,14 +116,14 @@ const quantityPattern = /^[-+]?[\d.]+(?! m$| ?i$) ?[a-zA-Zµμ][\w.µμ]*$/
 export function parseQuantity(text: string): Quantity | undefined {
   if (!quantityPattern.test(text)) return undefined
   const duration = parseDuration(text, tsctlUnits)
-  if (duration.kind === 'valid') return { kind: 'duration', amount: round(duration.ms), text }
+  if (duration.kind === 'valid') return { kind: 'duration', amount: round(duration.ms) }
   const bytes = parseSize(text)
-  return bytes === undefined ? undefined : { kind: 'size', amount: round(bytes), text }
+  return bytes === undefined ? undefined : { kind: 'size', amount: round(bytes) }
 }
 
 /** Removes the error of a multiplication, which makes 1.1k slightly more than 1,100. */
 export const round = (amount: number): number =>
-  Number.isInteger(amount) ? amount : Number(amount.toPrecision(exactDigitsMax))
+  Number.isSafeInteger(amount) ? amount : Number(amount.toPrecision(exactDigitsMax))
 
 /** Parses a number as JSON writes it. Leading zeros are allowed. */
 export const parseDecimal = (text: string): OrderedNumber | undefined =>
@@ -140,8 +139,11 @@ function toNumber(text: string): OrderedNumber {
   return { kind: 'number', rounded: Number(text), exactText }
 }
 
-const timePattern =
-  /^(\d{4})-(\d\d)-(\d\d)(?:[t ](\d\d):(\d\d):(\d\d)(\.\d+)?(?:z|([+-])(\d\d):(\d\d)))?$/i
+const timePattern = /^\d{4}-\d\d-\d\d(?:[t ]\d\d:\d\d:\d\d(?:\.\d+)?(?:z|[+-]\d\d:\d\d))?$/i
+
+/** Returns the number that two digits form, or 0 beyond the end of the text. */
+const twoDigitsAt = (text: string, index: number): number =>
+  index < text.length ? (text.charCodeAt(index) - zero) * 10 + text.charCodeAt(index + 1) - zero : 0
 
 /** `Date.UTC()` reads the years below 100 as 19xx, so years are shifted by one calendar cycle. */
 const cycleYears = 400
@@ -149,37 +151,46 @@ const cycleSeconds = 146_097 * 86_400
 
 /** Parses an RFC 3339 time, which has a time zone, or a date, which starts at midnight in UTC. */
 export function parseRfc3339(text: string): OrderedTime | undefined {
-  const match = timePattern.exec(text)
-  if (match === null) return undefined
-  const part = (index: number): number => Number(match[index] ?? 0)
-  const year = part(1) + cycleYears
-  const month = part(2)
-  const dayMs = Date.UTC(year, month - 1, part(3))
-  const isDate = month >= 1 && month <= 12 && part(3) >= 1 && dayMs < Date.UTC(year, month, 1)
+  // The parts are read by their positions, which is faster than capturing them.
+  if (!timePattern.test(text)) return undefined
+  const part = (index: number): number => twoDigitsAt(text, index)
+  const year = part(0) * 100 + part(2) + cycleYears
+  const month = part(5)
+  const dayMs = Date.UTC(year, month - 1, part(8))
+  if (month < 1 || month > 12 || part(8) < 1 || dayMs >= Date.UTC(year, month, 1)) return undefined
+  const hasOffset = text.charCodeAt(text.length - 3) === colon
+  const zone = text.length - (hasOffset ? '+01:00'.length : 'Z'.length)
+  if (hasOffset && (part(zone + 1) > 23 || part(zone + 4) > 59)) return undefined
   // The second 60 is a leap second.
-  const isTime = part(4) < 24 && part(5) < 60 && part(6) <= 60 && part(9) < 24 && part(10) < 60
-  if (!isDate || !isTime) return undefined
-  const offsetMinutes = (match[8] === '-' ? -1 : 1) * (part(9) * 60 + part(10))
-  const seconds = part(4) * 3600 + (part(5) - offsetMinutes) * 60 + part(6)
-  return { kind: 'time', epochSeconds: dayMs / 1000 - cycleSeconds + seconds, fraction: part(7) }
+  if (part(11) > 23 || part(14) > 59 || part(17) > 60) return undefined
+  const offset = hasOffset ? part(zone + 1) * 60 + part(zone + 4) : 0
+  const minutes = part(11) * 60 + part(14) + (text[zone] === '-' ? offset : -offset)
+  const epochSeconds = dayMs / 1000 - cycleSeconds + minutes * 60 + part(17)
+  return { kind: 'time', epochSeconds, fraction: Number(text.slice(19, zone)) }
 }
 
-const dateAndClock = /^(\d{4}-\d\d-\d\d(?:[Tt]\d\d:\d\d|[Tt ](\d\d:\d\d:\d\d)(?:\.\d+)?))/.source
-const offset = /(?:[Zz]| ?([+-]\d\d)(?::?(\d\d))?)/.source
-/** Java writes `[Europe/Paris]`. Go writes `CET` or `+03`, after an offset such as ` +0100`. */
-const zoneName = /(?:\[[A-Z][\w/:+-]*\]|(?<= [+-]\d{4}) (?:[A-Z]{3,5}|ChST|[+-]\d{2,4}))?/.source
-const goMonotonicClock = /(?: m=[+-][\d.]+)?/.source
-const programTimePattern = new RegExp(`${dateAndClock}${offset}${zoneName}${goMonotonicClock}$`)
+const dateAndClock = /^(\d{4}-\d\d-\d\d(?:[Tt]\d\d:\d\d|[Tt ](\d\d:\d\d:\d\d)(?:[.,]\d+)?))/.source
+const zoneOffset = /(?:[Zz]| ?([+-]\d\d)(?::?(\d\d))?(?!:?\d))/.source
+const programTimePattern = new RegExp(dateAndClock + zoneOffset)
 
-/** Parses RFC 3339, and the variations of it that programs write. A time needs `Z` or an offset. */
-export function parseTime(text: string): OrderedTime | undefined {
+/** Parses RFC 3339, and its variations in programs. It ignores what follows `Z` or the offset. */
+function parseStoredTime(text: string): OrderedTime | undefined {
   if (!mayBeDate(text)) return undefined
   const time = parseRfc3339(text)
   if (time !== undefined) return time
   const [, start, clock, hours = '+00', minutes = '00'] = programTimePattern.exec(text) ?? []
   if (start === undefined) return undefined
-  return parseRfc3339(`${start}${clock === undefined ? ':00' : ''}${hours}:${minutes}`)
+  return parseRfc3339(`${start.replace(',', '.')}${clock ? '' : ':00'}${hours}:${minutes}`)
 }
+
+/** Java writes `[Europe/Paris]`, and Go ` CET` or ` +03`. */
+const zoneNamePattern = /^(?:\[[A-Z][\w/:+-]*\]| [A-Z][\w/+-]*| [+-]\d{2,4})?$/
+
+/** Parses a typed time. Only a zone's name may follow it, since other text may be a condition. */
+export const parseTime = (text: string): OrderedTime | undefined =>
+  zoneNamePattern.test(text.replace(programTimePattern, ''))
+    ? parseStoredTime(text)
+    : parseRfc3339(text)
 
 export const beginsWithDate = (text: string): boolean =>
   mayBeDate(text) && /^\d{4}-\d\d-\d\d/.test(text)
@@ -187,7 +198,7 @@ export const beginsWithDate = (text: string): boolean =>
 /** Returns whether a text has a date and a time of day, but neither `Z` nor an offset. */
 export const lacksZone = (text: string): boolean => /^\d{4}-\d\d-\d\d[t ]\d\d:[\d:.]+$/i.test(text)
 
-const kindOrder: readonly OrderedValue['kind'][] = ['number', 'time', 'duration', 'size']
+export const kindOrder: readonly OrderedValue['kind'][] = ['number', 'time', 'duration', 'size']
 
 /** A total order, in which numbers precede times. Numbers are compared exactly, at any size. */
 export function compareOrdered(a: OrderedValue, b: OrderedValue): number {
@@ -198,7 +209,8 @@ export function compareOrdered(a: OrderedValue, b: OrderedValue): number {
   return kindOrder.indexOf(a.kind) - kindOrder.indexOf(b.kind)
 }
 
-const compare = <T extends number | string>(a: T, b: T): number => (a < b ? -1 : Number(a > b))
+export const compare = <T extends number | string>(a: T, b: T): number =>
+  a < b ? -1 : Number(a > b)
 
 function compareNumbers(a: OrderedNumber, b: OrderedNumber): number {
   // Rounding never reverses an order, so only numbers with the same double need their digits.

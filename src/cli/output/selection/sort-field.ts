@@ -1,151 +1,135 @@
-// `SortField` decides the order of one field of --sort-by.
+// This module defines the order of one field of --sort-by. A row's key depends on that row alone.
 //
-// Numbers come first, then times, and then all other text in the order of its bytes. The texts that
-// begin with a digit are ordered by their amount instead if all of them are durations, or all are
-// sizes. IDs such as `3d` and `0a` therefore keep the order of their bytes. A descending order
-// reverses all of that. In both orders, rows that lack the field come last.
-import type { Column } from '../columns/column.js'
+// Numbers come first, then times, durations, sizes and text. A descending order reverses that. In
+// both orders, missing and null fields come last, and so do empty stored values.
+import type { Column, UnjudgedRows } from '../columns/column.js'
+import type { Value } from '../columns/value.js'
 import { fieldText } from './field-text.js'
 import {
-  beginsWithDate,
+  compare,
   compareOrdered,
-  hasDigitAt,
-  type OrderedNumber,
-  type OrderedTime,
-  type Quantity,
+  kindOrder,
+  type OrderedValue,
+  parseDecimal,
   readValue,
-  type ValueReading,
 } from './ordered-value.js'
 
-/** A string has one character for each byte. A missing or null field has no key. */
-export type SortKey = OrderedNumber | OrderedTime | QuantityKey | number | string | undefined
+/** A string has one character for each byte. Only a quoted decimal has a `fractionLength`. */
+export type SortKey = (OrderedValue & { readonly fractionLength?: number }) | string | undefined
 
-interface QuantityKey {
-  readonly kind: 'quantity'
-  readonly amount: number
-  /** The key of the same value as text. */
-  readonly bytes: string
+export function toSortKey(value: Value, column: Column<never>): SortKey {
+  if (value === undefined || value === null) return undefined
+  const reading = readValue(value, column)
+  if (reading !== undefined && reading.kind !== 'text') return reading
+  const fraction = reading && /^-?\d+\.(\d+)$/.exec(reading.text)?.[1]
+  const decimal = fraction && parseDecimal(reading.text)
+  if (decimal) return { ...decimal, fractionLength: fraction.length }
+  const text = fieldText(value)
+  const isAscii = typeof text === 'string' && !/[^\p{ASCII}]/u.test(text)
+  const bytes = isAscii ? text : Buffer.from(text).toString('latin1')
+  if (!column.isStoredValue) return bytes
+  return bytes === '' ? undefined : toNaturalKey(bytes)
 }
 
-/** How the durations or sizes of a field are ordered. */
-export type QuantityOrder = 'amount' | 'bytes'
+/** An ID has a run of 12 letters and digits with a digit, so other text has shorter numbers. */
+const idPattern = /(?=[a-z]{0,11}\d)[a-z\d]{12}/i
+const digitsMax = 11
 
-export class SortField<Row> {
-  readonly #column: Column<Row>
-  /** The kinds of the values that begin with a digit, except the number 0. */
-  readonly #kinds = new Set<ValueReading['kind']>()
-  /** The kind of the first quantity that cannot be a hexadecimal ID. */
-  #certainKind: Quantity['kind'] | undefined
-  #hasUnreadableTime = false
-  /** Most rows have the kind of the row before, which spares them a lookup in `#kinds`. */
-  #lastKind: ValueReading['kind'] | undefined
-
-  constructor(column: Column<Row>) {
-    this.#column = column
-  }
-
-  /** Returns the key of a row, and records its kind. */
-  keyOf(row: Row): SortKey {
-    const column = this.#column
-    const value = column.value(row)
-    if (value === undefined || value === null) return undefined
-    // This saves an object for each size, count and revision.
-    if (typeof value === 'number' && Number.isFinite(value)) {
-      if (value > 0 && column.isStoredValue) this.#kinds.add('number')
-      return value
-    }
-    const reading = readValue(value, column)
-    if (reading === undefined) return toByteString(fieldText(value))
-    const { kind } = reading
-    if (kind === 'number' || kind === 'time') {
-      if (kind === 'time' || reading.rounded > 0) this.#kinds.add(kind)
-      return reading
-    }
-    const bytes = toByteString(fieldText(value))
-    const { text } = reading
-    if (!hasDigitAt(text, 0)) return bytes
-    if (kind !== this.#lastKind) this.#kinds.add(kind)
-    this.#lastKind = kind
-    if (kind === 'text') {
-      this.#hasUnreadableTime ||= beginsWithDate(text)
-      return bytes
-    }
-    if (this.#certainKind === undefined && /[^\da-f. ]/i.test(text)) this.#certainKind = kind
-    return { kind: 'quantity', amount: reading.amount, bytes }
-  }
-
-  /** It changes whenever `possibleOrders` may have changed. */
-  get kindCount(): number {
-    return this.#kinds.size
-  }
-
-  /** The first order holds for the rows so far. A later row can leave only the order of bytes. */
-  get possibleOrders(): readonly QuantityOrder[] {
-    const kinds = this.#kinds
-    const hasOneUnit = kinds.has('duration') !== kinds.has('size') && !kinds.has('text')
-    return hasOneUnit ? ['amount', 'bytes'] : ['bytes']
-  }
-
-  /** Returns the warning for a field such as `500m` beside `2`. It shows no value. */
-  describeMixedKinds(): string | undefined {
-    const { name } = this.#column
-    const kind = this.#certainKind
-    const other = [...this.#kinds].find((it) => it !== kind)
-    if (kind === undefined && this.#hasUnreadableTime && this.#kinds.has('time'))
-      return `${name} has some times without a zone or in an unknown form, which are sorted as text`
-    if (kind === undefined || other === undefined) return undefined
-    const units = kind === 'duration' ? 'durations, in which m means minutes,' : 'sizes'
-    const others = other === 'text' ? 'other text that begins with a digit' : `${other}s`
-    const effect =
-      this.possibleOrders[0] === 'amount'
-        ? 'each kind is sorted apart'
-        : `the ${kind}s are sorted as text`
-    return `${name} has both ${units} and ${others}, so ${effect}`
-  }
+/** Pads the numbers in a text, so that they sort by amount. The text itself then breaks ties. */
+function toNaturalKey(text: string): string {
+  if (!/\d/.test(text) || idPattern.test(text)) return text
+  return `${text.replace(/\d+(?:\.\d+)*/g, padNumbers)}\0${text}`
 }
 
-function toByteString(text: string | Buffer): string {
-  if (typeof text !== 'string') return text.toString('latin1')
-  return nonAsciiPattern.test(text) ? Buffer.from(text).toString('latin1') : text
+/** A single dot is a decimal point. It becomes the last character, so `1x` precedes `1.5x`. */
+function padNumbers(dotted: string): string {
+  const parts = dotted.split('.')
+  const padded = parts.map((part) => part.padStart(digitsMax, '0'))
+  if (parts.length !== 2) return padded.join('.')
+  return `${padded[0]}\xff${parts[1]?.padEnd(digitsMax, '0')}`
 }
-
-const nonAsciiPattern = /[^\p{ASCII}]/u
 
 /** `direction` is 1 for an ascending order, and -1 for a descending one. */
-export function compareKeys(a: SortKey, b: SortKey, order: QuantityOrder, direction: number) {
+export function compareKeys(a: SortKey, b: SortKey, direction: number): number {
   if (a === undefined || b === undefined) return Number(a === undefined) - Number(b === undefined)
-  return direction * compareAscending(a, b, order)
+  if (typeof a === 'string') return direction * (typeof b === 'string' ? compare(a, b) : 1)
+  return direction * (typeof b === 'string' ? -1 : compareOrdered(a, b))
 }
 
-type PresentKey = NonNullable<SortKey>
-
-function compareAscending(a: PresentKey, b: PresentKey, order: QuantityOrder): number {
-  if (typeof a === 'number' && typeof b === 'number') return a - b
-  if (typeof a === 'string' && typeof b === 'string') return a > b ? 1 : -Number(a < b)
-  if (order === 'amount' && isQuantityKey(a) && isQuantityKey(b))
-    return a.amount > b.amount ? 1 : -Number(a.amount < b.amount)
-  const first = toComparable(a, order)
-  const second = toComparable(b, order)
-  if (typeof first === 'string')
-    return typeof second !== 'string' || first > second ? 1 : -Number(first < second)
-  return typeof second === 'string' ? -1 : compareOrdered(first, second)
+/** The rows of one kind. `reason` is set if their values are unreadable. */
+interface KindCount {
+  readonly kind: string
+  count: number
+  readonly key: Uint8Array | undefined
+  readonly reason: string | undefined
 }
 
-const isQuantityKey = (key: PresentKey): key is QuantityKey =>
-  typeof key === 'object' && key.kind === 'quantity'
+/** Reads the keys of one field, and counts the kinds of its stored values. */
+export class SortField<Row> {
+  readonly #column: Column<Row>
+  readonly #keyOf: ((row: Row) => Uint8Array | undefined) | undefined
+  /** The kinds in the order of their first rows. */
+  readonly #counts = new Map<string, KindCount>()
+  #hasNegativeDuration = false
 
-/** In the order of amounts, all quantities stand together where the digits do among other text. */
-function toComparable(key: PresentKey, order: QuantityOrder): OrderedNumber | OrderedTime | string {
-  if (typeof key === 'string') return key
-  if (typeof key === 'number') return { kind: 'number', rounded: key, exactText: undefined }
-  if (key.kind !== 'quantity') return key
-  return order === 'amount' ? '0' : key.bytes
+  constructor(column: Column<Row>, keyOf?: (row: Row) => Uint8Array | undefined) {
+    this.#column = column
+    this.#keyOf = keyOf
+  }
+
+  read(row: Row): SortKey {
+    const column = this.#column
+    const value = column.value(row)
+    const sortKey = toSortKey(value, column)
+    if (!column.isStoredValue) return sortKey
+    const reason = value === undefined ? column.describeUnreadable?.(row) : undefined
+    if (reason !== undefined) this.#count(row, 'unreadable', reason)
+    else if (sortKey !== undefined) this.#count(row, this.#kindOf(sortKey))
+    return sortKey
+  }
+
+  #kindOf(key: NonNullable<SortKey>): string {
+    if (typeof key === 'string') return 'text'
+    if (key.kind === 'duration' && key.amount < 0) this.#hasNegativeDuration = true
+    if (key.fractionLength !== undefined) return `decimal ${key.fractionLength}`
+    return key.kind === 'number' && key.rounded === 0 ? 'zero' : key.kind
+  }
+
+  #count(row: Row, kind: string, reason?: string): void {
+    const known = this.#counts.get(kind)
+    if (known !== undefined) return void known.count++
+    const key = this.#keyOf?.(row)
+    this.#counts.set(kind, { kind, count: 1, key: key && Buffer.from(key), reason })
+  }
+
+  /** Returns the rows that are unreadable or do not have the most frequent kind. */
+  findMixedRows(): UnjudgedRows | undefined {
+    const counts = [...this.#counts.values()]
+    const decimals = counts.filter(({ kind }) => kind.startsWith('decimal'))
+    const usualDecimal = decimals.toSorted((a, b) => b.count - a.count)[0]?.kind
+    // The number 0 is also a size and a duration, but it would precede a negative duration.
+    const alsoCounts: Readonly<Record<string, readonly (string | undefined)[]>> = {
+      number: ['zero', usualDecimal],
+      duration: this.#hasNegativeDuration ? [] : ['zero'],
+      size: ['zero'],
+    }
+    const candidates = [...kindOrder, 'text'].map((usual) => {
+      const others = counts.filter(
+        ({ kind }) => kind !== usual && !alsoCounts[usual]?.includes(kind),
+      )
+      return { usual, first: others[0], count: others.reduce((sum, it) => sum + it.count, 0) }
+    })
+    const { usual, first, count } = candidates.reduce((a, b) => (b.count < a.count ? b : a))
+    if (first === undefined) return undefined
+    return { count, key: first.key, reason: first.reason ?? this.#describe(first.kind, usual) }
+  }
+
+  #describe(kind: string, usual: string): string {
+    const { name } = this.#column
+    if (kind.startsWith('decimal') && usual === 'number')
+      return `has a quoted decimal in ${name} whose fraction has another length than in other rows`
+    const noun = (it: string) =>
+      it === 'text' ? it : `a ${it.replace(/zero|decimal.*/, 'number')}`
+    return `has ${noun(kind)} in ${name}, where other rows have ${noun(usual)}`
+  }
 }
-
-/** Returns the number of bytes of text that a key holds. */
-export const sizeOfKey = (key: SortKey): number =>
-  typeof key === 'string'
-    ? key.length
-    : key !== undefined && isQuantityKey(key)
-      ? key.bytes.length
-      : 0

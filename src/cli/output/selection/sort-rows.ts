@@ -2,47 +2,19 @@
 // `sort-field.ts` defines the order of one field. Equal rows keep their order.
 import { GeneralError } from '../../../platform/operating-error.js'
 import type { RowOrder } from './select-rows.js'
-import {
-  compareKeys,
-  type QuantityOrder,
-  SortField,
-  type SortKey,
-  sizeOfKey,
-} from './sort-field.js'
+import { compareKeys, SortField, type SortKey, toSortKey } from './sort-field.js'
 
-interface Keyed {
-  /** The key of each field. */
-  readonly keys: readonly SortKey[]
+function compareKeyLists(a: readonly SortKey[], b: readonly SortKey[], direction: number): number {
+  let result = 0
+  for (let index = 0; index < a.length && result === 0; index++)
+    result = compareKeys(a[index], b[index], direction)
+  return result
 }
 
-type CompareKeyed = (a: Keyed, b: Keyed) => number
-
-/** `orders` has one item for each field. */
-function compareIn(
-  orders: readonly QuantityOrder[],
-  { isDescending }: RowOrder<never>,
-): CompareKeyed {
-  const direction = isDescending ? -1 : 1
-  return (a, b) => {
-    let result = 0
-    for (let index = 0; index < orders.length && result === 0; index++)
-      result = compareKeys(a.keys[index], b.keys[index], orders[index] ?? 'bytes', direction)
-    return result
-  }
-}
-
-/**
- * Returns the comparison of two rows, for a command that ranks rows while it computes them. Its
- * columns must not be stored values, whose order depends on all rows.
- */
-export function compareRows<Row>(order: RowOrder<Row>): (a: Row, b: Row) => number {
-  const fields = order.columns.map((column) => new SortField(column))
-  const compare = compareIn(
-    fields.map(() => 'bytes'),
-    order,
-  )
-  const toKeyed = (row: Row): Keyed => ({ keys: fields.map((field) => field.keyOf(row)) })
-  return (a, b) => compare(toKeyed(a), toKeyed(b))
+/** Returns the comparison of two rows, for a command that ranks rows while it computes them. */
+export function compareRows<Row>({ columns, isDescending }: RowOrder<Row>) {
+  const keysOf = (row: Row) => columns.map((column) => toSortKey(column.value(row), column))
+  return (a: Row, b: Row): number => compareKeyLists(keysOf(a), keysOf(b), isDescending ? -1 : 1)
 }
 
 /** Says how a row is held until all rows have arrived. */
@@ -65,96 +37,66 @@ export interface SortOptions<Row> {
 const heldBytesMax = 256 * 1024 * 1024
 const rowOverheadBytes = 200
 
-interface HeldRow<Row> extends Keyed {
+interface HeldRow<Row> {
+  /** The key of each field. */
+  readonly keys: readonly SortKey[]
   row: Row
   /** It is 0 until the row has been copied. */
   sizeBytes: number
 }
 
-/** An order that the result may still have. */
-interface PossibleOrder {
-  readonly compare: CompareKeyed
-  /** The last row within the limit. A later row is needed only if it precedes this one. */
-  lastKept: Keyed | undefined
-}
-
 /**
- * Collects rows. With a limit, it discards the rows that are beyond the limit in every order that
- * is still possible, whenever their number has doubled. A row is copied only at the end of its
- * batch, by when a later row may have displaced it.
+ * Collects rows. With a limit, it discards the rows beyond it whenever their number has doubled. A
+ * row is copied only at the end of its batch, by when a later row may have displaced it.
  */
 export class RowSorter<Row> {
   readonly #order: RowOrder<Row>
   readonly #options: SortOptions<Row>
   readonly #fields: readonly SortField<Row>[]
-  /** The rows in the order of their arrival. */
+  readonly #direction: number
+  /** Equal rows are in the order of their arrival. */
   #held: HeldRow<Row>[] = []
   #heldBytes = 0
-  #heldCountMax: number
   /** The held rows before this index have been copied. */
   #copiedCount = 0
-  /** The first one holds for the rows so far. They are listed again when `#kindCount` changes. */
-  #orders: readonly PossibleOrder[]
-  #kindCount = 0
-  /** The keys of the latest row. The array is reused, because a limit drops most rows at once. */
-  readonly #current: { keys: SortKey[] } = { keys: [] }
+  #addedCount = 0
+  /** The last row within the limit. A later row is needed only if it precedes this one. */
+  #lastKept: HeldRow<Row> | undefined
 
   constructor(order: RowOrder<Row>, options: SortOptions<Row>) {
     this.#order = order
     this.#options = options
-    this.#fields = order.columns.map((column) => new SortField(column))
-    this.#heldCountMax = options.limit > 0 ? 2 * options.limit : Number.POSITIVE_INFINITY
-    this.#orders = this.#listOrders()
+    this.#fields = order.columns.map((column) => new SortField(column, order.keyOf))
+    this.#direction = order.isDescending ? -1 : 1
   }
 
   /** Adds the rows that `matches` accepts. Throws if the held rows exceed the memory limit. */
   addBatch(batch: Iterable<Row>, matches: (row: Row) => boolean): void {
-    const { retention } = this.#options
+    const { limit, retention } = this.#options
     for (const row of batch) {
       if (!matches(row)) continue
-      this.#readKeys(row)
-      if (this.#isBeyondLimit(this.#current)) continue
-      const keys = this.#current.keys.slice()
+      this.#addedCount++
+      const keys = this.#fields.map((field) => field.read(row))
+      if (this.#lastKept && compareKeyLists(keys, this.#lastKept.keys, this.#direction) >= 0)
+        continue
       this.#held.push({ keys, row: retention?.detach ? retention.detach(row) : row, sizeBytes: 0 })
-      if (this.#held.length >= this.#heldCountMax) this.#discard()
+      if (this.#held.length === 2 * limit) this.#discard()
     }
     this.#copyRows()
   }
 
-  /** Returns the first rows of all that were added. */
+  /** Returns the first rows of all that were added, and reports the first field of mixed kinds. */
   finish(): Row[] {
-    for (const field of this.#fields) {
-      const text = field.describeMixedKinds()
-      if (text !== undefined) this.#order.onNotice?.({ kind: 'warning', text })
-    }
-    const sorted = this.#held.sort(this.#orders[0]?.compare)
-    return sorted.slice(0, this.#options.limit || undefined).map(({ row }) => row)
+    const rows = this.#firstRows().map(({ row }) => row)
+    const mixed = this.#fields.map((field) => field.findMixedRows()).find(Boolean)
+    if (mixed) this.#order.onMixedKinds?.(mixed, { isCut: rows.length < this.#addedCount })
+    return rows
   }
 
-  #readKeys(row: Row): void {
-    const { keys } = this.#current
-    let kindCount = 0
-    let index = 0
-    for (const field of this.#fields) {
-      keys[index++] = field.keyOf(row)
-      kindCount += field.kindCount
-    }
-    if (kindCount !== this.#kindCount) this.#orders = this.#listOrders()
-    this.#kindCount = kindCount
-  }
-
-  /** Returns every combination of the orders that the fields may have. */
-  #listOrders(): PossibleOrder[] {
-    let combinations: QuantityOrder[][] = [[]]
-    for (const { possibleOrders } of this.#fields)
-      combinations = combinations.flatMap((start) => possibleOrders.map((it) => [...start, it]))
-    return combinations.map((it) => ({ compare: compareIn(it, this.#order), lastKept: undefined }))
-  }
-
-  #isBeyondLimit(row: Keyed): boolean {
-    for (const { compare, lastKept } of this.#orders)
-      if (lastKept === undefined || compare(row, lastKept) < 0) return false
-    return true
+  #firstRows(): HeldRow<Row>[] {
+    const direction = this.#direction
+    const sorted = this.#held.sort((a, b) => compareKeyLists(a.keys, b.keys, direction))
+    return sorted.slice(0, this.#options.limit || undefined)
   }
 
   #copyRows(): void {
@@ -164,7 +106,7 @@ export class RowSorter<Row> {
       if (held.sizeBytes > 0) continue
       if (retention) held.row = retention.copy(held.row)
       held.sizeBytes = rowOverheadBytes + (retention?.sizeOf(held.row) ?? 0)
-      for (const key of held.keys) held.sizeBytes += sizeOfKey(key)
+      for (const key of held.keys) if (typeof key === 'string') held.sizeBytes += key.length
       this.#heldBytes += held.sizeBytes
       if (this.#heldBytes > heldBytesMax && limit > 0) this.#discard()
       if (this.#heldBytes <= heldBytesMax) continue
@@ -176,16 +118,9 @@ export class RowSorter<Row> {
   }
 
   #discard(): void {
-    const { limit } = this.#options
-    const kept = new Set<HeldRow<Row>>()
-    for (const order of this.#orders) {
-      const first = this.#held.toSorted(order.compare).slice(0, limit)
-      for (const held of first) kept.add(held)
-      order.lastKept = first[limit - 1]
-    }
-    this.#held = this.#held.filter((held) => kept.has(held))
+    this.#held = this.#firstRows()
+    this.#lastKept = this.#held[this.#options.limit - 1]
     this.#heldBytes = this.#held.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
-    this.#heldCountMax = 2 * Math.max(limit, kept.size)
     this.#copiedCount = 0
   }
 }

@@ -7,6 +7,7 @@ import {
   compareOrdered,
   parseDecimal,
   parseRfc3339,
+  parseTime,
   readValue,
 } from '../../../../src/cli/output/selection/ordered-value.js'
 import { JsonText } from '../../../../src/data/values/json-text.js'
@@ -43,7 +44,7 @@ test.each([
     'duration',
     undefined,
   ]),
-  ...['768Mi', '4GiB', '10 MB', '500M', '1T', '2k', '512 B'].map((it) => [
+  ...['768Mi', '4GiB', '10 MB', '500M', '1T', '2k', '512 B', '10Pi', '1E', '2 EB'].map((it) => [
     it,
     'size',
     'size',
@@ -65,9 +66,12 @@ test.each([
       '5 m',
       '5i',
       '5 s',
+      '720p',
+      '5e',
     ],
     ...['null', 'true', '[1]', '2026-02-29', '2026-13-01', '2026-01-00', '2026-01-31T12:00:00'],
     ...['2026-01-31T24:00:00Z', '2026-01-31T12:00:00+24:00', '2026-02-30T12:00+00'],
+    ...['2026-01-31T12:60:00Z', '2026-01-31T12:00:61Z', '2026-01-31T12:00:00+01:60'],
   ].map((text) => [text, undefined, undefined, undefined]),
 ])('%j is a %s as a whole value, a %s as a field, and a %s as a key', (text = '', ...kinds) => {
   const bytes = Buffer.from(text)
@@ -81,6 +85,15 @@ test.each(writtenTimes)('%s writes %s, which counts as %s', (_writer, text, read
       reading === 'text' ? undefined : time,
     )
   expect(kindOf(text, {})).toBe(reading === 'rfc3339' ? 'time' : undefined)
+  expect(parseTime(text)).toEqual(['rfc3339', 'variant'].includes(reading) ? time : undefined)
+})
+
+test.each([
+  ['1.1E', '1100P'],
+  ['1Ei', '1024Pi'],
+  ['2026-01-31T12:00:00,25Z', '2026-01-31T12:00:00.250Z'],
+])('%s equals %s', (a, b) => {
+  expect(compareOrdered(readValue(a, stored), readValue(b, stored))).toBe(0)
 })
 
 test('null, booleans, lists, objects and IDs have no order', () => {

@@ -13,7 +13,7 @@ import { writtenTimeMs, writtenTimes } from '../../../support/values/written-tim
 /** A field as JSON, and what it is to the model. `rank` is in tenths, milliseconds or bytes. */
 interface Field {
   readonly json: string | undefined
-  readonly kind: 'number' | 'time' | 'duration' | 'size' | 'text' | 'missing'
+  readonly kind: 'number' | 'time' | 'duration' | 'size' | 'decimal' | 'text' | 'missing'
   readonly text?: string
   readonly rank?: bigint
 }
@@ -35,9 +35,8 @@ const spelledTime = (readings: readonly string[]) =>
 const dateText = fc
   .constantFrom('2026-01-29', '2026-01-31')
   .map((text) => ({ text, rank: BigInt(Date.parse(text)) }))
-const timeText = fc.oneof(spelledTime(['rfc3339', 'variant']), dateText)
-// A bound cannot have the `=` of Go's `m=+0.1`.
-const timeBound = timeText.filter(({ text }) => !text.includes('='))
+const timeBound = fc.oneof(spelledTime(['rfc3339', 'variant']), dateText)
+const timeText = fc.oneof(timeBound, timeBound, spelledTime(['remark']))
 
 const withUnit = (factors: Readonly<Record<string, number>>) =>
   fc
@@ -48,43 +47,43 @@ const sizeText = withUnit({ k: 1e3, Ki: 1024, ' MB': 1e6, Mi: 2 ** 20, GiB: 2 **
 
 const quoted = (kind: Field['kind'], texts: fc.Arbitrary<{ text: string; rank?: bigint }>) =>
   texts.map(({ text, rank }): Field => ({ json: `"${text}"`, kind, text, rank }))
-const textOf = (...texts: string[]) =>
-  quoted(
-    'text',
-    fc.constantFrom(...texts).map((text) => ({ text })),
-  )
 
-/** None of these is a text that begins with a digit. */
+/** These texts are in ascending order. */
+const sortedTexts = [
+  ...['-', '1.9.3', '1.10.0', '1.25x', '1.5x', '9%', '10%', '2026-01-31 12:00:00', 'B', '[1]'],
+  ...['a', 'b', 'id-0190a0000000', 'id-019900000000', 'true', '{}', 'é', '\uff21', '😀'],
+]
+const textOf = (...texts: string[]) =>
+  fc.constantFrom(...texts).map((text): Field => {
+    const json = ['true', '[1]', '{}'].includes(text) ? text : `"${text}"`
+    return { json, kind: 'text', text, rank: BigInt(sortedTexts.indexOf(text)) }
+  })
+
 const common = fc.oneof(
   numberText.map(({ text, rank }): Field => ({ json: text, kind: 'number', rank })),
   integer.map((n): Field => ({ json: `"${n}"`, kind: 'number', rank: n * 10n })),
   quoted('time', timeText),
-  textOf('', '-', 'a', 'B', 'b', 'é', '\uff21', '😀', 'z'),
-  fc.constantFrom('true', '[1]', '{}').map((json): Field => ({ json, kind: 'text', text: json })),
-  fc.constantFrom(undefined, 'null').map((json): Field => ({ json, kind: 'missing' })),
+  textOf(...sortedTexts),
+  fc.constantFrom(undefined, 'null', '""').map((json): Field => ({ json, kind: 'missing' })),
 )
 const duration = quoted('duration', durationText)
 const size = quoted('size', sizeText)
-const digitText = fc.oneof(textOf('1.10', '1.9', '0a'), quoted('text', spelledTime(['text'])))
+const decimal = quoted('decimal', fc.constantFrom({ text: '1.10', rank: 11n }, { text: '1.9', rank: 19n }))
 
 const fieldsByName = {
-  mixed: fc.oneof(common, common, duration, size, digitText),
+  mixed: fc.oneof(common, common, duration, size, decimal, textOf(...sortedTexts)),
   took: fc.oneof(common, duration, duration),
   memory: fc.oneof(common, size, size),
-  // Only the last key shows that this field is not one of durations.
-  late: duration,
   team: textOf('a', 'b'),
 }
 const names = Object.keys(fieldsByName)
 const keyCount = 80
 
-const keys = fc.sample(fc.record(fieldsByName), keyCount).map((drawn, index) => {
+const keys = fc.sample(fc.record(fieldsByName), keyCount).map((fields, index) => {
   const key = `/r/k${String(index).padStart(2, '0')}`
   const missing: Field = { json: undefined, kind: 'missing' }
   if (index % 20 === 7)
     return { key, value: 'no JSON', ...Object.fromEntries(names.map((it) => [it, missing])) }
-  const last: Field = { json: '"5e"', kind: 'text', text: '5e' }
-  const fields = index === keyCount - 1 ? { ...drawn, late: last } : drawn
   const members = Object.entries(fields).flatMap(([name, { json }]) =>
     json === undefined ? [] : `"${name}":${json}`,
   )
@@ -114,21 +113,13 @@ const report = fc.record({
 })
 type Report = typeof report extends fc.Arbitrary<infer T> ? T : never
 
-/** Returns the comparison of a field, which depends on all of its values in the report. */
-function comparisonOf(fields: readonly Field[], sign: number) {
-  const isOrdered = ({ kind }: Field) => kind === 'number' || kind === 'time'
-  const withDigit = fields.filter((it) => !isOrdered(it) && /^\d/.test(it.text ?? ''))
-  const unit = ['duration', 'size'].find((kind) => withDigit.every((it) => it.kind === kind))
-  const groupOf = (it: Field) => (isOrdered(it) ? Number(it.kind === 'time') : 2)
-  return (a: Field, b: Field): number => {
-    if (a.kind === 'missing' || b.kind === 'missing')
-      return Number(a.kind === 'missing') - Number(b.kind === 'missing')
-    if (a.kind === b.kind && (isOrdered(a) || a.kind === unit))
-      return sign * Number(a.rank - b.rank)
-    return (
-      sign * (groupOf(a) - groupOf(b) || Buffer.compare(Buffer.from(a.text), Buffer.from(b.text)))
-    )
-  }
+/** A quoted decimal is sorted as a number. */
+const kindPositions = { number: 0, decimal: 0, time: 1, duration: 2, size: 3, text: 4 }
+
+function compareFields(a: Field, b: Field, sign: number): number {
+  if (a.kind === 'missing' || b.kind === 'missing')
+    return Number(a.kind === 'missing') - Number(b.kind === 'missing')
+  return sign * (kindPositions[a.kind] - kindPositions[b.kind] || Number(a.rank - b.rank))
 }
 
 /** A bound with a unit is refused if no row has its kind. Every field has some numbers. */
@@ -144,13 +135,7 @@ function expectedKeys({ conditions, sortBy, order, limit }: Report): string[] {
   )
   const sign = order?.toLowerCase() === 'descend' ? -1 : 1
   // The sort is stable, so the first field decides if it is sorted last.
-  for (const name of sortBy.toReversed()) {
-    const compare = comparisonOf(
-      rows.map((row) => row[name]),
-      sign,
-    )
-    rows.sort((a, b) => compare(a[name], b[name]))
-  }
+  for (const name of sortBy.toReversed()) rows.sort((a, b) => compareFields(a[name], b[name], sign))
   if (sortBy.length === 0 && sign < 0) rows.reverse()
   return rows.slice(0, limit || undefined).map(({ key }) => key)
 }

@@ -234,11 +234,8 @@ test('only rows that no other condition excludes are counted, and each once', as
 })
 
 test.each([
-  [['96s', '290s', '1m', 'n/a', 0], 'e c a b d'],
-  [['4Gi', '768Mi', '10 MB', '-'], 'd c b a'],
-  [['7d', '40d', '5e'], 'b c a'],
-  [['7d', '40d', 12], 'c a b'],
-  [['5b', '10b', '3d'], 'b c a'],
+  [['96s', '290s', '1m', '', 0], 'e c a b d'],
+  [['4Gi', '768Mi', '10 MB'], 'c b a'],
   [['2026-01-01 12:00:00', '2025-01-01 12:00:00'], 'b a'],
 ])('%j is sorted as %s, without a warning', async (fields, names) => {
   await storeFields(fields)
@@ -254,15 +251,6 @@ test.each([
   await storeFields(fields)
   const result = await tsctl(`${get} --sort-by value.x`)
   expect(result).toEqual({ code: 0, names, stderr: expect.stringContaining(kinds) })
-})
-
-test('a limit keeps the rows of the order that only the last row decides', async () => {
-  const durations = ['9s', '8s', '7s', '100s', '200s', '300s', '6s']
-  const line = `${get} --sort-by value.x --order descend --limit 1`
-  await storeFields(durations)
-  expect((await tsctl(line)).names).toBe('f')
-  await storeFields([...durations, '1.5'])
-  expect((await tsctl(line)).names).toBe('a')
 })
 
 test.each([
