@@ -13,6 +13,7 @@ import {
   parseDecimal,
   readValue,
 } from './ordered-value.js'
+import type { RowOrder } from './select-rows.js'
 
 /** A string has one character for each byte. Only a quoted decimal has a `fractionLength`. */
 export type SortKey = (OrderedValue & { readonly fractionLength?: number }) | string | undefined
@@ -49,87 +50,82 @@ function padNumbers(dotted: string): string {
   return `${padded[0]}\xff${parts[1]?.padEnd(digitsMax, '0')}`
 }
 
-/** `direction` is 1 for an ascending order, and -1 for a descending one. */
-export function compareKeys(a: SortKey, b: SortKey, direction: number): number {
+/** Compares the keys of two rows. `direction` is 1 if the order ascends, and -1 if it descends. */
+export function compareKeys(a: readonly SortKey[], b: readonly SortKey[], direction: number) {
+  let result = 0
+  for (let index = 0; index < a.length && result === 0; index++)
+    result = compareKey(a[index], b[index], direction)
+  return result
+}
+
+function compareKey(a: SortKey, b: SortKey, direction: number): number {
   if (a === undefined || b === undefined) return Number(a === undefined) - Number(b === undefined)
   if (typeof a === 'string') return direction * (typeof b === 'string' ? compare(a, b) : 1)
   return direction * (typeof b === 'string' ? -1 : compareOrdered(a, b))
 }
 
-/** The rows of one kind. `reason` is set if their values are unreadable. */
-interface KindCount {
-  readonly kind: string
-  count: number
-  readonly key: Uint8Array | undefined
-  readonly reason: string | undefined
+/** Returns numbers that order the keys of one kind, unless they are equal. Other keys get NaN. */
+export function toAmounts(keys: readonly SortKey[]): Float64Array {
+  const kind = keys.find((key) => typeof key === 'object')?.kind
+  const amounts = keys.map((key) => {
+    if (typeof key !== 'object' || key.kind !== kind) return Number.NaN
+    if (key.kind === 'time') return key.epochSeconds + key.fraction
+    return key.kind === 'number' ? key.rounded : key.amount
+  })
+  return new Float64Array(amounts)
 }
 
+/** The rows of one kind. Unreadable values count as a kind, and have a `reason`. */
+type KindCount = { kind: string; count: number; key: Uint8Array | undefined; reason?: string }
+
 /** Reads the keys of one field, and counts the kinds of its stored values. */
-export class SortField<Row> {
-  readonly #column: Column<Row>
-  readonly #keyOf: ((row: Row) => Uint8Array | undefined) | undefined
-  /** The kinds in the order of their first rows. */
-  readonly #counts = new Map<string, KindCount>()
-  #hasNegativeDuration = false
-
-  constructor(column: Column<Row>, keyOf?: (row: Row) => Uint8Array | undefined) {
-    this.#column = column
-    this.#keyOf = keyOf
-  }
-
-  read(row: Row): SortKey {
-    const column = this.#column
+export function createSortField<Row>(column: Column<Row>, order: RowOrder<Row>) {
+  const counts = new Map<string, KindCount>()
+  function read(row: Row): SortKey {
     const value = column.value(row)
     const sortKey = toSortKey(value, column)
     if (!column.isStoredValue) return sortKey
     const reason = value === undefined ? column.describeUnreadable?.(row) : undefined
-    if (reason !== undefined) this.#count(row, 'unreadable', reason)
-    else if (sortKey !== undefined) this.#count(row, this.#kindOf(sortKey))
+    const kind = reason === undefined ? kindOf(sortKey) : 'unreadable'
+    const known = kind && counts.get(kind)
+    if (known) known.count++
+    else if (kind) {
+      const key = order.keyOf?.(row)
+      counts.set(kind, { kind, count: 1, key: key && Buffer.from(key), ...(reason && { reason }) })
+    }
     return sortKey
   }
+  return { read, findMixedRows: () => findMixedRows([...counts.values()], column.name) }
+}
 
-  #kindOf(key: NonNullable<SortKey>): string {
-    if (typeof key === 'string') return 'text'
-    if (key.kind === 'duration' && key.amount < 0) this.#hasNegativeDuration = true
-    if (key.fractionLength !== undefined) return `decimal ${key.fractionLength}`
-    return key.kind === 'number' && key.rounded === 0 ? 'zero' : key.kind
-  }
+/** It also distinguishes the values whose kind depends on the others in `findMixedRows()`. */
+function kindOf(key: SortKey): string | undefined {
+  if (typeof key !== 'object') return key && 'text'
+  if (key.kind === 'duration' && key.amount < 0) return 'negative duration'
+  if (key.fractionLength !== undefined) return `decimal ${key.fractionLength}`
+  return key.kind === 'number' && key.rounded === 0 ? 'zero' : key.kind
+}
 
-  #count(row: Row, kind: string, reason?: string): void {
-    const known = this.#counts.get(kind)
-    if (known !== undefined) return void known.count++
-    const key = this.#keyOf?.(row)
-    this.#counts.set(kind, { kind, count: 1, key: key && Buffer.from(key), reason })
+/** Returns the rows without the most frequent kind. `counts` is in the order of the first rows. */
+function findMixedRows(counts: readonly KindCount[], name: string): UnjudgedRows | undefined {
+  const kinds = counts.toSorted((a, b) => b.count - a.count).map(({ kind }) => kind)
+  const subkinds: Readonly<Record<string, readonly (string | undefined)[]>> = {
+    number: ['zero', kinds.find((kind) => kind.startsWith('decimal'))],
+    // The number 0 precedes all durations, which is wrong beside a negative one.
+    duration: [kinds.includes('negative duration') ? 'negative duration' : 'zero'],
+    size: ['zero'],
   }
+  const candidates = [...kindOrder, 'text'].map((usual) => {
+    const others = counts.filter(({ kind }) => kind !== usual && !subkinds[usual]?.includes(kind))
+    return { usual, first: others[0], count: others.reduce((sum, it) => sum + it.count, 0) }
+  })
+  const { usual, first, count } = candidates.reduce((a, b) => (b.count < a.count ? b : a))
+  return first && { count, key: first.key, reason: first.reason ?? describe(first, usual, name) }
+}
 
-  /** Returns the rows that are unreadable or do not have the most frequent kind. */
-  findMixedRows(): UnjudgedRows | undefined {
-    const counts = [...this.#counts.values()]
-    const decimals = counts.filter(({ kind }) => kind.startsWith('decimal'))
-    const usualDecimal = decimals.toSorted((a, b) => b.count - a.count)[0]?.kind
-    // The number 0 is also a size and a duration, but it would precede a negative duration.
-    const alsoCounts: Readonly<Record<string, readonly (string | undefined)[]>> = {
-      number: ['zero', usualDecimal],
-      duration: this.#hasNegativeDuration ? [] : ['zero'],
-      size: ['zero'],
-    }
-    const candidates = [...kindOrder, 'text'].map((usual) => {
-      const others = counts.filter(
-        ({ kind }) => kind !== usual && !alsoCounts[usual]?.includes(kind),
-      )
-      return { usual, first: others[0], count: others.reduce((sum, it) => sum + it.count, 0) }
-    })
-    const { usual, first, count } = candidates.reduce((a, b) => (b.count < a.count ? b : a))
-    if (first === undefined) return undefined
-    return { count, key: first.key, reason: first.reason ?? this.#describe(first.kind, usual) }
-  }
-
-  #describe(kind: string, usual: string): string {
-    const { name } = this.#column
-    if (kind.startsWith('decimal') && usual === 'number')
-      return `has a quoted decimal in ${name} whose fraction has another length than in other rows`
-    const noun = (it: string) =>
-      it === 'text' ? it : `a ${it.replace(/zero|decimal.*/, 'number')}`
-    return `has ${noun(kind)} in ${name}, where other rows have ${noun(usual)}`
-  }
+function describe({ kind }: KindCount, usual: string, name: string): string {
+  if (kind.startsWith('decimal') && usual === 'number')
+    return `has a quoted decimal in ${name} whose fraction has another length than in other rows`
+  const noun = (it: string) => (it === 'text' ? it : `a ${it.replace(/zero|decimal.*/, 'number')}`)
+  return `has ${noun(kind)} in ${name}, where other rows have ${noun(usual)}`
 }

@@ -2,19 +2,12 @@
 // `sort-field.ts` defines the order of one field. Equal rows keep their order.
 import { GeneralError } from '../../../platform/operating-error.js'
 import type { RowOrder } from './select-rows.js'
-import { compareKeys, SortField, type SortKey, toSortKey } from './sort-field.js'
-
-function compareKeyLists(a: readonly SortKey[], b: readonly SortKey[], direction: number): number {
-  let result = 0
-  for (let index = 0; index < a.length && result === 0; index++)
-    result = compareKeys(a[index], b[index], direction)
-  return result
-}
+import { compareKeys, createSortField, type SortKey, toAmounts, toSortKey } from './sort-field.js'
 
 /** Returns the comparison of two rows, for a command that ranks rows while it computes them. */
 export function compareRows<Row>({ columns, isDescending }: RowOrder<Row>) {
   const keysOf = (row: Row) => columns.map((column) => toSortKey(column.value(row), column))
-  return (a: Row, b: Row): number => compareKeyLists(keysOf(a), keysOf(b), isDescending ? -1 : 1)
+  return (a: Row, b: Row): number => compareKeys(keysOf(a), keysOf(b), isDescending ? -1 : 1)
 }
 
 /** Says how a row is held until all rows have arrived. */
@@ -39,7 +32,7 @@ const rowOverheadBytes = 200
 
 interface HeldRow<Row> {
   /** The key of each field. */
-  readonly keys: readonly SortKey[]
+  readonly keys: SortKey[]
   row: Row
   /** It is 0 until the row has been copied. */
   sizeBytes: number
@@ -52,7 +45,7 @@ interface HeldRow<Row> {
 export class RowSorter<Row> {
   readonly #order: RowOrder<Row>
   readonly #options: SortOptions<Row>
-  readonly #fields: readonly SortField<Row>[]
+  readonly #fields: readonly ReturnType<typeof createSortField<Row>>[]
   readonly #direction: number
   /** Equal rows are in the order of their arrival. */
   #held: HeldRow<Row>[] = []
@@ -66,7 +59,7 @@ export class RowSorter<Row> {
   constructor(order: RowOrder<Row>, options: SortOptions<Row>) {
     this.#order = order
     this.#options = options
-    this.#fields = order.columns.map((column) => new SortField(column, order.keyOf))
+    this.#fields = order.columns.map((column) => createSortField(column, order))
     this.#direction = order.isDescending ? -1 : 1
   }
 
@@ -77,8 +70,7 @@ export class RowSorter<Row> {
       if (!matches(row)) continue
       this.#addedCount++
       const keys = this.#fields.map((field) => field.read(row))
-      if (this.#lastKept && compareKeyLists(keys, this.#lastKept.keys, this.#direction) >= 0)
-        continue
+      if (this.#lastKept && compareKeys(keys, this.#lastKept.keys, this.#direction) >= 0) continue
       this.#held.push({ keys, row: retention?.detach ? retention.detach(row) : row, sizeBytes: 0 })
       if (this.#held.length === 2 * limit) this.#discard()
     }
@@ -94,9 +86,16 @@ export class RowSorter<Row> {
   }
 
   #firstRows(): HeldRow<Row>[] {
+    const held = this.#held
     const direction = this.#direction
-    const sorted = this.#held.sort((a, b) => compareKeyLists(a.keys, b.keys, direction))
-    return sorted.slice(0, this.#options.limit || undefined)
+    // Most comparisons need only these numbers, which are adjacent in memory.
+    const amounts = toAmounts(held.map(({ keys }) => keys[0]))
+    const compare = (a: number, b: number): number =>
+      direction * ((amounts[a] ?? 0) - (amounts[b] ?? 0)) ||
+      compareKeys(held[a]?.keys ?? [], held[b]?.keys ?? [], direction)
+    const indexes = held.map((_, index) => index).sort(compare)
+    const first = indexes.slice(0, this.#options.limit || undefined)
+    return first.map((index) => held[index]).filter((it) => it !== undefined)
   }
 
   #copyRows(): void {
@@ -106,7 +105,12 @@ export class RowSorter<Row> {
       if (held.sizeBytes > 0) continue
       if (retention) held.row = retention.copy(held.row)
       held.sizeBytes = rowOverheadBytes + (retention?.sizeOf(held.row) ?? 0)
-      for (const key of held.keys) if (typeof key === 'string') held.sizeBytes += key.length
+      for (const [index, key] of held.keys.entries()) {
+        if (typeof key !== 'string') continue
+        // The text is copied, because a substring keeps its whole document in memory.
+        held.keys[index] = Buffer.from(key, 'latin1').toString('latin1')
+        held.sizeBytes += key.length
+      }
       this.#heldBytes += held.sizeBytes
       if (this.#heldBytes > heldBytesMax && limit > 0) this.#discard()
       if (this.#heldBytes <= heldBytesMax) continue

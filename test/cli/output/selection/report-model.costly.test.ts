@@ -68,7 +68,10 @@ const common = fc.oneof(
 )
 const duration = quoted('duration', durationText)
 const size = quoted('size', sizeText)
-const decimal = quoted('decimal', fc.constantFrom({ text: '1.10', rank: 11n }, { text: '1.9', rank: 19n }))
+const decimal = quoted(
+  'decimal',
+  fc.constantFrom({ text: '1.10', rank: 11n }, { text: '1.9', rank: 19n }),
+)
 
 const fieldsByName = {
   mixed: fc.oneof(common, common, duration, size, decimal, textOf(...sortedTexts)),

@@ -17,7 +17,10 @@ const field: Column<Row> = {
   describeUnreadable: ({ value }) => (value === undefined ? undefined : 'is broken JSON'),
 }
 
-function sort(values: readonly Value[], { columns = [field], isDescending = false, limit = 0 } = {}) {
+function sort(
+  values: readonly Value[],
+  { columns = [field], isDescending = false, limit = 0 } = {},
+) {
   const reports: string[] = []
   // As in a real source, the memory of a key is reused.
   const key = Buffer.alloc(1)
@@ -36,7 +39,21 @@ function sort(values: readonly Value[], { columns = [field], isDescending = fals
 }
 
 const ascendingLists: readonly (readonly Value[])[] = [
-  [-3, '-2.5', '0.25', '0.5', 1, '1.5', '2', 10, 2n ** 64n, 2n ** 64n + 1n, '1970-01-01', '1s', '1k'],
+  [
+    -3,
+    '-2.5',
+    '0.25',
+    '0.5',
+    1,
+    '1.5',
+    '2',
+    10,
+    2n ** 64n,
+    2n ** 64n + 1n,
+    '1970-01-01',
+    '1s',
+    '1k',
+  ],
   ['2026-01-31T12:00:00.000000001Z', '2026-01-31T12:00:00.000000002Z', '2026-01-31T08:00-05:00'],
   ['-5m0s', '-1m10s', '-30s', '10s', '7d', '900Mi', '512Ti', '10Pi', '1Ei', '-', '1y', 'n/a'],
   ['1.9.3', '1.10.0', '2.0.0', '10.0.0.9', '10.0.0.10', '10.0.1.1', '9000000n', '123456789n'],
