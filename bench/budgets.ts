@@ -31,6 +31,18 @@ export const budgets = {
     watchTableCost: { atMost: 2.5 },
     getTableMemory: { atMost: 1 },
   },
+  /** The executable's processor time, relative to etcdctl alone or with jq, sort and the like. */
+  reports: {
+    format: { atMost: 0.8 },
+    watchTable: { atMost: 1 },
+    fieldTable: { atMost: 0.33 },
+    sort: { atMost: 0.5 },
+    /** --where, a top ten and --count-by, which read many rows and print few. */
+    fewRows: { atMost: 0.25 },
+    fewRowsPeakMib: 100,
+  },
+  /** A sort of text relative to the last release, which did not read the numbers in it. */
+  textSortTime: { atMost: 1.7 },
   /** The processor time of a watch that receives one event in each response. */
   liveWatch: {
     executable: { burst: { atMost: 0.9 }, steady: { atMost: 0.75 } },

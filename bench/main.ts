@@ -28,6 +28,7 @@ import { benchGrowth } from './commands/growth.js'
 import { benchImportExport } from './commands/imports.js'
 import { benchLatency } from './commands/latency.js'
 import { benchLiveStreams, benchLiveWatch } from './commands/live-watch.js'
+import { benchReports } from './commands/reports.js'
 import { benchRollback } from './commands/rollback.js'
 import { benchSample } from './commands/sample.js'
 import { benchSelectedDeletion } from './commands/selected-deletion.js'
@@ -84,6 +85,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   fields: { run: benchFields, needsEtcd: true },
   sorting: { run: benchSorting, needsEtcd: false },
   formats: { run: benchFormats, needsEtcd: true },
+  reports: { run: benchReports, needsEtcd: true },
   watch: { run: (bench) => benchLiveWatch(bench).then(() => benchReplay(bench)), needsEtcd: true },
   streams: { run: benchLiveStreams, needsEtcd: true },
   snapshot: { run: benchSnapshotSave, needsEtcd: true },

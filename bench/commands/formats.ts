@@ -29,6 +29,7 @@ const endMarker = 'the end of the benchmark'
 interface Job {
   readonly command: 'watch' | 'get'
   readonly format: 'simple' | 'json' | 'table'
+  readonly prefix?: string
   /** These goals are for the executable. On Node, the same figures are held. */
   readonly cost?: Goal
   readonly memory?: Goal
@@ -99,13 +100,21 @@ export async function benchFormatsSample({ print }: BenchContext): Promise<void>
 
 async function loadServices(port: number, keysPerTransaction = 100): Promise<void> {
   await loadDataset(port, { prefix, count, keysPerTransaction, textOf: serviceJson })
-  await loadDataset(port, { prefix: `${prefix}z`, count: 1, textOf: () => endMarker })
+  await loadEndMarker(port, prefix)
 }
 
-function measureJob(program: Program, job: Job, env: NodeJS.ProcessEnv): Promise<RunMetrics> {
+/** Writes the event at which `measureJob` ends a watch of the prefix. */
+export const loadEndMarker = (port: number, watchedPrefix: string): Promise<void> =>
+  loadDataset(port, { prefix: `${watchedPrefix}z`, count: 1, textOf: () => endMarker })
+
+export function measureJob(
+  program: Program,
+  job: Job,
+  env: NodeJS.ProcessEnv,
+): Promise<RunMetrics> {
   // etcdctl has no table for keys or events.
   const format = program === etcdctl && job.format === 'table' ? 'simple' : job.format
-  const args = [job.command, prefix, '--prefix', `--write-out=${format}`]
+  const args = [job.command, job.prefix ?? prefix, '--prefix', `--write-out=${format}`]
   if (job.command === 'get')
     return measureRunExactly(program, [...args, '--command-timeout=60s'], { env })
   const marker = format === 'json' ? Buffer.from(endMarker).toString('base64') : endMarker

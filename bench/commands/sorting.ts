@@ -1,6 +1,7 @@
 // This benchmark prints the top ten of a million keys by a field of their values. The baselines are
 // the last release, and a --where on that field, which reads and decodes the same values.
 import path from 'node:path'
+import { budgets } from '../budgets.js'
 import type { BenchContext } from '../core-benchmarks.js'
 import { compareSamples } from '../harness/comparison.js'
 import { loadDataset } from '../harness/dataset.js'
@@ -48,7 +49,8 @@ export async function benchSorting({ dir, print }: BenchContext): Promise<void> 
         return { sort, where }
       })
       const held = { digits: 0, unit: 'ms', goal: 'held' } as const
-      printRow(`${name}: --sort-by ${field}`, ({ sort }) => sort.wallMs, held)
+      const releaseGoal = field === 'host' ? budgets.textSortTime : undefined
+      printRow(`${name}: --sort-by ${field}`, ({ sort }) => sort.wallMs, { ...held, releaseGoal })
       printRow(`${name}: --where on ${field}`, ({ where }) => where.wallMs, held)
       const flags = (figureOf: (run: RunMetrics) => number) =>
         [
@@ -56,7 +58,7 @@ export async function benchSorting({ dir, print }: BenchContext): Promise<void> 
           { name: '--where', samples: selected.map(figureOf) },
         ] as const
       const label = `${name}: top ten of a million by ${field}`
-      const time = { digits: 0, unit: 'ms', goal: { atMost: 1.2 } }
+      const time = { digits: 0, unit: 'ms', goal: releaseGoal ?? { atMost: 1.2 } }
       print(compareSamples(label, ...flags(({ wallMs }) => wallMs), time))
       if (name !== 'find') continue
       const memory = { digits: 0, unit: 'MiB', goal: { atMost: 1.1 } }

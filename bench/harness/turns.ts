@@ -41,6 +41,8 @@ export interface RowFormat {
   readonly unit: string
   /** `held` is a goal relative to the last release. One relative to etcd's program implies it. */
   readonly goal?: Goal | 'held' | undefined
+  /** It replaces the goal of a held row. */
+  readonly releaseGoal?: Goal | undefined
 }
 
 /** Prints one metric of all sides. `select` returns its samples in the result of one round. */
@@ -186,7 +188,7 @@ function createPrintRow<Result>(
   { sides: { release, ours, theirs }, print }: Rounds,
   { withTheirs, withRelease }: Record<'withTheirs' | 'withRelease', Results<Result>>,
 ): PrintRow<Result> {
-  return (label, select, { goal, digits, unit }) => {
+  return (label, select, { goal, releaseGoal, digits, unit }) => {
     const compareWith = (baseline: Program, results: Results<Result>, goal: Goal | undefined) => {
       const seriesOf = (program: Program) => ({
         name: program.name,
@@ -201,6 +203,6 @@ function createPrintRow<Result>(
     }
     const held = unit === '/s' ? budgets.heldRate : budgets.heldTime
     if (theirs) compareWith(theirs, withTheirs, goal === 'held' ? undefined : goal)
-    if (release) compareWith(release, withRelease, goal && held)
+    if (release) compareWith(release, withRelease, releaseGoal ?? (goal && held))
   }
 }
