@@ -88,7 +88,7 @@ export interface ClusterHealth {
   /** How many more voters may fail. It is undefined if the voters or their states are not known. */
   readonly toleratedFailureCount: number | undefined
   /** What the reports did not allow to be checked, or to be compared between the members. */
-  readonly uncompared: readonly ('reads' | 'member lists' | 'data')[]
+  readonly uncompared: readonly ('reads' | 'member lists')[]
 }
 
 /** An election begins within two election timeouts, which are 1 s by default. */
@@ -158,7 +158,7 @@ export function assessCluster(reports: ClusterReports): ClusterHealth {
     alarms,
     hasQuorum,
     toleratedFailureCount: isComplete ? Math.max(0, spareCount) : undefined,
-    uncompared: findUncompared({ members, voters }, reports),
+    uncompared: findUncompared({ members, voters }),
   }
 }
 
@@ -170,18 +170,17 @@ function verdictOf(
   return isComplete ? 'healthy' : 'unknown'
 }
 
-function findUncompared(
-  { members, voters }: Record<'members' | 'voters', readonly AssessedMember[]>,
-  { hashes }: ClusterReports,
-): ClusterHealth['uncompared'] {
+function findUncompared({
+  members,
+  voters,
+}: Record<'members' | 'voters', readonly AssessedMember[]>): ClusterHealth['uncompared'] {
   const uncompared: ClusterHealth['uncompared'][number][] = []
   const healthy = voters.filter(({ state }) => state === 'healthy')
   if (healthy.some(({ result }) => result?.isServing !== true)) uncompared.push('reads')
   if (members.length <= 1) return uncompared
-  // etcd rejects the requests for the member list and for the hash on a learner.
+  // etcd rejects the request for the member list on a learner.
   const lacksList = voters.filter(hasStatus).some((view) => listOf(view).length === 0)
   if (lacksList) uncompared.push('member lists')
-  if (voters.some(({ member }) => !hashes?.has(member.ID))) uncompared.push('data')
   return uncompared
 }
 

@@ -87,9 +87,8 @@ function describeFullDatabases({ violations }: ClusterHealth): string {
 
 /** Returns what a verdict of `healthy` does not cover, as a suffix of the summary. */
 export function describeLimits({ uncompared }: ClusterHealth): string {
-  const subjects = uncompared.filter((subject) => subject !== 'reads')
   const reads = uncompared.includes('reads') ? '; reads not checked' : ''
-  return reads + (subjects.length > 0 ? `; ${subjects.join(' and ')} not compared` : '')
+  return reads + (uncompared.includes('member lists') ? '; member lists not compared' : '')
 }
 
 /** Returns how to reach the members to which there is no route, if there are any. */

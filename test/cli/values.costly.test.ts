@@ -145,7 +145,7 @@ test('a report in Markdown says that nothing changes', async () => {
     `diff /same --from ${revision}`,
     `rollback /same --from ${revision} --dry-run`,
   ])
-    expect(await tsctl(`${line} -w markdown`)).toBe('Nothing changes.\n')
+    expect(await tsctl(`${line} -w markdown`)).toBe('Nothing changes.\n\n')
 })
 
 test('escapes control characters and overrides of text on a terminal', async () => {

@@ -140,7 +140,7 @@ test('does not blame another cluster at the URLs of members that cannot be down'
 
 test('says that reads were not checked if a member has rejected one', () => {
   const health = assessCluster({ members: memberViews(ok, { read: 'rejected' }) })
-  expect(describeLimits(health)).toBe('; reads not checked; data not compared')
+  expect(describeLimits(health)).toBe('; reads not checked')
 })
 
 test('a server that lists no members is not called healthy', () => {
@@ -148,20 +148,21 @@ test('a server that lists no members is not called healthy', () => {
 })
 
 test.each([
-  [[5, 5, 5], '', []],
-  [[5, 6, 5], 'hashesDiffer 2', []],
-  [[5, 6, 7], 'hashesDiffer 1 2 3', []],
-  [[5, 5], '', ['data']],
-  [[], '', ['data']],
-])('compares the hashes %j', (values, violations, uncompared) => {
+  [[5, 5, 5], ''],
+  [[5, 6, 5], 'hashesDiffer 2'],
+  [[5, 6, 7], 'hashesDiffer 1 2 3'],
+  [[5, 5], ''],
+  [[], ''],
+])('compares the hashes %j', (values, violations) => {
   const hashes = new Map(values.map((hash, index) => [String(index + 1), hash]))
   const health = assessCluster({ members: memberViews(ok, ok, ok), hashes })
-  expect([violationsOf(health), health.uncompared]).toEqual([violations, uncompared])
+  expect([violationsOf(health), describeLimits(health)]).toEqual([violations, ''])
 })
 
 test('says that the member lists were not compared if a member has returned none', () => {
   const health = assessCluster({ members: memberViews(ok, { lists: [] }) })
-  expect([health.verdict, health.uncompared]).toEqual(['healthy', ['member lists', 'data']])
+  expect([health.verdict, health.uncompared]).toEqual(['healthy', ['member lists']])
+  expect(describeLimits(health)).toBe('; member lists not compared')
 })
 
 describe('confirmHealth', () => {

@@ -184,12 +184,10 @@ async function printStatus(ctx: CommandContext, health: ClusterHealth): Promise<
 }
 
 async function printSummary(ctx: CommandContext, health: ClusterHealth): Promise<void> {
-  // In Markdown, a line directly below a table would become a row of that table.
   const { isForTerminal } = ctx.out.format
-  const gap = isForTerminal ? '' : '\n'
   const isHealthy = health.verdict === 'healthy'
   const text = summarizeCluster(health) + (isHealthy ? describeLimits(health) : '')
-  await ctx.out.writeStyled([gap, isForTerminal ? [isHealthy ? 'good' : 'bad', text] : text, '\n'])
+  await ctx.out.writeStyled([isForTerminal ? [isHealthy ? 'good' : 'bad', text] : text, '\n'])
 }
 
 const cellFormatter = createTableCellRenderer({ hex: false })

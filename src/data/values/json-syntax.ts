@@ -27,6 +27,13 @@ export function locateChildrenAt(text: string, start: number): readonly ChildSpa
   return children
 }
 
+/**
+ * Returns whether a value starts like a JSON object or array, even if it has been quoted or
+ * truncated for display. `[INFO] started` and `[2001:db8::1]:80` do not.
+ */
+export const startsLikeJson = (text: string): boolean =>
+  /^"?(?:\{|\[(?:\s|\\[nrt])*(?:[[\]{]|\\?"|(?:-?[\d.]+|true|false|null)[,\]]))/.test(text)
+
 /** Each function below returns the offset after what it has read, or this. */
 const invalid = -1
 

@@ -176,7 +176,7 @@ test('does not log in unless the server requires it, because a login needs a lea
 })
 
 test.each([
-  ['3 of 3 members healthy, tolerates 1 failure; data not compared', '', {}],
+  ['3 of 3 members healthy, tolerates 1 failure', '', {}],
   [
     '2 of 3 members healthy, tolerates no failure',
     '1 of 3 members unhealthy: m3',
@@ -268,7 +268,7 @@ describe('a three-member cluster', () => {
     const [first, second, third] = cluster.members
     const whole = await status(third?.endpoint)
     expect(`${whole.stdout}`).toMatch(
-      /^member-1 .*\nmember-2 .*\nmember-3 .*\n3 of 3 members .* 1 failure; data not compared\n$/m,
+      /^member-1 .*\nmember-2 .*\nmember-3 .*\n3 of 3 members .* 1 failure\n$/m,
     )
     expect(whole.code).toBe(0)
     await first?.kill()

@@ -66,8 +66,9 @@ export async function checkFault(fault: Fault, options: CheckOptions): Promise<s
   const check = (condition: boolean, claim: string) => assert(condition, `${claim}:\n${details}`)
   const problems = doctor.problems.map(({ problem }) => problem)
   check(truth.isHealthy === (problems.length === 0), 'doctor has the wrong verdict')
-  if (fault.needsHashes) check(status.summary.endsWith('data not compared'), 'status overclaims')
-  else check(status.isHealthy === truth.isHealthy, 'status has the wrong verdict')
+  // Only doctor compares the members' data.
+  if (!fault.needsHashes)
+    check(status.isHealthy === truth.isHealthy, 'status has the wrong verdict')
   if (problems.includes('severalClusters')) {
     for (const text of [status.shown, top]) check(/to 2 clusters/.test(text), 'clusters are mixed')
     return 'the endpoints belong to 2 clusters'

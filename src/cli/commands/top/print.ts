@@ -80,11 +80,14 @@ export async function printReport(
     const shown = keyColumns.filter(({ name }) => hasManagers || name !== 'manager')
     await printTable(ctx, shown, dominantKeys)
   }
-  if (findings.length === 0) await ctx.out.write('No findings.\n')
+  if (findings.length === 0) await ctx.out.write('No findings.\n\n')
   // A finding may contain a key, which only the table's cells keep from being read as Markdown.
   else if (!isForTerminal) await ctx.out.printRows(findingColumns, [findings])
-  else await printFindings(ctx, findings)
-  await ctx.out.write(`\n${describeCoverage(report).map(escapeControlCharacters).join('\n')}\n`)
+  else {
+    await printFindings(ctx, findings)
+    await ctx.out.write('\n')
+  }
+  await ctx.out.write(`${describeCoverage(report).map(escapeControlCharacters).join('\n')}\n`)
 }
 
 function describePeriod({ endTime, durationMs }: Report): string {
@@ -108,7 +111,8 @@ async function printTable<Row>(
     const notice = terminal?.describeOmissions(omissions, terminal)
     if (notice !== undefined) ctx.hint(notice.text)
   } else await ctx.out.printRows(columns, [rows])
-  await ctx.out.write('\n')
+  // A Markdown table ends with a blank line of its own.
+  if (ctx.out.format.isForTerminal) await ctx.out.write('\n')
 }
 
 async function printFindings(ctx: CommandContext, findings: readonly TopFinding[]): Promise<void> {

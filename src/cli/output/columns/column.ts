@@ -64,7 +64,10 @@ export interface ColumnKind {
   readonly isId?: boolean
   /** Whether the value is a whole number that is never negative. */
   readonly isCount?: boolean
-  /** The unit of a number, so that a condition may compare it with a size or a duration. */
+  /**
+   * The unit of a number, so that a condition may compare it with a size or a duration. A table on
+   * a terminal shows seconds as a duration.
+   */
   readonly unit?: 'bytes' | 'seconds'
 }
 
@@ -196,11 +199,9 @@ export interface ColumnFit {
   /**
    * `middle` keeps the parts of a key or URL that differ from the other rows, and is the default
    * for a column named `key`. `end` keeps the start of a value, except on a screen where other rows
-   * share that start. `wrap` keeps everything.
+   * share that start and the value is not JSON. `wrap` keeps everything.
    */
   readonly narrowing?: 'middle' | 'end' | 'wrap' | 'none'
-  /** Returns a field for the hint of a screen, if `isCut` says that a row's JSON was shortened. */
-  readonly suggestField?: (isCut: (rowIndex: number) => boolean) => string | undefined
 }
 
 /** Marks a column that a flag has requested, so that a narrow table never hides it. */

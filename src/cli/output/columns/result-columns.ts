@@ -3,7 +3,6 @@
 // The tables for `member list`, the endpoint commands, `snapshot status` and `snapshot hashkv`
 // match those of etcdctl. etcdctl rejects `-w table` for the other commands, but tsctl provides a
 // table wherever one makes sense.
-import { formatShortDuration } from '../../../platform/time/durations.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
 import type { Permission } from '../../../protocol/etcd/gen/auth.js'
 import type {
@@ -320,24 +319,16 @@ function leaseListColumns({
   showsDetails,
   isTerminalTable,
 }: Partial<ResultOf<'leaseList'>>): readonly Column<LeaseRow>[] {
-  const times = timeToLiveColumns.slice(1)
-  const columns = isTerminalTable
-    ? [...times.map(withTimeUnits), sortedKeysColumn(showsDetails ? leaseKeysMax : Infinity)]
-    : [...times, keysColumn]
+  const keysMax = showsDetails ? leaseKeysMax : Infinity
+  const keys = isTerminalTable ? sortedKeysColumn(keysMax) : keysColumn
   return [
     leaseIdColumn,
-    ...columns.map((column) => ({
+    ...[...timeToLiveColumns.slice(1), keys].map((column) => ({
       ...columnOfPart(column, ({ detail }: LeaseRow) => detail),
       isNamedOnly: column.isNamedOnly || !showsDetails || column.name === 'grantedTtl',
     })),
   ]
 }
-
-const withTimeUnits = (column: Column<LeaseTimeToLiveResponse>): typeof column => ({
-  ...column,
-  cell: (lease) =>
-    isExpired(lease) ? column.cell?.(lease) : formatShortDuration(Number(column.value(lease))),
-})
 
 /** Kubernetes attaches up to a thousand keys to a lease, which would push the others off screen. */
 const leaseKeysMax = 5

@@ -48,6 +48,8 @@ export const createMarkdownFormat = ({ hex }: FormatSettings): RowFormat => {
       end(out, { emptyReport }) {
         if (hasWrittenHeader || emptyReport === undefined) writeHeader(out, [])
         else out.text(`${emptyReport}\n`)
+        // Without a blank line, whatever is appended to the report would continue the table.
+        out.ascii('\n')
       },
     }
   }

@@ -4,8 +4,8 @@
 // A table can be drawn only when its widest cells are known, so all rows are buffered until the
 // end. An extremely long cell is truncated, because it would make every row equally wide.
 //
-// Output to a terminal differs in two ways: `watch` appends rows to one table with fixed column
-// widths, and every table is fitted to the terminal's width.
+// Output to a terminal differs in three ways: `watch` appends rows to one table with fixed column
+// widths, every table is fitted to the terminal's width, and seconds are shown as durations.
 import { oldGenerationLimitBytes } from '../../../platform/memory/heap-limit.js'
 import { type Column, columnTitle, type TextColumn } from '../columns/column.js'
 import { tableOf } from '../columns/result-columns.js'
@@ -28,7 +28,7 @@ import {
   toTableText,
 } from '../tables/box.js'
 import { createStreamingTable, type StreamingTable } from '../tables/streaming-table.js'
-import { ColumnCells, createTableCellRenderer } from '../tables/table-cells.js'
+import { ColumnCells, createTableCellRenderer, withDurationCells } from '../tables/table-cells.js'
 import { loadTerminal, type Terminal } from '../terminal.js'
 import { loadPaint } from '../text/colors.js'
 import { textWidth } from '../text/text-width.js'
@@ -124,9 +124,10 @@ function createTableBuffer<Row>(
 ): TableBuffer<Row> {
   const { terminal, settings } = drawing
   const renderer = createTableCellRenderer({ hex: settings.hex, isNarrow: terminal !== undefined })
+  const showsDurations = settings.isTerminal && !settings.imitatesEtcdctl
   const buffers = columns.map((column) => ({
     column,
-    cells: new ColumnCells(column, renderer),
+    cells: new ColumnCells(showsDurations ? withDurationCells(column) : column, renderer),
     isUsed: !column.isOptional,
     width: columnTitle(column).length,
   }))
@@ -173,19 +174,8 @@ function drawColumns(
   const space = spaceInBox(terminal.width)
   const fitted = terminal.fitTable(columns, { ...space, isSelection, isOnScreen })
   if (fitted === undefined) return drawRecords(columns, appearance, terminal)
-  const advice = {
-    isOnScreen,
-    suggestsColumns: !isSelection,
-    field: findCutField(columns, fitted.columns),
-  }
+  const advice = { isOnScreen, suggestsColumns: !isSelection }
   const notice = terminal.describeOmissions(fitted.omissions, advice)
   if (notice !== undefined) settings.onNotice?.(notice)
   return drawTable(toTableText(fitted.columns), appearance)
-}
-
-/** Returns a field of a JSON value that the table has shortened, if its column can name one. */
-function findCutField(whole: readonly TextColumn[], fitted: readonly TextColumn[]) {
-  const { name, fit, cells = [] } = whole.find((column) => column.fit.suggestField) ?? {}
-  const shown = fitted.find((column) => column.name === name)?.cells ?? cells
-  return fit?.suggestField?.((index) => shown[index] !== cells[index])
 }

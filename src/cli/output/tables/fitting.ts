@@ -7,6 +7,7 @@
 //  3. Other columns are dropped from the right, except those that are required.
 //
 // Commands load it lazily through `loadTerminal()`.
+import { startsLikeJson } from '../../../data/values/json-syntax.js'
 import { graphemes, textWidth, truncateText, wrapText } from '../text/text-width.js'
 
 /** What a column needs. All widths are in terminal columns. */
@@ -107,12 +108,14 @@ function elideAll(keys: readonly string[], options: ElisionOptions): string[] {
 /**
  * Shortens the values of a list to `width` columns. A value keeps its start, unless a different
  * value shares so much of it that it would fill half of the width. Such values keep their
- * differences as keys do, and then the text that follows.
+ * differences as keys do, and then the text that follows. JSON always keeps its start,
+ * because a field cannot be read without its name.
  */
 export function shortenValues(values: readonly string[], width: number): string[] {
   if (values.every((value) => textWidth(value) <= width)) return [...values]
   const valuesByStart = new Map<string, string[]>()
   for (const value of new Set(values)) {
+    if (startsLikeJson(value)) continue
     const start = truncateText(value, Math.ceil(width / 2) + 1)
     const group = valuesByStart.get(start)
     if (group === undefined) valuesByStart.set(start, [value])

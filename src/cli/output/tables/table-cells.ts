@@ -1,4 +1,5 @@
 // This module renders the cells of tables.
+import { formatShortDuration } from '../../../platform/time/durations.js'
 import {
   type CellRenderer,
   type Column,
@@ -12,7 +13,7 @@ import {
   hexText,
   truncateCell,
 } from '../text/display-text.js'
-import { displayValue } from '../text/value-text.js'
+import { displayCellValue, displayValue } from '../text/value-text.js'
 
 /** Returns the `CellRenderer` for tables. */
 export const createTableCellRenderer = ({
@@ -23,11 +24,25 @@ export const createTableCellRenderer = ({
   isNarrow?: boolean
 }): CellRenderer => ({
   bytes: hex ? hexText : displayText,
-  storedValue: hex ? hexText : displayValue,
+  storedValue: hex ? hexText : displayCellValue,
   text: escapeControlCharacters,
   isNarrow,
   isHex: hex,
 })
+
+/** Returns a column that shows its seconds as in `4m05s`. Any other column is unchanged. */
+export function withDurationCells<Row>(column: Column<Row>): Column<Row> {
+  if (column.kind?.unit !== 'seconds') return column
+  const { value, cell = value } = column
+  return {
+    ...column,
+    cell(row) {
+      const seconds = cell(row)
+      if (typeof seconds !== 'number') return seconds
+      return formatShortDuration(seconds < 60 ? seconds : Math.round(seconds))
+    },
+  }
+}
 
 /** Collects the cells of one column. */
 export class ColumnCells<Row> {

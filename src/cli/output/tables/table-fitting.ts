@@ -231,23 +231,21 @@ interface HintOptions {
   /** The format that prints everything. */
   readonly format?: 'yaml' | 'jsonl'
   readonly suggestsColumns?: boolean
-  /** A field of a shortened value, which a screen's hint names in place of the format. */
-  readonly field?: string | undefined
 }
 
 /**
  * Returns the hint about what a table does not show, or undefined if there is nothing to say. A
- * screen gets one short line, because nearly every table needs it at 80 columns.
+ * screen is told only of hidden columns that have values, because an ellipsis marks shortened text.
  */
 export function describeOmissions(
   { unused = [], hidden = [], shortened = [] }: Partial<Omissions>,
-  { isOnScreen, format = 'yaml', suggestsColumns = false, field }: HintOptions,
+  { isOnScreen, format = 'yaml', suggestsColumns = false }: HintOptions,
 ): Notice | undefined {
   const flag = `\`-w ${format}\``
   if (isOnScreen) {
-    if (hidden.length === 0 && shortened.length === 0) return undefined
-    const advice = field ? `\`--columns ${field}\` shows one field` : `${flag} shows all of it`
-    return { kind: 'hint', text: `table fitted to the width; ${advice}` }
+    if (hidden.length === 0) return undefined
+    const text = `table fitted to the width; ${flag} also shows ${hidden.join(', ')}`
+    return { kind: 'hint', text }
   }
   const parts = [
     { label: 'columns hidden', titles: hidden },

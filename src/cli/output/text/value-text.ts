@@ -2,6 +2,7 @@
 // two keys must not look equal, whereas a no-break space in a value is ordinary text.
 import { isUtf8 } from 'node:buffer'
 import { invisibleCharacter } from '../../../data/values/invisible.js'
+import { startsLikeJson } from '../../../data/values/json-syntax.js'
 import { bufferView, quoteGoString } from '../../../protocol/etcd/quote.js'
 
 const invisiblePattern = new RegExp(`[\\t\\n]|${invisibleCharacter}`, 'g')
@@ -15,9 +16,18 @@ export const escapeLine = (text: string): string =>
  * that starts with a quote is also quoted, and so is text with leading or trailing white space,
  * which a table would trim.
  */
-export function displayValue(value: Uint8Array): string {
+export const displayValue = (value: Uint8Array): string =>
+  isUtf8(value) ? displayValueText(bufferView(value).toString()) : quoteGoString(value)
+
+/** Like `displayValue`, but JSON loses the final newline that `echo` and editors add. */
+export function displayCellValue(value: Uint8Array): string {
   if (!isUtf8(value)) return quoteGoString(value)
   const text = bufferView(value).toString()
+  const isJsonLine = text.endsWith('\n') && !text.startsWith('"') && startsLikeJson(text)
+  return displayValueText(isJsonLine ? text.replace(/\r?\n$/, '') : text)
+}
+
+function displayValueText(text: string): string {
   // Most values are printable ASCII, for which the first test takes half as long as the second.
   const isVisible = /^[ -~]*$/.test(text) || text.search(invisiblePattern) < 0
   const isPlain = isVisible && text === text.trim() && !text.startsWith('"')

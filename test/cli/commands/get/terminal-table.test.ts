@@ -12,8 +12,6 @@ async function tsctl(line: string, options: RunOptions = {}) {
   return { stdout: `${stdout}`, stderr }
 }
 
-const long = 'x'.repeat(100)
-
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
   const values = {
@@ -22,21 +20,12 @@ beforeAll(async () => {
     '/d/a': '96s',
     '/t/a': '9',
     '/t/b': 'ten',
-    '/json/a': '{"short":1}',
-    '/json/b': `{"a,b":1,"db":{"host.name":"${long}"}}`,
-    '/text/a': '{"short":1}',
-    '/text/b': long,
+    '/echo/json': '{"a":1}\n',
+    '/echo/text': '[a]\n',
   }
   for (const [key, value] of Object.entries(values)) await tsctl(`put ${key} ${value}`)
-  await tsctl('put /leased v --ttl 2h30m30s')
 })
 afterAll(() => server[Symbol.asyncDispose]())
-
-test('a ttl has units only on a terminal', async () => {
-  const line = 'get /leased --columns ttl -w table'
-  expect((await tsctl(line, onTerminal)).stdout).toMatch(/\| 2h\d\dm \|/)
-  expect((await tsctl(line)).stdout).toMatch(/\| \d{4} \|/)
-})
 
 test('--keys-only leaves out the column of values only on a terminal', async () => {
   const line = 'get /n/a --keys-only -w table'
@@ -58,10 +47,8 @@ test('numbers in the order of their bytes get a hint that sorts them', async () 
   expect((await tsctl(`get /n/ ${line} value`)).stderr).toBe('')
 })
 
-test('a shortened JSON value gets a hint with one of its fields', async () => {
-  const { stderr } = await tsctl('get /json/ --prefix -w table', onTerminal)
-  expect(stderr.match(/Hint/g)).toHaveLength(1)
-  const field = /`--columns '(.*)'`/.exec(stderr)?.[1]
-  expect((await tsctl(`get /json/b --columns ${field}`)).stdout).toBe(`${long}\n`)
-  expect((await tsctl('get /text/ --prefix -w table', onTerminal)).stderr).toContain('-w yaml')
+test('JSON is shown without its final newline, and other text with it', async () => {
+  const { stdout } = await tsctl('get /echo/ --prefix -w table', onTerminal)
+  expect(stdout).toContain('| {"a":1} ')
+  expect(stdout).toContain('| "[a]\\n" ')
 })

@@ -8,7 +8,7 @@ const tableHeader = '| A |\n| --- |\n'
 
 async function renderCell(value: Value): Promise<string> {
   const text = await formatAsRows('markdown', ['', value])
-  return text.slice(`${tableHeader}|  |\n| `.length, -' |\n'.length)
+  return text.slice(`${tableHeader}|  |\n| `.length, -' |\n\n'.length)
 }
 
 test.each([
@@ -32,6 +32,10 @@ test('plain words, numbers and sizes get no code span, unless they are keys', as
     expect(await renderCell(text)).toBe(text)
   expect(await renderCell(12)).toBe('12')
   expect(await renderCell(bytes('started'))).toBe('`started`')
+})
+
+test('a table ends with a blank line, so that an appended one stays separate', async () => {
+  expect(await formatAsRows('markdown', ['a'])).toBe(`${tableHeader}| a |\n\n`)
 })
 
 test('truncates a value of one megabyte', async () => {

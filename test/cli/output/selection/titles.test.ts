@@ -37,7 +37,7 @@ describe('formats', () => {
     ['csv', '"Service name","副本",version\n"/s/web",3,1\n'],
     [
       'markdown',
-      '| `Service name` | `副本` | VERSION |\n| --- | ---: | ---: |\n| `/s/web` | 3 | 1 |\n',
+      '| `Service name` | `副本` | VERSION |\n| --- | ---: | ---: |\n| `/s/web` | 3 | 1 |\n\n',
     ],
     [
       'table',

@@ -146,7 +146,7 @@ test('text is escaped once, and JSON is not escaped again', async () => {
 
 test.each([
   ['csv', '"value.名,""|",value.n\n"x",-1.10\n'],
-  ['markdown', '| `value.名,"\\|` | `value.n` |\n| --- | ---: |\n| `x` | -1.10 |\n'],
+  ['markdown', '| `value.名,"\\|` | `value.n` |\n| --- | ---: |\n| `x` | -1.10 |\n\n'],
   ['yaml', '- "value.名,\\"|": x\n  value.n: -1.10\n'],
   [
     'table',

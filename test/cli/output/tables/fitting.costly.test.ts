@@ -40,7 +40,7 @@ const tsctl = (args: string[], options: Partial<Parameters<typeof run>[1]> = {})
     ...options,
   })
 
-const hint = 'Hint: table fitted to the width; `-w yaml` shows all of it\n'
+const hint = 'Hint: table fitted to the width; `-w yaml` also shows'
 
 const commands = [
   ['endpoint', 'status'],
@@ -65,7 +65,7 @@ test.each(commands)('%s %s fits the terminal width', async (...args) => {
     expect(lines.filter((line) => textWidth(line) > columns)).toEqual([])
     expect(lines[0]).toMatch(/^\+-/)
     const isWide = piped.split('\n').some((line) => textWidth(line) > columns)
-    expect(isWide ? ['', hint] : ['']).toContain(got.stderr)
+    expect(isWide ? ['', hint] : ['']).toContain(got.stderr.replace(/\s+[A-Z][^a-z]*$/, ''))
   }
   const terminal = { columns: 60 }
   const etcdctl = await tsctl([...args, '-w', 'table'], { terminal, program: 'etcdctl' })
@@ -110,7 +110,7 @@ test('the hint follows the table, in one line', async () => {
       '| /app/name | a long value with 漢字 in it a long value with … |            2 |',
       '| /app/port | 8080                                             |            3 |',
       '+-----------+--------------------------------------------------+--------------+',
-      hint,
+      `${hint} CREATE REVISION, VERSION\n`,
     ].join('\n'),
   )
 })
@@ -139,7 +139,7 @@ test('status reports that it omits columns on a narrow terminal', async () => {
   const { stdout, stderr } = await tsctl(['status'], { terminal: { columns: 60 } })
   const lines = stripColors(`${stdout}`).split('\n')
   expect(lines.filter((line) => textWidth(line) > 60)).toEqual([])
-  expect(stderr).toBe(hint)
+  expect(stderr).toContain(hint)
 })
 
 test.each([
@@ -197,10 +197,45 @@ test('only values that share their start with a different value lose it', () => 
 })
 
 test('a value that loses its start keeps the text after its difference', () => {
-  const values = ['a', 'b'].map(
-    (it) => `{"path":"/var/lib/data/${it}","size":100,"mode":"read-only"}`,
-  )
-  expect(shortenValues(values, 20)[0]).toBe('…/a","size":100,"mo…')
+  const values = ['a', 'b'].map((it) => `[INFO] path=/var/lib/data/${it} size=100 mode=read-only`)
+  expect(shortenValues(values, 20)[0]).toBe('…/a size=100 mode=r…')
+})
+
+test.each([
+  '{"path":',
+  '[{"path":',
+  '["path",',
+  '[1.5,',
+  '"{\\n  \\"path\\": ',
+  '"[\\n  \\"path\\", ',
+])('JSON that starts with %s is cut only at its end', (start) => {
+  const values = ['a', 'b'].map((it) => `${start}"/var/lib/the/same/folder/${it}"`)
+  expect(shortenValues(values, 20)).toEqual(values.map((it) => `${it.slice(0, 19)}…`))
+})
+
+test('a terminal gets no hint about shortened text', async () => {
+  const args = ['get', '/app/name', '-w', 'table', '--columns=key,value']
+  const { stdout, stderr } = await tsctl(args, { terminal: { columns: 60 } })
+  expect([`${stdout}`.includes('…'), stderr]).toEqual([true, ''])
+})
+
+test('every table on a terminal shows a TTL as a duration, and a pipe gets seconds', async () => {
+  const terminal = { columns: 120 }
+  const grant = `${(await tsctl(['lease', 'grant', '9000', '-w', 'table'], { terminal })).stdout}`
+  expect(grant).toContain(' 2h30m |')
+  const id = /[\da-f]{16}/.exec(grant)?.[0] ?? ''
+  await tsctl(['put', '/leased', '1', '--lease', id])
+  for (const args of [
+    ['get', '/leased', '--columns=ttl'],
+    ['find', '/leased', '--columns=ttl'],
+    ['lease', 'timetolive', id],
+    ['lease', 'keep-alive', '--once', id],
+    ['lease', 'list', '--columns=ttl'],
+  ]) {
+    const line = [...args, '-w', 'table']
+    expect(`${(await tsctl(line, { terminal })).stdout}`).toMatch(/ 2h\d\dm \|/)
+    expect(`${(await tsctl(line)).stdout}`).toMatch(/ [89]\d{3} \|/)
+  }
 })
 
 test('keys that differ in several distant places stay distinct and never exceed the width', () => {
@@ -293,7 +328,7 @@ test.each([
     const kvOf = (value: string) =>
       toKeyValueRow(KeyValue.fromPartial({ key: Buffer.from('/k'), value: Buffer.from(value) }))
     expect(table.add([{ event: 'DELETE', kv: kvOf('') }])).not.toContain('LEASE')
-    expect(notices.splice(0)).toEqual(['table fitted to the width; `-w jsonl` shows all of it'])
+    expect(notices.splice(0)).toEqual([expect.stringMatching(/`-w jsonl` also shows .*LEASE/)])
     expect(table.add([{ event: 'PUT', kv: kvOf('v'.repeat(200)) }])).toContain(
       `${'v'.repeat(min - 1)}…`,
     )
