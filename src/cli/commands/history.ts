@@ -17,7 +17,11 @@ import {
   managedFieldsFlag,
   parseDecodeOptions,
 } from '../framework/flags/decode-flags.js'
-import { parsePeriodBound, refuseCheckAcrossGap, requireCompletePeriod } from '../framework/flags/deleted-flags.js'
+import {
+  parsePeriodBound,
+  refuseCheckAcrossGap,
+  requireCompletePeriod,
+} from '../framework/flags/deleted-flags.js'
 import { separatorFlag } from '../framework/flags/source-flag.js'
 import { describeKeysBelow, refuseKeysBelow } from '../framework/hints/keys-below.js'
 import { suggestSeparator } from '../framework/hints/suggested-command.js'

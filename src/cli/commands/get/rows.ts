@@ -86,8 +86,11 @@ export async function printKeyRows(
     const printsValues = !request.keys_only && !countOnly
     const withValues = ctx.out.format.isText ? printsValues : readsValues(selection, request)
     // One value is not worth the request that `isKeysOnlyEnough()` may send.
-    const mayOmitValues = isBatched && !withValues && request.range_end?.length && !request.sort_target
-    const keys_only = Boolean(!printsValues || mayOmitValues) && (await isKeysOnlyEnough(ctx, selection, currentCluster))
+    const mayOmitValues =
+      isBatched && !withValues && request.range_end?.length && !request.sort_target
+    const keys_only =
+      Boolean(!printsValues || mayOmitValues) &&
+      (await isKeysOnlyEnough(ctx, selection, currentCluster))
     // The server would count the keys that --where excludes, and cannot sort by a field.
     const needsAllKeys = hasConditions || order || countOnly || ctx.out.plan.isGrouped
     const limit = needsAllKeys ? '0' : (request.limit ?? '0')
@@ -99,7 +102,10 @@ export async function printKeyRows(
     const retention = table && !order ? { ...held, sizeOf: () => 0 } : held
     // As in etcd, a negative limit is none.
     const list = { isFiltered: true, order, retention, limit: Math.max(0, Number(request.limit)) }
-    const count = await ctx.out.printRows(columns, rows, writeKey, { ...list, isExpiring: isBatched })
+    const count = await ctx.out.printRows(columns, rows, writeKey, {
+      ...list,
+      isExpiring: isBatched,
+    })
     printHint?.()
     return count
   })

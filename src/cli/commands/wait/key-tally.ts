@@ -1,6 +1,6 @@
 // `KeyTally` tracks which of the keys that `wait` observes meet its conditions.
 import type { KeyValue } from '../../../protocol/etcd/gen/kv.js'
-import type { UnjudgedRows } from '../../output/columns/column.js'
+import type { UnjudgedRows } from '../../output/columns/query-types.js'
 
 interface Mismatch {
   /** What the key has instead, such as `value.state=running`. */

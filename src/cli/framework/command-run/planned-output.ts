@@ -3,7 +3,8 @@
 // what depends on it, and so that the code for colors, --decode and --where is loaded lazily.
 
 import type { Audience } from '../../output/audience.js'
-import type { Column, RowQuery } from '../../output/columns/column.js'
+import type { Column } from '../../output/columns/column.js'
+import type { RowQuery } from '../../output/columns/query-types.js'
 import type { OutputFormat } from '../../output/format-traits.js'
 import type { Notice } from '../../output/notice.js'
 import {

@@ -41,9 +41,9 @@ export const exitCodeDescriptions: Readonly<
   },
   4: {
     meaning:
-      '`-w`, `--columns`, `--where`, `--sort-by` or `get --order` has an unsupported value, a row ' +
-      '[cannot be judged](../reference/output-formats.md#rows-that-cannot-be-judged), a check ' +
-      'seems mistyped, or the history does not cover the period of a read.',
+      '`-w`, `--columns`, `--where`, `--sort-by` or `get --order` has an unsupported value, a ' +
+      'row [cannot be judged](../reference/output-formats.md#rows-that-cannot-be-judged), a ' +
+      'check seems mistyped, or the history does not cover the period of a read.',
   },
   5: {
     meaning: 'The command [did not finish](../reference/exit-codes.md#code-5).',

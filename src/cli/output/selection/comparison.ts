@@ -7,7 +7,8 @@ import {
   tsctlUnits,
 } from '../../../protocol/etcd/duration.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
-import type { Column, ColumnKind, Verdict } from '../columns/column.js'
+import type { Column, ColumnKind } from '../columns/column.js'
+import type { Verdict } from '../columns/query-types.js'
 import { isList, type Value } from '../columns/value.js'
 import { UnsupportedFormatError } from '../result.js'
 import { parseSize } from '../text/parse-size.js'

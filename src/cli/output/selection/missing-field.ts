@@ -2,7 +2,7 @@
 // the user has meant, so that the message can name it.
 import { parseIndex } from '../../../data/values/json-text.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
-import type { FieldUse, Finding } from '../columns/column.js'
+import type { FieldUse, Finding } from '../columns/query-types.js'
 import type { Value } from '../columns/value.js'
 import { childrenOf, containerType, type FieldPath, fieldAt } from './field-path.js'
 import {

@@ -1,7 +1,7 @@
 // A condition has no quotes, lists or patterns. This module finds the rows that would match if it
 // had, which shows a mistake unless another row has the whole text.
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
-import type { Finding } from '../columns/column.js'
+import type { Finding } from '../columns/query-types.js'
 import type { Value } from '../columns/value.js'
 import { createEquality, type Equality } from './condition.js'
 import { fieldText } from './field-text.js'

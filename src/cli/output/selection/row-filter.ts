@@ -1,5 +1,6 @@
 // This module combines the tests of --where and --require, and counts what they decide.
-import type { Column, RowFilter, UnjudgedRows, Verdict } from '../columns/column.js'
+import type { Column } from '../columns/column.js'
+import type { RowFilter, UnjudgedRows, Verdict } from '../columns/query-types.js'
 import { displayText } from '../text/display-text.js'
 import { previewValue } from '../text/value-text.js'
 import { fieldText } from './field-text.js'
@@ -55,12 +56,14 @@ export function createFilter<Row>(deps: FilterDeps<Row>): Omit<RowFilter<Row>, '
     startRow()
     return judgeConditions(row)
   }
+  const columns = [...conditions, ...requirements].map(({ column }) => column)
   return {
-    columns: [...conditions, ...requirements].map(({ column }) => column),
+    columns,
     judge,
     matches(row) {
       const verdict = judge(row)
-      if (verdict === false) return false
+      // A filter without tests sees rows that another one has counted.
+      if (verdict === false || columns.length === 0) return verdict === true
       const counts = getCounts()
       if (verdict !== true) {
         addUnjudged(counts, { count: 1, key: counts.unjudged?.key ?? keyOf(row), reason: verdict })

@@ -1,7 +1,8 @@
 // This module implements --count-by, which replaces rows with one for each distinct combination of
 // some fields. It holds only those combinations.
 import { JsonText } from '../../../data/values/json-text.js'
-import { type Column, countKind, type RowQuery } from '../columns/column.js'
+import { type Column, countKind } from '../columns/column.js'
+import type { RowQuery } from '../columns/query-types.js'
 import type { Value } from '../columns/value.js'
 import { fieldText, isEmptyField } from './field-text.js'
 import { keyReaderOf } from './select-rows.js'

@@ -1,7 +1,8 @@
 // This module implements `RowQuery`: the conditions of --where and --require, the fields of values,
 // and what follows if the rows show a mistake. It is loaded only for a line that needs it.
 import { formatCount } from '../../../platform/plural.js'
-import type { Column, Finding, RowQuery, UnjudgedRows } from '../columns/column.js'
+import type { Column } from '../columns/column.js'
+import type { Finding, RowQuery, UnjudgedRows } from '../columns/query-types.js'
 import type { Decode } from '../columns/value.js'
 import { UnsupportedFormatError } from '../result.js'
 import { decodeValue } from '../text/decode.js'
@@ -96,8 +97,8 @@ export function createRowQuery(options: RowQueryOptions): RowQuery {
         if (hasReportedObject) return
         hasReportedObject = true
         const problem = `${column.name} of ${nameOf(keyReaderOf(columns)(row))} holds an object`
-        const text = `${problem}, so this key and others like it stay; compare a field of that object`
-        warn({ text, severity: 'warning' })
+        const effect = 'so this key and others like it stay; compare a field of that object'
+        warn({ text: `${problem}, ${effect}`, severity: 'warning' })
       }
       return guardExclusion(condition, { test, evidence, isLiteral, onObject })
     })
@@ -152,7 +153,8 @@ export function createRowQuery(options: RowQueryOptions): RowQuery {
       const { selected, failed } = counts
       if (requirements.length === 0 || (selected > 0 && failed === 0)) return undefined
       if (selected === 0) return '--require needs at least one row, but there is none'
-      return `${failed} of ${formatCount(selected, 'row')} ${failed === 1 ? 'does' : 'do'} not meet --require`
+      const rows = `${failed} of ${formatCount(selected, 'row')}`
+      return `${rows} ${failed === 1 ? 'does' : 'do'} not meet --require`
     },
   }
 }

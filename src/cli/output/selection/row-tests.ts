@@ -1,7 +1,8 @@
 // This module tests rows against one condition, and records the evidence from which `row-query.ts`
 // reports a mistyped one.
 import { GeneralError } from '../../../platform/operating-error.js'
-import type { Column, Finding, Verdict } from '../columns/column.js'
+import type { Column } from '../columns/column.js'
+import type { Finding, Verdict } from '../columns/query-types.js'
 import type { Value } from '../columns/value.js'
 import { displayText } from '../text/display-text.js'
 import type { Comparison } from './comparison.js'

@@ -2,14 +2,8 @@
 // format that prints rows uses it. Conditions and the fields of values need more code, which is
 // loaded lazily as a `RowQuery`.
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
-import {
-  type Column,
-  columnTitle,
-  defaultColumns,
-  type RowFilter,
-  type RowQuery,
-  type UnjudgedRows,
-} from '../columns/column.js'
+import { type Column, columnTitle, defaultColumns } from '../columns/column.js'
+import type { RowFilter, RowQuery, UnjudgedRows } from '../columns/query-types.js'
 import { type FormatSettings, UnknownColumnError, UnsupportedFormatError } from '../result.js'
 import { findTitleProblem, splitTitle } from './column-titles.js'
 

@@ -2,7 +2,8 @@
 //
 // Numbers come first, then times, durations, sizes and text. A descending order reverses that. In
 // both orders, missing and null fields come last, and so do empty stored values.
-import type { Column, UnjudgedRows } from '../columns/column.js'
+import type { Column } from '../columns/column.js'
+import type { UnjudgedRows } from '../columns/query-types.js'
 import type { Value } from '../columns/value.js'
 import { fieldText } from './field-text.js'
 import {
@@ -90,8 +91,7 @@ export function createSortField<Row>(column: Column<Row>, order: RowOrder<Row>) 
     const known = kind && counts.get(kind)
     if (known) known.count++
     else if (kind) {
-      const key = order.keyOf?.(row)
-      counts.set(kind, { kind, count: 1, key: key && Buffer.from(key), ...(reason && { reason }) })
+      counts.set(kind, { kind, count: 1, key: order.keyOf?.(row), ...(reason && { reason }) })
     }
     return sortKey
   }

@@ -115,9 +115,8 @@ export class RowSorter<Row> {
       if (this.#heldBytes > heldBytesMax && limit > 0) this.#discard()
       if (this.#heldBytes <= heldBytesMax) continue
       const count = this.#held.filter(({ sizeBytes }) => sizeBytes > 0).length
-      throw new GeneralError(
-        `cannot sort more than ${count} rows; add a small --limit, or select fewer rows`,
-      )
+      const problem = `cannot hold more than ${count} rows for a sort or for value.*`
+      throw new GeneralError(`${problem}; add a small --limit, or select fewer rows`)
     }
   }
 
