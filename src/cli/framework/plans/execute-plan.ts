@@ -24,7 +24,7 @@ import {
 } from '../../../data/keyspace/plans/plan-checks.js'
 import type { Move } from '../../../data/keyspace/plans/plan-move.js'
 import { requireIntendedSource, type Source } from '../../../data/keyspace/sources/source.js'
-import { formatCount } from '../../../platform/plural.js'
+import { formatCount, formatNumber } from '../../../platform/plural.js'
 import { changeColumns, createChangeWriter, noChanges } from '../../output/changes/change-rows.js'
 import { loadValueComparer } from '../../output/changes/load-comparer.js'
 import type { ValueChange } from '../../output/changes/value-change.js'
@@ -318,17 +318,13 @@ export async function applyPlan(
     ? (await import('./undo.js')).createUndoRecorder(plan.destination.ctx, { move: plan.move })
     : undefined
   const progress = await startProgressBar(ctx, { title: 'Applying', total, unit: 'keys' })
-  // Ctrl-C lets the transactions in flight end, so that the undo covers them. A second Ctrl-C ends
-  // the process at once.
+  // SIGINT and SIGTERM let the transactions in flight end, so that the error and the undo cover
+  // them. A second signal ends the process at once.
   const interruption = new AbortController()
-  const stopCatching =
-    undo &&
-    ctx.onInterrupt(() => {
-      stopCatching?.()
-      interruption.abort(
-        new CommandError('interrupted: some keys were not written', { code: 'interrupted' }),
-      )
-    })
+  const stopCatching = ctx.onInterrupt(() => {
+    stopCatching()
+    interruption.abort()
+  })
   const pendingResult = applyChanges(connection, effectiveChanges(plan), {
     call,
     signal: interruption.signal,
@@ -352,18 +348,21 @@ export async function applyPlan(
     },
     ...(rule === 'keep' && { onLeaseEnded: (key: Buffer) => endedLeaseKeys.add(key) }),
   }).finally(() => {
-    stopCatching?.()
+    stopCatching()
     progress.stop()
     reportEndedLeases(ctx, endedLeaseKeys)
   })
   const result = await pendingResult.catch(async (error) => {
-    // The error of an interruption already says that the plan is incomplete.
-    if (hasUnconfirmed || (doneCount > 0 && error !== interruption.signal.reason)) {
-      ctx.warning('some changes may have been applied; run the command again to finish')
+    const isInterrupted = interruption.signal.aborted && error === interruption.signal.reason
+    const advice = 'run the command again to finish'
+    if (hasUnconfirmed || (doneCount > 0 && !isInterrupted)) {
+      ctx.warning(`some changes may have been applied; ${advice}`)
       markOutcomeReported(error)
     }
     await undo?.finish()
-    throw error
+    if (!isInterrupted) throw error
+    const done = `${formatNumber(doneCount)} of ${formatCount(total, 'change')}`
+    throw new CommandError(`interrupted after ${done}; ${advice}`, { code: 'interrupted' })
   })
   const { writtenCount, deletedCount, conflictingKeys, deniedKeys } = result
   await (plan.printResult?.(result) ??
