@@ -128,10 +128,6 @@ export async function openExportFile(
         if (kvs.length > 0) yield kvs
         if (isPastRange) return
       }
-      // The file no longer has its last line, so it was truncated after it was validated. Fail,
-      // because `import --prune` would otherwise delete the keys that are now missing from the
-      // file.
-      throw new SourceError(`${name} was changed while it was read`)
     },
   })
   return { ...source, notices }

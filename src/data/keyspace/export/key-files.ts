@@ -6,6 +6,7 @@ import { createKeyValue } from '../key-values.js'
 import { SourceError } from '../sources/source.js'
 import { compareToRange, type ExportContents } from './export-source.js'
 import { folderKeysMax, isIgnoredName, metadataFileName, stagingName } from './file-names.js'
+import { ContentHashes } from './unchanged-files.js'
 
 /** The number of files that are open at a time. */
 const batchMax = 64
@@ -97,17 +98,24 @@ async function checkEntry(
 }
 
 /** Returns the `keyValues` of a source that calls `read` only when values are needed. */
-export const createKeyFileReader = (
+export function createKeyFileReader(
   entries: readonly KeyFile[],
   read: (entry: KeyFile) => Promise<KeyValueView>,
-): ExportContents['keyValues'] =>
-  async function* (range, { detail = 'keys' } = {}) {
+): ExportContents['keyValues'] {
+  const hashes = new ContentHashes<KeyFile>()
+  async function readUnchanged(entry: KeyFile): Promise<KeyValueView> {
+    const kv = await read(entry)
+    hashes.requireUnchanged(entry, kv.value, entry.file)
+    return kv
+  }
+  return async function* (range, { detail = 'keys' } = {}) {
     const inRange = entries.filter(({ key }) => compareToRange(key, range) === 0)
     for (let at = 0; at < inRange.length; at += batchMax) {
       const batch = inRange.slice(at, at + batchMax)
-      if (detail !== 'keys') yield await Promise.all(batch.map(read))
+      if (detail !== 'keys') yield await Promise.all(batch.map(readUnchanged))
       else yield batch.map(({ key }) => createKeyValue({ key, value: noBytes, lease: 0n }))
     }
   }
+}
 
 const noBytes = Buffer.alloc(0)

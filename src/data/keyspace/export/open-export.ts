@@ -9,6 +9,7 @@ import type { ExportSource } from './export-source.js'
 import { metadataFileName } from './file-names.js'
 import type { EmptyFolderListener } from './key-files.js'
 import { type TextInput, textFromBuffer } from './text-lines.js'
+import { readUnchanged } from './unchanged-files.js'
 
 interface OpenExportOptions {
   files: Files
@@ -52,7 +53,7 @@ export async function openExport(
   }
   const handle = await files.open(file, 'read')
   try {
-    const read: TextInput['read'] = (buffer, position) => handle.read(buffer, position)
+    const read = readUnchanged({ name: file, read: (...args) => handle.read(...args) })
     const source = await detectAndOpen(
       { name: file, read, close: () => handle.close() },
       openOtherFormat,

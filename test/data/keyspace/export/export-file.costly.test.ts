@@ -84,7 +84,7 @@ describe.each(Object.keys(texts))('%s', (kind) => {
 test('a file that is truncated while it is open causes an error instead of missing keys', async () => {
   const source = await openContent(lines)
   await truncate(path.join(dir, 'export'), lines.length - 5000)
-  await expect(readRange(source, '\0', '\0')).rejects.toThrow(/was changed while|not a JSON object/)
+  await expect(readRange(source, '\0', '\0')).rejects.toThrow('was changed while it was read')
   await source.close()
 })
 
