@@ -30,7 +30,7 @@ export interface Run {
 }
 
 export interface RunOptions {
-  stdin?: string | Buffer
+  stdin?: string | Buffer | Readable
   /** Makes all streams a terminal of this width, at which `stdin` is typed. */
   terminal?: { columns: number }
   env?: Record<string, string>
@@ -125,6 +125,7 @@ const noop = (): boolean => true
 const terminal = { isTTY: true, cursorTo: noop, moveCursor: noop, clearLine: noop }
 
 function stdinOf({ stdin, terminal }: RunOptions): Io['stdin'] {
+  if (stdin instanceof Readable) return stdin
   if (terminal === undefined) {
     return Readable.from(stdin === undefined ? [] : [Buffer.from(stdin)], { objectMode: false })
   }

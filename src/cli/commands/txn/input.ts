@@ -20,7 +20,7 @@ export class TxnInput {
   /** `notice` is printed if the input is a terminal. */
   constructor(ctx: CommandContext, notice: string | undefined) {
     this.#ctx = ctx
-    this.#lines = readLines(this.#readChunks(notice))
+    this.#lines = readLines(this.#readChunks(notice), { allowsAnyLength: ctx.isDropIn })
   }
 
   /** Parses each line up to the next empty line. */

@@ -10,6 +10,7 @@
 
 import { errorMessage } from '../../../platform/error-message.js'
 import { OperatingError } from '../../../platform/operating-error.js'
+import { lineBytesMax, readWholeLines } from '../../../platform/streams/whole-lines.js'
 import { argToBytes, bytesToArg, CommandError } from '../command.js'
 
 /** The error for a line that cannot be tokenized. Its message is that of Go's strconv.Unquote. */
@@ -105,28 +106,29 @@ const invalidSyntax = (): SyntaxProblem => new SyntaxProblem('invalid syntax')
 const byteOrderMark = Buffer.from('\ufeff')
 
 /** Yields each newline-terminated line as it arrives. Text after the last newline is discarded. */
-export async function* readLines(input: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
-  let buffered = Buffer.alloc(0)
+export async function* readLines(
+  input: AsyncIterable<Uint8Array>,
+  { allowsAnyLength = false } = {},
+): AsyncGenerator<string> {
+  function checkLength(lineBytes: number): void {
+    if (lineBytes > lineBytesMax && !allowsAnyLength)
+      throw invalidInput('standard input has a line that is longer than 64 MB')
+  }
   let isFirst = true
-  for await (const chunk of withReadErrors(input)) {
-    buffered = Buffer.concat([buffered, chunk])
-    if (isFirst && buffered.length >= byteOrderMark.length) {
-      isFirst = false
-      if (buffered.subarray(0, byteOrderMark.length).equals(byteOrderMark))
-        buffered = buffered.subarray(byteOrderMark.length)
-      if (/^(\xff\xfe|\xfe\xff)/.test(buffered.toString('latin1', 0, 2))) {
-        throw new CommandError('standard input is UTF-16; save it as UTF-8', {
-          code: 'invalidInput',
-        })
-      }
-    }
-    for (let end = buffered.indexOf(10); end >= 0; end = buffered.indexOf(10)) {
-      isFirst = false
-      yield bytesToArg(buffered.subarray(0, end))
-      buffered = buffered.subarray(end + 1)
+  for await (const bytes of readWholeLines(withReadErrors(input), checkLength)) {
+    if (isFirst && /^(\xff\xfe|\xfe\xff)/.test(bytes.toString('latin1', 0, 2)))
+      throw invalidInput('standard input is UTF-16; save it as UTF-8')
+    let start = isFirst && bytes.indexOf(byteOrderMark) === 0 ? byteOrderMark.length : 0
+    isFirst = false
+    for (let end = bytes.indexOf(10); end >= 0; end = bytes.indexOf(10, start)) {
+      yield bytesToArg(bytes.subarray(start, end))
+      start = end + 1
     }
   }
 }
+
+const invalidInput = (message: string): CommandError =>
+  new CommandError(message, { code: 'invalidInput' })
 
 async function* withReadErrors(input: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
   try {

@@ -1,6 +1,7 @@
 // This module reads a text line by line, from any position and any number of times, without holding
 // it in memory.
 import { isUtf8 } from 'node:buffer'
+import { lineBytesMax, readWholeLines } from '../../../platform/streams/whole-lines.js'
 import { firstInvalidLine } from '../../documents/file-text.js'
 import { SourceError } from '../sources/source.js'
 
@@ -33,9 +34,6 @@ interface LineBatch extends LinePosition {
 
 const chunkBytes = 256 * 1024
 
-/** The maximum length of a line. It keeps a file that is not text from exhausting memory. */
-const lineBytesMax = 64 * 1024 * 1024
-
 /**
  * Yields the lines of `text` in batches, starting at `from`. Throws SourceError if the text is not
  * UTF-8.
@@ -44,33 +42,35 @@ export async function* readLines(
   text: TextInput,
   from: LinePosition = startOfText,
 ): AsyncGenerator<LineBatch, void, undefined> {
-  const chunk = Buffer.allocUnsafe(chunkBytes)
   let { offset, line } = from
-  let rest = Buffer.alloc(0)
-  while (true) {
-    const size = await text.read(chunk, offset + rest.length)
-    const bytes = Buffer.concat([rest, chunk.subarray(0, size)])
-    const end = size === 0 ? bytes.length : bytes.lastIndexOf(lineFeed) + 1
+  function checkLength(lineBytes: number): void {
+    if (lineBytes > lineBytesMax)
+      throw new SourceError(`${text.name}, line ${line}: the line is longer than 64 MB`)
+  }
+  for await (const bytes of readWholeLines(readChunks(text, offset), checkLength)) {
     const start = offset === 0 && bytes.indexOf(byteOrderMark) === 0 ? byteOrderMark.length : 0
-    if (end > start) {
-      const completeLines = bytes.subarray(start, end)
-      if (!isUtf8(completeLines)) {
-        const badLine = line - 1 + firstInvalidLine(completeLines)
-        throw new SourceError(`${text.name}, line ${badLine}: the line is not UTF-8 text`)
-      }
-      const lines = completeLines.toString().split('\n')
-      if (bytes[end - 1] === lineFeed) lines.pop()
-      yield { offset: offset + start, line, lines }
-      line += lines.length
+    if (!isUtf8(bytes)) {
+      const badLine = line - 1 + firstInvalidLine(bytes)
+      throw new SourceError(`${text.name}, line ${badLine}: the line is not UTF-8 text`)
     }
-    offset += end
-    if (size === 0) return
-    rest = bytes.subarray(end)
-    if (rest.length > lineBytesMax) throw new SourceError(`${text.name} has a line of over 64 MB`)
+    const lines = bytes.toString('utf8', start).split('\n')
+    if (lines.at(-1) === '') lines.pop()
+    yield { offset: offset + start, line, lines }
+    offset += bytes.length
+    line += lines.length
   }
 }
 
-const lineFeed = 0x0a
+/** Yields the bytes from `position` on. Each chunk is valid only until the next one is read. */
+async function* readChunks(text: TextInput, position: number): AsyncGenerator<Buffer> {
+  const chunk = Buffer.allocUnsafe(chunkBytes)
+  for (let offset = position; ; ) {
+    const size = await text.read(chunk, offset)
+    if (size === 0) return
+    yield chunk.subarray(0, size)
+    offset += size
+  }
+}
 
 /** The byte order mark that Windows editors write at the start of a file. */
 const byteOrderMark = Buffer.from('\ufeff')
