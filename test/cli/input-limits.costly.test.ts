@@ -1,7 +1,14 @@
 // Tests that an input beyond a limit is refused after only a part of it has been read.
+import { execFileSync } from 'node:child_process'
+import { createWriteStream } from 'node:fs'
+import path from 'node:path'
+import { pipeline } from 'node:stream/promises'
 import { expect, test } from 'vitest'
 import { hugeInput } from '../support/cli/huge-input.js'
 import { lastLine, run } from '../support/cli/run.js'
+import { suiteDir } from '../support/disks/test-dirs.js'
+
+const dir = suiteDir()
 
 test('txn stops reading at a line of over 64 MB', async () => {
   const { stdin, countReadMiB } = hugeInput('\nput k ', 200)
@@ -17,4 +24,31 @@ test('txn has no limit for a line under the name etcdctl', async () => {
   const { stdin } = hugeInput('\nput k ', 70)
   const result = await run(['txn'], { stdin, program: 'etcdctl', connection: () => ({}) })
   expect(lastLine(result)).toBe('Error: EOF')
+})
+
+const hugeRow = '{"key":"a","value":"1"}\n{"key":"b","value":"'
+
+test.each([
+  ['JSON Lines', hugeRow],
+  ['an export', '{"tsctlExport":1,"count":1}\n{"key":"b","value":"'],
+])('import - stops reading %s at a line of over 64 MB', async (_format, start) => {
+  const { stdin, countReadMiB } = hugeInput(start, 200)
+  const result = await run(['import', '-'], { stdin })
+  expect(lastLine(result)).toBe('Error: standard input, line 2: the line is longer than 64 MB')
+  expect(countReadMiB()).toBeLessThan(70)
+})
+
+test.skipIf(process.platform === 'win32')('import stops reading a named pipe too', async () => {
+  const file = path.join(dir, 'pipe')
+  execFileSync('mkfifo', [file])
+  const writing = pipeline(hugeInput(hugeRow, 200).stdin, createWriteStream(file)).catch(String)
+  const result = await run(['import', file])
+  expect(lastLine(result)).toBe(`Error: ${file}, line 2: the line is longer than 64 MB`)
+  expect(await writing).toContain('EPIPE')
+})
+
+test('import - reads the one line of `get -w json` at any length', async () => {
+  const line = `{"header":{},${' '.repeat(65 * 1024 * 1024)}"kvs":[{"key":"YQ==","value":"MQ=="}]}`
+  const result = await run(['import', '-'], { stdin: line })
+  expect(result.dialled).toHaveLength(1)
 })

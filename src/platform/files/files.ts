@@ -45,6 +45,11 @@ export interface FileSystemStat {
 export interface Files {
   open(file: string, mode: OpenMode): Promise<FileHandle>
   readFile(file: string): Promise<Buffer>
+  /**
+   * Reads a pipe or a device. Each chunk is valid only until the next one is read. It is absent if
+   * the implementation has neither.
+   */
+  readChunks?(file: string): AsyncIterable<Uint8Array>
   /** Returns the names in a directory, sorted in byte order. */
   list(dir: string): Promise<string[]>
   exists(file: string): Promise<boolean>
@@ -104,6 +109,18 @@ export const systemFiles: Files = {
     return (await import('./file-handle.js')).openFile(file, mode)
   },
   readFile: (file) => fs.readFile(file).catch(rethrowWithPath(file)),
+  // A stream would read ahead, and a pending read of a pipe keeps the process from exiting.
+  async *readChunks(file) {
+    const handle = await fs.open(file).catch(rethrowWithPath(file))
+    const buffer = Buffer.allocUnsafe(64 * 1024)
+    const read = () => handle.read(buffer, 0, buffer.length, null).catch(rethrowWithPath(file))
+    try {
+      for (let next = await read(); next.bytesRead > 0; next = await read())
+        yield buffer.subarray(0, next.bytesRead)
+    } finally {
+      await handle.close()
+    }
+  },
   async list(dir) {
     const names = await fs.readdir(dir).catch(rethrowWithPath(dir))
     return names.sort((a, b) => Buffer.compare(Buffer.from(a), Buffer.from(b)))

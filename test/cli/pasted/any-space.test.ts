@@ -1,5 +1,6 @@
 // Replaces one space in each kind of settings file with a special one. The result must equal the
 // original's, differ only between the words of a text, or come with a message that names the line.
+import { Readable } from 'node:stream'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { readKubeadmFields } from '../../../src/cli/commands/context/kubeadm.js'
@@ -27,7 +28,7 @@ const readInput =
   (format?: 'yaml' | 'json' | 'env' | 'properties'): Reader =>
   async (text, warning) => {
     const { source, warnings = [] } = await openInput(
-      { files: filesWith(text), input: { readAll: async () => Buffer.from(text) } },
+      { files: filesWith(text), input: { allChunks: () => Readable.from([Buffer.from(text)]) } },
       {
         file: '-',
         format,

@@ -41,9 +41,14 @@ export class StandardInput {
     return stream
   }
 
-  async readAll(notice = 'reading standard input until Ctrl-D'): Promise<Buffer> {
+  /** Returns the chunks for a command that reads until the end of the input. */
+  allChunks(): AsyncIterable<Uint8Array> {
+    return this.chunks('reading standard input until Ctrl-D')
+  }
+
+  async readAll(): Promise<Buffer> {
     const chunks: Buffer[] = []
-    for await (const chunk of this.chunks(notice)) chunks.push(Buffer.from(chunk))
+    for await (const chunk of this.allChunks()) chunks.push(Buffer.from(chunk))
     return Buffer.concat(chunks)
   }
 

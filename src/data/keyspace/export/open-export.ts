@@ -8,6 +8,7 @@ import { openExportFile, type ReadRows, readJsonRows } from './export-file.js'
 import type { ExportSource } from './export-source.js'
 import { metadataFileName } from './file-names.js'
 import type { EmptyFolderListener } from './key-files.js'
+import { PipedText } from './piped-text.js'
 import { type TextInput, textFromBuffer } from './text-lines.js'
 import { readUnchanged } from './unchanged-files.js'
 
@@ -45,34 +46,32 @@ export async function openExport(
     return openExportFolder({ files, folder: file, mayLackFiles, onEmptyFolder })
   }
   if (stats === undefined) return undefined
-  if (!stats.isFile) {
-    // A pipe, as from `<(tsctl export app)`, can be read only once, so read it into memory.
-    const pipedSource = await openExportFromBuffer(file, await files.readFile(file))
-    if (pipedSource !== undefined) return pipedSource
-    throw new SourceError(`the data from ${file} is not an export`)
-  }
+  const text = stats.isFile ? await openText(files, file) : PipedText.open(files, file)
+  const source = await openExportText(text, openOtherFormat)
+  if (source !== undefined) return source
+  await text.close()
+  if (stats.isFile) return undefined
+  throw new SourceError(`the data from ${file} is not an export`)
+}
+
+async function openText(files: Files, file: string): Promise<ClosableText> {
   const handle = await files.open(file, 'read')
+  const read = readUnchanged({ name: file, read: (...args) => handle.read(...args) })
+  return { name: file, read, close: () => handle.close() }
+}
+
+/** Like `openExport`, for a text that is open already. It closes the text if it throws. */
+export async function openExportText(
+  text: ClosableText,
+  openOtherFormat?: FallbackOpener,
+): Promise<ExportSource | undefined> {
   try {
-    const read = readUnchanged({ name: file, read: (...args) => handle.read(...args) })
-    const source = await detectAndOpen(
-      { name: file, read, close: () => handle.close() },
-      openOtherFormat,
-    )
-    if (source === undefined) await handle.close()
-    return source
+    return await detectAndOpen(text, openOtherFormat)
   } catch (error) {
-    await handle.close()
+    await text.close()
     throw error
   }
 }
-
-/** Like `openExport`, for data that is already in memory, such as the contents of a pipe. */
-export const openExportFromBuffer = (
-  name: string,
-  content: Buffer,
-  openOtherFormat?: FallbackOpener,
-): Promise<ExportSource | undefined> =>
-  detectAndOpen({ ...textFromBuffer(name, content), close: async () => undefined }, openOtherFormat)
 
 export type ClosableText = TextInput & { close(): Promise<void> }
 

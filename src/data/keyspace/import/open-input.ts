@@ -9,7 +9,8 @@ import { describeInvisible } from '../../documents/invisible-characters.js'
 import { createMistakeReporter, type MistakeReporter } from '../../documents/likely-mistakes.js'
 import type { ExportSource } from '../export/export-source.js'
 import { metadataFileName } from '../export/file-names.js'
-import { type ClosableText, openExport, openExportFromBuffer } from '../export/open-export.js'
+import { type ClosableText, openExport, openExportText } from '../export/open-export.js'
+import { PipedText } from '../export/piped-text.js'
 import {
   type AmbiguousKey,
   destinationDirectory,
@@ -46,7 +47,7 @@ export interface InputOptions {
 export interface InputDeps {
   readonly files: Files
   /** Without standard input, `-` is an ordinary file name. */
-  readonly input?: { readAll(): Promise<Buffer> }
+  readonly input?: { allChunks(): AsyncIterable<Uint8Array> }
 }
 
 export interface ImportInput {
@@ -104,7 +105,7 @@ async function openAnyInput(
 ): Promise<ImportInput> {
   const { files } = deps
   const { file, toPrefix, settingsPrefix, separator, format, isWholeState } = options
-  const stdin = file === '-' ? await deps.input?.readAll() : undefined
+  const stdin = file === '-' ? deps.input?.allChunks() : undefined
   const name = stdin === undefined ? file : 'standard input'
   const stats = stdin === undefined ? await files.stat(file) : undefined
   const onEmptyFolder = (folder: string): void => {
@@ -130,7 +131,7 @@ async function openAnyInput(
   }
   // Standard input and the pipe of `<(command)` can be read only once.
   const isPipe = stats !== undefined && !stats.isFile && !stats.isDirectory
-  const pipedBytes = isPipe ? await files.readFile(file) : stdin
+  const pipe = isPipe ? PipedText.open(files, file) : stdin && new PipedText(name, stdin)
   let isJsonLines = false
   let isDump = false
   const openOtherFormat = async (text: ClosableText): Promise<ExportSource | undefined> => {
@@ -157,9 +158,9 @@ async function openAnyInput(
   }
   const mayLackFiles = !isWholeState
   const source =
-    pipedBytes === undefined
+    pipe === undefined
       ? await openExport(file, { files, mayLackFiles, openOtherFormat, onEmptyFolder })
-      : await openExportFromBuffer(name, pipedBytes, openOtherFormat)
+      : await openExportText(pipe, openOtherFormat)
   if (source !== undefined && isJsonLines) {
     const unused = format === 'jsonl' ? { lists: options.lists } : options
     warnOfUnusedOptions(`${name} is a list of keys in JSON Lines`, unused, findings)
@@ -175,8 +176,8 @@ async function openAnyInput(
     warnOfUnusedOptions(`${name} is an export`, options, findings)
     return { source: { ...source, notices: [] }, kind: 'export', warnings: source.notices ?? [] }
   }
-  const text = decodeTextFile(pipedBytes ?? (await files.readFile(file)), name)
-  if (pipedBytes !== undefined && text.trim() === '')
+  const text = decodeTextFile(await (pipe?.readAll() ?? files.readFile(file)), name)
+  if (pipe !== undefined && text.trim() === '')
     throw new InputError(`${name}: the input is empty; did the previous command fail?`)
   return parseInMemory(text, { ...options, file: name }, findings)
 }

@@ -1,6 +1,8 @@
 // Tests the rule that tells a dump from settings, with every combination of a key-value's fields.
+
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
+import { Readable } from 'node:stream'
 import { expect, test } from 'vitest'
 import { InputError } from '../../../../src/data/documents/file-text.js'
 import { openInput } from '../../../../src/data/keyspace/import/open-input.js'
@@ -102,7 +104,7 @@ async function readKeys(cell: Cell): Promise<object | 'refused'> {
   if (file !== '-') await writeFile(file, text)
   try {
     const { source } = await openInput(
-      { files: systemFiles, input: { readAll: async () => Buffer.from(text) } },
+      { files: systemFiles, input: { allChunks: () => Readable.from([Buffer.from(text)]) } },
       {
         file,
         format: cell.origin === '--format json' ? 'json' : undefined,

@@ -2,6 +2,7 @@
 // formats (JSON lines and YAML) return what was written.
 import { truncate, writeFile } from 'node:fs/promises'
 import path from 'node:path'
+import { Readable } from 'node:stream'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { formatYaml } from '../../../../src/cli/output/formats/yaml.js'
@@ -9,10 +10,8 @@ import {
   createExportSource,
   type ExportSource,
 } from '../../../../src/data/keyspace/export/export-source.js'
-import {
-  openExport,
-  openExportFromBuffer,
-} from '../../../../src/data/keyspace/export/open-export.js'
+import { openExport, openExportText } from '../../../../src/data/keyspace/export/open-export.js'
+import { PipedText } from '../../../../src/data/keyspace/export/piped-text.js'
 import { systemFiles as files } from '../../../../src/platform/files/files.js'
 import { openEnd } from '../../../../src/protocol/etcd/key-order.js'
 import { suiteDir } from '../../../support/disks/test-dirs.js'
@@ -48,6 +47,14 @@ async function openContent(content: string): Promise<ExportSource> {
   const found = await openExport(file, { files, mayLackFiles: false })
   if (found === undefined) throw new Error('it is no export')
   return found
+}
+
+/** The chunks have a size that no read is aligned with. */
+function openPiped(content: Buffer): Promise<ExportSource | undefined> {
+  const chunks = Array.from({ length: Math.ceil(content.length / 999) }, (_, at) =>
+    content.subarray(at * 999, (at + 1) * 999),
+  )
+  return openExportText(new PipedText('x', Readable.from(chunks)))
 }
 
 const readRange = async (source: ExportSource, from: string, end: string): Promise<string[][]> => {
@@ -94,11 +101,11 @@ test.each([
   ['bytes of another code page', lines.replace('"1111', '"\xe4'), /line 3: the line is not UTF-8/],
 ])('rejects %s and reports its line', async (_what, content, message) => {
   const encoding = content.includes('\xe4') ? 'latin1' : 'utf8'
-  await expect(openExportFromBuffer('x', Buffer.from(content, encoding))).rejects.toThrow(message)
+  await expect(openPiped(Buffer.from(content, encoding))).rejects.toThrow(message)
 })
 
 test('counts the keys of many ranges in one pass', async () => {
-  const source = await openExportFromBuffer('x', Buffer.from(lines))
+  const source = await openPiped(Buffer.from(lines))
   if (source === undefined) throw new Error('it is no export')
   let passCount = 0
   const { name, directory, close } = source
@@ -141,7 +148,5 @@ test.each([
     `it has ${count} keys, but its last line says 7;`,
   ],
 ])('an export that lacks %s is reported as incomplete', async (_what, content, message) => {
-  await expect(openExportFromBuffer('x', Buffer.from(content))).rejects.toThrow(
-    `x is not complete: ${message}`,
-  )
+  await expect(openPiped(Buffer.from(content))).rejects.toThrow(`x is not complete: ${message}`)
 })

@@ -1,5 +1,6 @@
 // Tests how `import` turns a file into keys. Values are stored as written, so `1.10` stays `1.10`.
 // Anything that cannot be stored that way is rejected with its line number.
+import { Readable } from 'node:stream'
 import { describe, expect, test } from 'vitest'
 import { parseEntries } from '../../../../src/data/keyspace/import/entries.js'
 import { openInput } from '../../../../src/data/keyspace/import/open-input.js'
@@ -196,7 +197,10 @@ test.each([
   ['? s3cret\nb: 1', 'line 1: a name has no value; write a colon'],
   ['A=-----BEGIN KEY-----\ns3cret==', 'line 1: a multi-line value must be quoted'],
 ])('the likely mistake %j is an error, and a warning with --force', async (text, message) => {
-  const deps = { files: {} as Files, input: { readAll: async () => Buffer.from(text) } }
+  const deps = {
+    files: {} as Files,
+    input: { allChunks: () => Readable.from([Buffer.from(text)]) },
+  }
   const options = {
     file: '-',
     toPrefix: undefined,
@@ -212,7 +216,7 @@ test.each([
 test('an empty value with an anchor that an alias uses is no mistake', async () => {
   const deps = {
     files: {} as Files,
-    input: { readAll: async () => Buffer.from('a: &empty\nb: *empty\n') },
+    input: { allChunks: () => Readable.from([Buffer.from('a: &empty\nb: *empty\n')]) },
   }
   const { source } = await openInput(deps, {
     file: '-',
