@@ -7,6 +7,8 @@ import { expect, test } from 'vitest'
 import { hugeInput } from '../support/cli/huge-input.js'
 import { lastLine, run } from '../support/cli/run.js'
 import { suiteDir } from '../support/disks/test-dirs.js'
+import { skipWhen } from '../support/runner/skipping.js'
+import { startEmbedded } from '../support/servers/embedded.js'
 
 const dir = suiteDir()
 
@@ -38,7 +40,9 @@ test.each([
   expect(countReadMiB()).toBeLessThan(70)
 })
 
-test.skipIf(process.platform === 'win32')('import stops reading a named pipe too', async () => {
+const needsPipes = skipWhen(process.platform === 'win32', 'Windows has no mkfifo')
+
+test('import stops reading a named pipe too', needsPipes, async () => {
   const file = path.join(dir, 'pipe')
   execFileSync('mkfifo', [file])
   const writing = pipeline(hugeInput(hugeRow, 200).stdin, createWriteStream(file)).catch(String)
@@ -51,4 +55,25 @@ test('import - reads the one line of `get -w json` at any length', async () => {
   const line = `{"header":{},${' '.repeat(65 * 1024 * 1024)}"kvs":[{"key":"YQ==","value":"MQ=="}]}`
   const result = await run(['import', '-'], { stdin: line })
   expect(result.dialled).toHaveLength(1)
+})
+
+test.each([
+  [[], '2,097,152'],
+  [['--if-absent', '--max-request-bytes', '3000000'], '3,000,000'],
+])('put %j stops reading at the limit of a request', async (flags, limit) => {
+  const { stdin, countReadMiB } = hugeInput('', 200)
+  const result = await run(['put', 'k', ...flags], { stdin })
+  expect([result.code, result.dialled]).toEqual([1, []])
+  expect(lastLine(result)).toMatch(new RegExp(`limit of ${limit} bytes; .* --max-request-bytes`))
+  expect(countReadMiB()).toBeLessThan(6)
+})
+
+test('under the name etcdctl, put fails as if it had tried to send the value', async () => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  const args = ['--endpoints', server.endpoint, 'put', 'k', '--prev-kv', '--lease=1f']
+  const options = { program: 'etcdctl', connection: 'real' } as const
+  const piped = await run(args, { ...options, stdin: hugeInput('', 5).stdin })
+  const sent = await run([...args, 'x'.repeat(5 * 1024 * 1024)], options)
+  expect(sent.stderr).toContain('trying to send message larger than max')
+  expect([piped.code, piped.stderr]).toEqual([sent.code, sent.stderr])
 })

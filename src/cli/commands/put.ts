@@ -3,6 +3,7 @@
 //
 // A plain `put KEY VALUE` does not run this code: see `fast-path/commands.ts`.
 
+import { resolveMaxSendBytes } from '../../connection/contracts/send-limit.js'
 import type { DeepPartial, PutRequest } from '../../protocol/etcd/gen/rpc.js'
 import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
 import {
@@ -161,12 +162,24 @@ export function buildPutRequest(
   }
 }
 
-async function readValueToStore(ctx: CommandContext, { key, value, ignoreValue }: PutArgs) {
-  if (ignoreValue) return argToBytes('')
-  if (value !== undefined) return argToBytes(value)
+async function readValueToStore(ctx: CommandContext, options: PutArgs): Promise<Buffer> {
+  if (options.ignoreValue) return argToBytes('')
+  if (options.value !== undefined) return argToBytes(options.value)
+  const { key } = options
   const hint = key.includes('=') ? 'a space separates the key from the value, not "="' : undefined
   const notice = `reading the value of ${goQuote(key)} from standard input until Ctrl-D`
-  const input = await ctx.input.readAll(hint === undefined ? notice : `${notice}; ${hint}`)
-  if (input.length === 0) throw new UsageError(missingValueMessage, 'invalidArguments', hint)
-  return input
+  const maxBytes = resolveMaxSendBytes(ctx.globals.maxRequestBytes)
+  const chunks: Buffer[] = []
+  let valueBytes = 0
+  for await (const chunk of ctx.input.chunks(hint === undefined ? notice : `${notice}; ${hint}`)) {
+    valueBytes += chunk.length
+    if (valueBytes <= maxBytes) chunks.push(Buffer.from(chunk))
+    // The error of etcdctl has the size of the request, so the rest of the input is counted.
+    else if (!ctx.isDropIn) break
+  }
+  if (valueBytes === 0) throw new UsageError(missingValueMessage, 'invalidArguments', hint)
+  if (valueBytes <= maxBytes) return Buffer.concat(chunks)
+  const { createLargeValueError } = await import('./put/large-value.js')
+  const request = buildPutRequest(options, Buffer.alloc(0))
+  throw await createLargeValueError(ctx, request, { valueBytes, maxBytes })
 }

@@ -9,6 +9,7 @@ import {
 } from '../../protocol/grpc/client/channel.js'
 import { adaptChannel } from '../abilities.js'
 import type { ConnectDeps, ConnectOptions, TlsSettings } from '../connection.js'
+import { resolveMaxSendBytes } from '../contracts/send-limit.js'
 import type { DiagnoseDeps } from '../diagnosis/probe.js'
 import { isTlsSet, parseEndpoints } from '../endpoints.js'
 import { ConnectionError } from '../errors.js'
@@ -27,7 +28,6 @@ export interface OpenedChannel {
   getStreamLimit(): number | undefined
 }
 
-const defaultMaxSendBytes = 2 * 1024 * 1024
 const defaultMaxReceiveBytes = 2 ** 31 - 1
 
 /**
@@ -45,7 +45,7 @@ export async function createChannel(
   const { addresses, secure, problems } = parseEndpoints(options.endpoints, tls)
   // The TLS files are read even for an http:// endpoint, so that a bad file is reported either way.
   const files = await readTlsFiles(tls)
-  const sendMaxBytes = maxSendBytes > 0 ? maxSendBytes : defaultMaxSendBytes
+  const sendMaxBytes = resolveMaxSendBytes(maxSendBytes)
   const receiveMaxBytes = maxReceiveBytes > 0 ? maxReceiveBytes : defaultMaxReceiveBytes
   if (maxSendBytes > 0 && maxReceiveBytes > 0 && sendMaxBytes > receiveMaxBytes) {
     const sendLimitText = `send limit (${sendMaxBytes} bytes)`

@@ -254,9 +254,11 @@ export class MessageReader {
 
 /** Returns an error if the message is too large to send, and otherwise undefined. */
 export function checkSendSize(message: Uint8Array, maxBytes: number): RpcError | undefined {
-  if (message.length <= maxBytes) return undefined
-  return tooLargeError('trying to send message', message.length, maxBytes)
+  return message.length <= maxBytes ? undefined : sendSizeError(message.length, maxBytes)
 }
+
+export const sendSizeError = (bytes: number, maxBytes: number): RpcError =>
+  tooLargeError('trying to send message', bytes, maxBytes)
 
 function tooLargeError(subject: string, bytes: number, maxBytes: number): RpcError {
   // Both texts are from grpc-go, where only the one for receiving starts with "grpc: ". A message

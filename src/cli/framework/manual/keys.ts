@@ -86,6 +86,8 @@ $ tsctl put worker/3 http://10.0.0.7:80 --while -- ./serve
 * If the condition of --if-absent, --if-rev or --if-value is false, nothing is written and the exit
 code is 7.
 * With --while, tsctl exits with the exit code of your command.
++ A value on standard input may be as large as --max-request-bytes, which is 2 MiB by default. tsctl
+stops reading a larger one, and exits with 1. The server has its own limit, 1.5 MiB by default.
 + If the key already exists, --while does not start your command, and the exit code is 7.
 + If the machine that runs \`put --while\` fails, the key expires after 10 seconds. --ttl changes
 that time.
