@@ -30,6 +30,7 @@ import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { startProgressBar } from '../../framework/terminal/progress-line.js'
 import { formatJson, type Value } from '../../output/columns/value.js'
+import { displayText } from '../../output/text/display-text.js'
 import { KeptFiles } from './kept-files.js'
 import {
   exportEntryNames,
@@ -78,6 +79,7 @@ export async function exportToFolder(
         const { key, value, lease, ttl } = row
         const { directory } = options
         const names = keyToFileNames(relativeKey(row, directory), directory.separator)
+        requireShortPath(key, names)
         await tree.add(names, row)
         const endsLine = value.at(-1) === 0x0a || undefined
         const entry: StoredExportListEntry = { key, lease, ttl, endsLine }
@@ -104,6 +106,21 @@ const toJsonLine = (value: Value): string => `${formatJson(value)}\n`
 function relativeKey({ key }: StoredExportRow, directory: KeyDirectory): Buffer | undefined {
   const start = childPrefix(directory)
   return key.length < start.length ? undefined : Buffer.from(key).subarray(start.length)
+}
+
+/**
+ * Linux accepts no longer path. The limit also bounds the work of `FileTreeWriter`, which is
+ * quadratic in the number of names.
+ */
+const pathBytesMax = 4096
+
+function requireShortPath(key: Uint8Array, names: readonly string[]): void {
+  const pathBytes = Buffer.byteLength(names.join('/'))
+  if (pathBytes <= pathBytesMax) return
+  const subject = `the key that starts with ${displayText(key.subarray(0, 60))}`
+  const limit = `--to-dir supports at most ${pathBytesMax}`
+  const message = `${subject} needs a path of ${pathBytes} bytes, but ${limit}`
+  throw new CommandError(`${message}: export the keys to a single file`)
 }
 
 /** Throws if the target is a folder that is neither empty nor an earlier export. */

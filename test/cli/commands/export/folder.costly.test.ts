@@ -401,3 +401,12 @@ describe('an export into a folder', () => {
     expect(await allKeys()).toEqual(['a=1', 'b=2'])
   })
 })
+
+test('a key whose path no system accepts is refused before its folders are planned', async () => {
+  await put({ 'app/a': '1', [`app/${'b/'.repeat(200_000)}c`]: '2' })
+  expect(await tsctl('export', 'app', '--to-dir', folder)).toBe(
+    `1 | Error: the key that starts with app/${'b/'.repeat(28)} needs a path of 400001 bytes, ` +
+      'but --to-dir supports at most 4096: export the keys to a single file',
+  )
+  expect(await systemFiles.exists(folder)).toBe(false)
+})
