@@ -33,6 +33,7 @@ import {
   tagMessage,
   unknownAliasMessage,
 } from './yaml-errors.js'
+import { parseYamlDocuments } from './yaml-parser.js'
 import { type Field, type YamlPair, YamlReferences } from './yaml-references.js'
 import { findSpacesInFreeText, summarizeYamlSpaces } from './yaml-spaces.js'
 
@@ -54,21 +55,14 @@ const parseOptions = {
   merge: true,
   resolveKnownTags: false,
   uniqueKeys: false,
-  prettyErrors: false,
 } as const
 
 /**
  * Parses `text`, which must contain one YAML document, into a document tree.
  * @throws WrittenProblem
  */
-export function parseYaml(text: string, onMistake?: MistakeListener): DocumentNode {
-  try {
-    return parseOneDocument(indentClosingQuotes(text), onMistake)
-  } catch (error) {
-    // The library is recursive, and catches a stack overflow in only some of its stages.
-    throw error instanceof RangeError ? new WrittenProblem(1, tooDeepMessage) : error
-  }
-}
+export const parseYaml = (text: string, onMistake?: MistakeListener): DocumentNode =>
+  parseOneDocument(indentClosingQuotes(text), onMistake)
 
 /**
  * Older versions of libyaml do not indent the closing quote of text that ends with a line break,
@@ -82,7 +76,7 @@ function indentClosingQuotes(text: string): string {
   const closing = `${' '.repeat(widths.reduce((a, b) => Math.max(a, b), 0) + 1)}'`
   const indented = text.replaceAll(loneQuotePattern, closing)
   let closedCount = 0
-  for (const document of yaml.parseAllDocuments(indented, parseOptions)) {
+  for (const document of parseYamlDocuments(indented, parseOptions)) {
     yaml.visit(document, {
       Scalar(_key, { type, range }) {
         if (type === 'QUOTE_SINGLE' && indented.endsWith(`\n${closing}`, range?.[1])) closedCount++
@@ -94,7 +88,7 @@ function indentClosingQuotes(text: string): string {
 
 function parseOneDocument(text: string, onMistake: MistakeListener | undefined): DocumentNode {
   const lineCounter = new yaml.LineCounter()
-  const documents = [yaml.parseAllDocuments(text, { ...parseOptions, lineCounter })].flat()
+  const documents = parseYamlDocuments(text, { ...parseOptions, lineCounter })
   for (const document of documents) {
     const problem = findSyntaxError(document, text)
     if (problem !== undefined) throw problem

@@ -1,6 +1,7 @@
 // This module detects whether a value is JSON or YAML, so that `edit` can reject an edit that
 // breaks its syntax.
 
+import { WrittenProblem } from '../../../data/documents/document.js'
 import { findJsonError, JsonText } from '../../../data/values/json-text.js'
 
 export interface ValueSyntax {
@@ -25,17 +26,18 @@ export async function detectSyntax(value: Buffer): Promise<ValueSyntax | undefin
     }
   }
   const { isCollection, parseAllDocuments } = await import('../../framework/yaml-library.js')
-  const parseDocuments = (source: string) => {
-    const parsed = parseAllDocuments(source)
-    // The library declares a separate return type for empty input, so normalize the result to an
-    // array.
-    return Array.isArray(parsed) ? parsed : [parsed]
+  const { parseYamlDocuments } = await import('../../../data/documents/yaml-parser.js')
+  try {
+    const documents = parseYamlDocuments(text)
+    if (!documents.some(({ contents }) => isCollection(contents))) return undefined
+    if (documents.some(({ errors }) => errors.length > 0)) return undefined
+  } catch (error) {
+    if (error instanceof WrittenProblem) return undefined
+    throw error
   }
   const findYamlError = (source: string): string | undefined => {
-    const [firstError] = parseDocuments(source).flatMap(({ errors }) => errors)
+    const [firstError] = [parseAllDocuments(source)].flat().flatMap(({ errors }) => errors)
     return firstError?.message.split('\n')[0]?.replace(/:$/, '')
   }
-  const isYaml = parseDocuments(text).some(({ contents }) => isCollection(contents))
-  if (!isYaml || findYamlError(text) !== undefined) return undefined
   return { name: 'YAML', extension: '.yaml', findError: (edited) => findYamlError(String(edited)) }
 }

@@ -53,10 +53,10 @@ function hasOriginalLayout(content: string): boolean {
 
 /** Returns undefined for an invalid document, whose error the caller's other readers report. */
 async function parseDocument(content: string): Promise<unknown> {
-  const yaml = looksLikeJson(content) ? undefined : await import('yaml')
+  const yaml = looksLikeJson(content) ? undefined : await import('../../documents/yaml-parser.js')
   try {
     if (yaml === undefined) return JSON.parse(content)
-    const document = yaml.parseDocument(content, { prettyErrors: false })
+    const document = yaml.parseYamlDocument(content)
     return document.errors.length + document.warnings.length === 0 ? document.toJS() : undefined
   } catch {
     return undefined

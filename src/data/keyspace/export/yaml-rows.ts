@@ -8,10 +8,12 @@
 //       value: |
 //         - 1                 part of the value, not an item
 //     end: 1                  the trailer
-import { parseDocument } from 'yaml'
+import type { Document } from 'yaml'
 import { conflictMessage, isConflictMarker } from '../../documents/conflict-markers.js'
+import { WrittenProblem } from '../../documents/document.js'
 import { hasSpecialSpace, type LineFinding } from '../../documents/special-spaces.js'
 import { findSyntaxError, lineAt, tagMessage } from '../../documents/yaml-errors.js'
+import { parseYamlDocument } from '../../documents/yaml-parser.js'
 import { findSpecialSpaces } from '../../documents/yaml-spaces.js'
 import {
   carriageReturnMessage,
@@ -93,13 +95,7 @@ export function checkExportSpaces(
 function parseChunk({ position, lines, itemLines }: YamlChunk, name: string): RowBatch {
   const text = `${lines.join('\n')}\n`
   const spaces = checkExportSpaces(text, { name, firstLine: position.line })
-  const document = parseDocument(text, { prettyErrors: false })
-  const problem = findSyntaxError(document, text)
-  if (problem !== undefined)
-    throw lineError(name, position.line - 1 + problem.line, problem.message)
-  const tag = document.warnings.find(({ code }) => code === 'TAG_RESOLVE_FAILED')
-  if (tag !== undefined)
-    throw lineError(name, position.line - 1 + lineAt(text, tag.pos[0]), tagMessage)
+  const document = parseValidDocument(text, { name, firstLine: position.line })
   const value: unknown = document.toJS()
   const items: unknown[] = Array.isArray(value) ? value : value == null ? [] : [value]
   const rows = items.map((fields, index) => {
@@ -109,4 +105,21 @@ function parseChunk({ position, lines, itemLines }: YamlChunk, name: string): Ro
     return { line, fields: fields as RowFields }
   })
   return { position, rows, spaces }
+}
+
+function parseValidDocument(
+  text: string,
+  { name, firstLine }: { name: string; firstLine: number },
+): Document {
+  try {
+    const document = parseYamlDocument(text)
+    const problem = findSyntaxError(document, text)
+    if (problem !== undefined) throw problem
+    const tag = document.warnings.find(({ code }) => code === 'TAG_RESOLVE_FAILED')
+    if (tag !== undefined) throw new WrittenProblem(lineAt(text, tag.pos[0]), tagMessage)
+    return document
+  } catch (error) {
+    if (!(error instanceof WrittenProblem)) throw error
+    throw lineError(name, firstLine - 1 + error.line, error.message)
+  }
 }
