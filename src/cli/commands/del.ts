@@ -19,6 +19,7 @@ import {
   keyRangeFromArgs,
   toKeyArgs,
 } from '../framework/flags/range-flags.js'
+import { needsExplanation } from '../framework/mistakes/key-checks.js'
 import { mayAsk } from '../framework/terminal/may-ask.js'
 import type { Selectors } from './del/selection.js'
 
@@ -109,18 +110,16 @@ async function explainNoDeletion(
   { keyArgs, isDryRun, selectors }: DelOptions,
 ) {
   // `find` lists the keys below its argument, so scripts expect the same of these selectors.
-  const lacksPrefix = selectors !== undefined && !keyArgs.hasRangeFlag
-  const isShown = lacksPrefix || ctx.audience.gets('hint')
-  if (!isShown && !ctx.isStrict) return
+  const isDecisive = selectors !== undefined
+  if (!needsExplanation(ctx, { ...keyArgs, isDecisive })) return
   const { explainNoKeys } = await import('../framework/hints/no-keys.js')
   // The hint for a plain `del` has a command that deletes the whole prefix.
   const command = isDryRun || selectors ? 'del with flags' : 'del'
   await explainNoKeys(ctx, {
     ...keyArgs,
     command,
-    isUnchecked: selectors !== undefined,
-    isShown,
-    isDecisive: selectors !== undefined,
+    isUnchecked: isDecisive,
+    isDecisive,
     hasKeyPattern: (selectors?.name ?? selectors?.regex) !== undefined,
   })
 }

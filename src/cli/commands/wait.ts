@@ -96,10 +96,9 @@ export const waitCommand = defineCommand({
         isDone = true
         if (options.until === 'deleted') addUnjudged(ctx, tally)
         if (tally.hadKeys) return
-        // With --deleted, a mistaken key would succeed at once, so a script gets the hint too.
+        // With --deleted, a mistaken key would succeed at once.
         const { explainNoKeys } = await import('../framework/hints/no-keys.js')
-        const isShown = ctx.program === 'tsctl'
-        return await explainNoKeys(ctx, { ...hintOptions, isShown, isDecisive: true })
+        return await explainNoKeys(ctx, { ...hintOptions, isDecisive: true })
       }
     } catch (error) {
       if (!timeout.hasExpired) throw error

@@ -94,7 +94,7 @@ export function createCommandRun(
       return resolve(cluster)
     },
     loadProgress: once(async () => {
-      if (options.printsData || env.TERM === 'dumb' || !audience.gets('connectProgress'))
+      if (options.printsData || env.TERM === 'dumb' || !audience.gets('screenDetail'))
         return undefined
       const { ConnectProgress } = await import('./terminal/connect-progress.js')
       connectProgress = new ConnectProgress(io, output)

@@ -10,47 +10,26 @@ type StreamKind = 'any' | 'terminal' | 'screen'
 interface MessageRule {
   readonly stdout: StreamKind
   readonly stderr: StreamKind
-  /** If it is set, the format must be `table` or `simple`, and none of these flags may be given. */
+  /** If it is set, the format must be `table`, or `simple` without any of these flags. */
   readonly unless?: readonly string[]
 }
 
-const raw = ['raw', 'default']
-/** With these flags, the caller expects that `get` may find nothing. */
-const mayBeEmpty = [...raw, 'exitCode', 'minCreateRev', 'maxCreateRev', 'minModRev', 'maxModRev']
-/** With these flags, a script takes a bare result or a verdict. */
-const scripted = [
-  ...raw,
-  'exitCode',
-  'expectCount',
-  'require',
-  'printValueOnly',
-  'keysOnly',
-  'countOnly',
-]
+/** With these flags, a script takes one value or a verdict, and expects that it may be missing. */
+const verdictFlags = ['raw', 'default', 'exitCode', 'expectCount', 'require']
+const bareResultFlags = ['printValueOnly', 'keysOnly', 'countOnly']
 
-/**
- * Every message also needs the name `tsctl`, because the output of `etcdctl` must not change.
- * Strict mode and a check with --expect-count do not consult this table.
- */
+/** Every message also needs the name `tsctl`, because the output of `etcdctl` must not change. */
 const rules = {
-  /** The remedy for an error, a likely mistake in the line, and what the command is waiting for. */
+  /** The remedy for an error, and what the command is waiting for. */
   remedy: { stdout: 'any', stderr: 'terminal' },
-  /** Any other hint beside a result, as when `del`, `watch` or `wait` lacks --prefix. */
-  hint: { stdout: 'terminal', stderr: 'terminal' },
-  /** The hint that `get` needs --decode. */
-  decodeHint: { stdout: 'terminal', stderr: 'terminal', unless: raw },
-  /** The hint that `get` lacks --prefix, or has a wildcard or an empty range. */
-  emptyGetHint: { stdout: 'terminal', stderr: 'terminal', unless: mayBeEmpty },
-  /** The hint that `get` has missed a key by a slash, or by its --rev. */
-  similarKeyHint: { stdout: 'screen', stderr: 'screen', unless: [...mayBeEmpty, ...scripted] },
-  /** The hint that `watch KEY/` or `wait KEY/` lacks --prefix, although no key is below it yet. */
-  directoryHint: { stdout: 'screen', stderr: 'screen', unless: scripted },
-  /** The line that says why a command cannot connect. `ConnectProgress` has further conditions. */
-  connectProgress: { stdout: 'screen', stderr: 'screen', unless: scripted },
-  /** The hint that `put --if-value` has failed by a newline. It belongs in a script's log too. */
-  newlineHint: { stdout: 'any', stderr: 'any', unless: scripted },
-  /** What a log must not get: a stored value in a hint, and a table's layout for people. */
-  screenDetail: { stdout: 'screen', stderr: 'screen' },
+  /** A hint beside a result that shows a mistake, as when `get` lacks --prefix. */
+  hint: { stdout: 'terminal', stderr: 'terminal', unless: verdictFlags },
+  /** What a log must not get: progress, a guess, a stored value, and a layout for people. */
+  screenDetail: {
+    stdout: 'screen',
+    stderr: 'screen',
+    unless: [...verdictFlags, ...bareResultFlags],
+  },
 } satisfies Record<string, MessageRule>
 
 export interface Audience {
@@ -63,7 +42,7 @@ interface Stream {
 }
 
 interface AudienceLine {
-  /** The values of the flags. That of a flag which was not given is undefined, false or 0n. */
+  /** The values of the flags. That of a flag which was not given is undefined or false. */
   readonly values: Readonly<Record<string, unknown>>
   /** The planned format, which is not `simple` with --columns. Invalid settings make it throw. */
   getFormat(): OutputFormat
@@ -77,8 +56,11 @@ export function planAudience(
   const isAtLeast = (name: 'stdout' | 'stderr', kind: StreamKind): boolean =>
     kind === 'any' ||
     (io[name].isTTY === true && (kind === 'terminal' || terminalColumns(io[name]) !== undefined))
-  const lacksAll = (flags: readonly string[]): boolean =>
-    line?.getFormat().isForTerminal === true && !flags.some((flag) => isGiven(line.values[flag]))
+  function lacksAll(flags: readonly string[]): boolean {
+    const { isForTerminal = false, isFitted } = line?.getFormat() ?? {}
+    const isGiven = (flag: string): boolean => (line?.values[flag] ?? false) !== false
+    return isForTerminal && (isFitted || !flags.some(isGiven))
+  }
   return {
     gets(message) {
       const { stdout, stderr, unless }: MessageRule = rules[message]
@@ -87,6 +69,3 @@ export function planAudience(
     },
   }
 }
-
-const isGiven = (value: unknown): boolean =>
-  typeof value === 'bigint' ? value > 0n : value !== undefined && value !== false

@@ -4,9 +4,8 @@ import { planAudience } from '../../../src/cli/output/audience.js'
 import { findFormat, scriptFormat } from '../../../src/cli/output/format-traits.js'
 
 const screen = { isTTY: true, columns: 80 }
-const guesses = ['similarKeyHint', 'directoryHint', 'connectProgress']
-const getHints = ['decodeHint', 'emptyGetHint']
-const all = ['remedy', 'hint', ...getHints, ...guesses, 'newlineHint', 'screenDetail']
+const forResults = ['hint', 'screenDetail']
+const all = ['remedy', ...forResults]
 
 /** Returns the messages that are not printed. */
 function withheld({ io = {}, values = {}, format = findFormat('simple') }) {
@@ -18,27 +17,24 @@ function withheld({ io = {}, values = {}, format = findFormat('simple') }) {
 test.each([
   {},
   { format: findFormat('table') },
-  { values: { keysOnly: false, prefix: true, minModRev: 0n } },
+  { format: findFormat('table'), values: { keysOnly: true, exitCode: true } },
+  { values: { keysOnly: false, prefix: true } },
 ])('a person gets every message: case %#', (facts) => expect(withheld(facts)).toEqual([]))
 
 test.each([
   [{ program: 'etcdctl' }, all],
-  [{ stderr: {} }, all.filter((it) => it !== 'newlineHint')],
-  [{ stdout: {} }, ['hint', ...getHints, ...guesses, 'screenDetail']],
-  [{ stdout: { isTTY: true, columns: 0 } }, [...guesses, 'screenDetail']],
-  [{ stderr: { isTTY: true, columns: 0 } }, [...guesses, 'screenDetail']],
+  [{ stderr: {} }, all],
+  [{ stdout: {} }, forResults],
+  [{ stdout: { isTTY: true, columns: 0 } }, ['screenDetail']],
+  [{ stderr: { isTTY: true, columns: 0 } }, ['screenDetail']],
 ])('the name and the streams %j withhold %j', (io, messages) => {
   expect(withheld({ io })).toEqual(messages)
 })
 
 test.each([
-  ...[{ printValueOnly: true }, { keysOnly: true }, { countOnly: true }, { expectCount: 0 }].map(
-    (values) => [values, [...guesses, 'newlineHint']],
-  ),
-  [{ exitCode: true }, ['emptyGetHint', ...guesses, 'newlineHint']],
-  [{ raw: true }, [...getHints, ...guesses, 'newlineHint']],
-  [{ default: '' }, [...getHints, ...guesses, 'newlineHint']],
-  [{ maxModRev: 5n }, ['emptyGetHint', 'similarKeyHint']],
+  ...['printValueOnly', 'keysOnly', 'countOnly'].map((it) => [{ [it]: true }, ['screenDetail']]),
+  ...[{ exitCode: true }, { expectCount: 0 }, { require: ['a=b'] }].map((it) => [it, forResults]),
+  ...[{ raw: true }, { default: '' }].map((it) => [it, forResults]),
 ])('the flags %o withhold %j', (values, messages) => {
   expect(withheld({ values })).toEqual(messages)
 })
@@ -47,7 +43,7 @@ test.each([
   ...['json', 'jsonl', 'yaml', 'csv', 'fields', 'protobuf'].map(findFormat),
   scriptFormat('tab-separated'),
 ])('the format $name is for a script', (format) => {
-  expect(withheld({ format })).toEqual([...getHints, ...guesses, 'newlineHint'])
+  expect(withheld({ format })).toEqual(forResults)
 })
 
 test('a remedy does not depend on the format, which may be the cause of the error', () => {

@@ -2,7 +2,7 @@
 import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import type { CommandContext } from '../../framework/command.js'
 import type { KeyArgs } from '../../framework/flags/range-flags.js'
-import { looksLikePrefix } from '../../framework/mistakes/key-checks.js'
+import { needsExplanation } from '../../framework/mistakes/key-checks.js'
 import { hasKeys, type Inspect, type ReadOptions } from './read.js'
 
 export interface HintOptions extends ReadOptions {
@@ -22,7 +22,7 @@ export async function withHints(
   get: (inspect: Inspect) => Promise<number>,
 ): Promise<number> {
   const values =
-    ctx.audience.gets('decodeHint') && printsEncodedValues(ctx, options)
+    ctx.audience.gets('hint') && printsEncodedValues(ctx, options)
       ? await import('../../framework/hints/kubernetes-value.js')
       : undefined
   let isEmpty = true
@@ -40,9 +40,8 @@ async function explainEmptyResult(
   ctx: CommandContext,
   { request, keyArgs, from, snapshot, hasRevisionFilter, expectedCount }: HintOptions,
 ): Promise<void> {
-  const isShown = ctx.audience.gets('emptyGetHint')
   const isDecisive = expectedCount === 0
-  if (!isShown && !isDecisive && !(looksLikePrefix(keyArgs.key) && ctx.isStrict)) return
+  if (!needsExplanation(ctx, { ...keyArgs, isDecisive })) return
   const { explainNoKeys } = await import('../../framework/hints/no-keys.js')
   const moment = request.revision === '0' ? undefined : { revision: Number(request.revision) }
   const source: SourceSpec | undefined =
@@ -52,12 +51,12 @@ async function explainEmptyResult(
   async function explainOtherwise(): Promise<void> {
     // A file would be read again, and a linearizable lookup would wait for a quorum.
     const isLookupCheap = (source?.kind ?? 'cluster') === 'cluster' && !request.serializable
-    if (!isLookupCheap || !ctx.audience.gets('similarKeyHint')) return
+    if (!isLookupCheap || hasRevisionFilter || !ctx.audience.gets('screenDetail')) return
     const { explainMissingKey } = await import('./missing-key.js')
     await explainMissingKey(ctx, { keyArgs, request, from: source, revision: moment?.revision })
   }
   const lookup = { from: source, isUnchecked: hasRevisionFilter, explainOtherwise }
-  await explainNoKeys(ctx, { ...keyArgs, ...lookup, command: 'get', isShown, isDecisive })
+  await explainNoKeys(ctx, { ...keyArgs, ...lookup, command: 'get', isDecisive })
 }
 
 const printsEncodedValues = (ctx: CommandContext, { request, decode }: HintOptions): boolean =>

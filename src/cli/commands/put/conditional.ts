@@ -67,12 +67,12 @@ export async function putConditionally(
 
 /** Names a final newline, which `echo` adds and `$(...)` removes, if only that differs. */
 function hintAtNewline(ctx: CommandContext, { value }: PutCondition, stored: Buffer): void {
-  if (value === undefined || !ctx.audience.gets('newlineHint')) return
+  if (value === undefined || !ctx.audience.gets('remedy')) return
   const expected = argToBytes(value)
   if (stored.equals(expected) || withoutNewlines(stored) !== withoutNewlines(expected)) return
   const [longer, shorter] =
     stored.length > expected.length ? ['the value', '--if-value'] : ['--if-value', 'the value']
-  // The value may be a secret, and a pipe may lead to a log.
+  // The value may be a secret, and a job's terminal may lead to a log.
   const shown = ctx.audience.gets('screenDetail') ? `the key has ${describeValue(stored)}; ` : ''
   ctx.hint(`${shown}${longer} ends with a newline that ${shorter} lacks`)
 }

@@ -7,7 +7,7 @@ import { prefixRange } from '../../../protocol/etcd/key-range.js'
 import { displayText } from '../../output/text/display-text.js'
 import { argToBytes, bytesToArg, type CommandContext } from '../command.js'
 import type { KeyArgs } from '../flags/range-flags.js'
-import { describeEmptyRange, looksLikePrefix } from '../mistakes/key-checks.js'
+import { describeEmptyRange, looksLikePrefix, needsExplanation } from '../mistakes/key-checks.js'
 import { withSource } from '../sources/sources.js'
 import { commandArgs } from './command-args.js'
 import { countKeysBelow, formatKeysBelow, refuseKeysBelow } from './keys-below.js'
@@ -22,8 +22,6 @@ export interface NoKeysOptions extends KeyArgs {
   readonly isUnchecked?: boolean
   /** Whether a pattern selects among keys, so that a single one is hardly meant. */
   readonly hasKeyPattern?: boolean
-  /** Whether to print a hint that --strict does not refuse. By default, only people get one. */
-  readonly isShown?: boolean
   /** Whether a check or a deletion depends on the key, so that keys below it are an error. */
   readonly isDecisive?: boolean
   /** Whether to suggest --prefix even if no key is below the key yet. It is never a mistake. */
@@ -40,29 +38,26 @@ const wildcardPattern = /\*|\?(?![^/]*=)/
 /** Prints a hint if a mistake is likely. The requests for a hint never fail the command. */
 export async function explainNoKeys(ctx: CommandContext, options: NoKeysOptions): Promise<void> {
   const { command, key, end, hasRangeFlag, isUnchecked } = options
-  const { isShown = ctx.audience.gets('hint') } = options
+  if (!needsExplanation(ctx, options) || options.isOneKeyMeant) return
   if (end !== undefined) {
     // The range of `del` has been confirmed.
-    if (command === 'get' && isShown) ctx.hint(describeEmptyRange(end))
+    if (command === 'get' && ctx.audience.gets('hint')) ctx.hint(describeEmptyRange(end))
     return
   }
-  if (options.isDecisive && !hasRangeFlag && !options.isOneKeyMeant)
-    await refuseMissingPrefix(ctx, options)
   const isMistake = looksLikePrefix(key) && !hasRangeFlag
-  if (options.isOneKeyMeant || !(isShown || (isMistake && ctx.isStrict))) return
   const report = (text: string, command?: string) =>
     isMistake ? ctx.mistake(text, { kind: 'hint', command }) : ctx.hint(text, command)
   const hasWildcard = wildcardPattern.test(key)
   if (hasRangeFlag && !hasWildcard) return options.explainOtherwise?.()
   const exists = isUnchecked && (await mayExist(ctx, options))
   if (exists && (hasWildcard || !options.hasKeyPattern)) return
-  if (hasWildcard) return report(...suggestFind(ctx, options))
   if (exists) return suggestPrefix(ctx, options, 'only this key was compared', ctx.hint)
-  return suggestPrefix(ctx, options, 'there is no such key', report)
+  if (options.isDecisive && !hasRangeFlag) await refuseMissingPrefix(ctx, options)
+  if (hasWildcard) return report(...suggestFind(ctx, options))
+  if (!options.isDecisive) await suggestPrefix(ctx, options, 'there is no such key', report)
 }
 
 async function refuseMissingPrefix(ctx: CommandContext, options: NoKeysOptions): Promise<void> {
-  if (options.isUnchecked && (await mayExist(ctx, options))) return
   const directory = { prefix: argToBytes(options.key), separator }
   const advise = (prefix: Buffer): string =>
     `write \`${shellQuote(bytesToArg(prefix))} --prefix\` to select them, ` +

@@ -5,6 +5,7 @@ import type { Connection } from '../../../connection/connection.js'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
 import type { Log } from '../../../platform/log.js'
 import type { CommandContext } from '../command.js'
+import { needsExplanation } from '../mistakes/key-checks.js'
 import type { NoKeysOptions } from './no-keys.js'
 
 const noticeDelayMs = 400
@@ -42,8 +43,8 @@ export function scheduleNoKeysHint(
 ): NoKeysHint {
   const { key, end, hasRangeFlag } = options
   const expectsKeysBelow =
-    key.endsWith('/') && end === undefined && !hasRangeFlag && ctx.audience.gets('directoryHint')
-  const mayExplain = ctx.isStrict || ctx.audience.gets('hint')
+    key.endsWith('/') && end === undefined && !hasRangeFlag && ctx.audience.gets('screenDetail')
+  const mayExplain = needsExplanation(ctx, options)
   let explanation: Promise<void> | undefined
   function explain(): Promise<void> | undefined {
     if (!isSilent() || !mayExplain || ctx.signal.aborted) return explanation

@@ -23,6 +23,14 @@ import {
 /** Only such a key suggests a missing --prefix. Any other may well have keys below it. */
 export const looksLikePrefix = (key: string): boolean => /[/*]$/.test(key)
 
+/** Returns whether a command that has found no key calls `explainNoKeys()`, which loads lazily. */
+export const needsExplanation = (
+  ctx: CommandContext,
+  { key, hasRangeFlag, isDecisive }: KeyArgs & { readonly isDecisive?: boolean },
+): boolean =>
+  (!hasRangeFlag && (isDecisive || (ctx.isStrict && looksLikePrefix(key)))) ||
+  ctx.audience.gets('hint')
+
 /** Returns the index of the key that the flag --prefix applies to, or -1 if there is none. */
 const keyIndex = ({ flags, declaredArgs }: DeclaredLine): number =>
   flags.some(({ name, isBoolean }) => name === 'prefix' && isBoolean)

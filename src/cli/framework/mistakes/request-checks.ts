@@ -3,7 +3,7 @@ import { Command } from 'commander'
 import { toDeclaredFlag } from '../arguments/declaration.js'
 import type { ParsedArgs } from '../arguments/parse.js'
 import type { CommandContext, DefinedCommand } from '../command.js'
-import { keyArgsOf, looksLikePrefix } from './key-checks.js'
+import { keyArgsOf, looksLikePrefix, needsExplanation } from './key-checks.js'
 import { checkLine } from './line-checks.js'
 
 export interface RequestCommand extends Pick<DefinedCommand, 'declareArgs' | 'effect'> {
@@ -20,7 +20,7 @@ export async function checkRequest(
   checkLine(ctx, line)
   const keyArgs = keyArgsOf(line)
   if (keyArgs.end !== undefined || !looksLikePrefix(keyArgs.key)) return
-  if (!ctx.isStrict && !ctx.audience.gets('hint')) return
+  if (!needsExplanation(ctx, keyArgs)) return
   const { explainNoKeys } = await import('../hints/no-keys.js')
   await explainNoKeys(ctx, { ...keyArgs, command: 'request', isUnchecked: true })
 }
