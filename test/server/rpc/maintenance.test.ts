@@ -3,6 +3,7 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Connection } from '../../../src/connection/connect.js'
 import {
+  DowngradeRequest_DowngradeAction as DowngradeAction,
   RangeRequest,
   RangeStreamResponse,
   type StatusResponse,
@@ -64,6 +65,16 @@ test('the member list has no revision in its header', async () => {
 test('Defragment, and MoveLeader to the current leader, respond without a header', async () => {
   expect(await client.maintenance.defragment()).toEqual({ header: undefined })
   expect(await client.maintenance.moveLeader({ targetID: memberID })).toEqual({ header: undefined })
+})
+
+test('a downgrade that was canceled is no longer enabled', async () => {
+  await using own = await startEmbedded({ storage: 'memory' })
+  await using connection = await connected(own.endpoint)
+  const { maintenance } = connection
+  await maintenance.downgrade({ action: DowngradeAction.ENABLE, version: '3.6' })
+  expect((await maintenance.status()).downgradeInfo).toMatchObject({ enabled: true })
+  await maintenance.downgrade({ action: DowngradeAction.CANCEL })
+  expect((await maintenance.status()).downgradeInfo).toEqual({ enabled: false, targetVersion: '' })
 })
 
 test('the hash is stable for the same state and changes after a write', async () => {
