@@ -37,16 +37,11 @@ import { classifyFailure, statusOf } from '../failure-rules.js'
 import { attemptTimeoutMs } from '../retry.js'
 import { unnamedErrorCode } from '../unnamed-errors.js'
 
-export interface Passwords {
-  password: Secret
-  /** Another reading of the same input, which is tried if `password` is rejected. */
-  fallbackPassword?: Secret
-}
-
-export interface User extends Passwords {
+export interface User {
   name: string
+  password: Secret
   /** Fetches the password again, after a login has failed with one that was valid before. */
-  refreshPassword?(): Promise<Passwords>
+  refreshPassword?(): Promise<Secret>
 }
 
 export interface AttemptOptions {
@@ -206,8 +201,8 @@ export class Login {
   /** The last attempt whose token this connection has used or tried to use. */
   #lastAttempt: Attempt | undefined
   #failureCount = 0
-  /** The passwords of the last successful login, also if another connection has made it. */
-  #passwords: Passwords | undefined
+  /** The password of the last successful login, also if another connection has made it. */
+  #password: Secret | undefined
   /** Set by the first rejection of a refreshed password since the last login. */
   #passwordGraceUntilMs: number | undefined
   #isAfterDenial = false
@@ -278,7 +273,7 @@ export class Login {
         ? this.#deps.clock.now() + finalDenialMs
         : Number.NEGATIVE_INFINITY
       this.#isAfterDenial = false
-      this.#passwords ??= this.#deps.user
+      this.#password ??= this.#deps.user.password
       return token
     } catch (error) {
       if (gotNoResponse(error)) this.#failureCount++
@@ -318,9 +313,9 @@ export class Login {
   async #authenticateOrRefresh(options: AttemptOptions): Promise<Token> {
     const { user, clock } = this.#deps
     try {
-      return await this.#authenticate(this.#passwords ?? user, options)
+      return await this.#authenticate(this.#password ?? user.password, options)
     } catch (error) {
-      const mayBeRotated = isPasswordRejected(error) && this.#passwords !== undefined
+      const mayBeRotated = isPasswordRejected(error) && this.#password !== undefined
       if (!mayBeRotated || user.refreshPassword === undefined) throw error
     }
     try {
@@ -333,22 +328,19 @@ export class Login {
     }
   }
 
-  async #authenticate(passwords: Passwords, options: AttemptOptions): Promise<Token> {
-    const { password, fallbackPassword } = passwords
+  async #authenticate(password: Secret, options: AttemptOptions): Promise<Token> {
     const { user, send } = this.#deps
     // Commands without a user import this module too, and must not load the codecs.
     const codec = (await import('../codecs/auth.js')).authCodecs.authenticate
     const request = codec.request.encode({ name: user.name, password: password.reveal() }).finish()
     try {
       const response = await send('/etcdserverpb.Auth/Authenticate', request, options)
-      this.#passwords = { password }
+      this.#password = password
       return { text: new Secret(codec.response.decode(response).token) }
     } catch (error) {
       const code = error instanceof RpcError ? etcdErrorCode(error.details) : undefined
       // kine has no users, so it is like a cluster whose authentication is off.
       if (code === 'authNotEnabled' || error instanceof UnsupportedError) return { text: undefined }
-      if (fallbackPassword !== undefined && isPasswordRejected(error))
-        return this.#authenticate({ password: fallbackPassword }, options)
       throw error
     }
   }

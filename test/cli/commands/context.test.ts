@@ -117,7 +117,7 @@ describe('a password command', () => {
     using contexts = await withContexts(file(JSON.stringify(command)))
     const options = await connectOptionsFor(contexts)
     expect(options.user).toMatchObject(user)
-    expect(await options.user?.refreshPassword?.()).toEqual({ password: user.password })
+    expect(await options.user?.refreshPassword?.()).toEqual(user.password)
   })
 
   test.for([

@@ -79,7 +79,7 @@ test('the later lines of standard input keep the encoding of the first', async (
 
 test.each<[string, string, Buffer, number]>([
   ['plain', 'pw', Buffer.from('\ufeffpw\n'), 0],
-  ['marked', '\ufeffpw', Buffer.from('\ufeffpw\n'), 0],
+  ['marked', '\ufeffpw', Buffer.from('\ufeffpw\n'), 2],
   ['spaced', ' pw ', Buffer.from(' pw \n'), 0],
   ['replaced', 'p\ufffdw', Buffer.from('päw\n', 'latin1'), 0],
   ['wrong', 'other', Buffer.from('\ufeffpw\n'), 2],

@@ -195,7 +195,7 @@ test('a password command has a minute to print the new password', async () => {
   const login = new Login({
     endpoints: [],
     isPinned: false,
-    user: { name: 'root', password, refreshPassword: async () => ({ password }) },
+    user: { name: 'root', password, refreshPassword: async () => password },
     clock,
     shared: {},
     async send() {

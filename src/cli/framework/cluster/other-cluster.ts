@@ -5,7 +5,7 @@
 // nothing from the current context.
 
 import { spawn } from 'node:child_process'
-import type { Passwords, User } from '../../../connection/auth/login.js'
+import type { User } from '../../../connection/auth/login.js'
 import type { ConnectOptions } from '../../../connection/connect.js'
 import { convertMarkedText, findPasswordWarning } from '../../../data/documents/file-text.js'
 import { noSecret, Secret } from '../../../platform/secret.js'
@@ -67,7 +67,7 @@ function createPasswordSource({ context, passwordCommand }: Settings, deps: Pass
       if (passwordCommand === undefined) return deps.password(prompt)
       const refreshPassword = () =>
         runPasswordCommand(passwordCommand, { context: context?.name ?? '', env: deps.env })
-      fromCommand = { ...(await refreshPassword()), refreshPassword }
+      fromCommand = { password: await refreshPassword(), refreshPassword }
       const password = fromCommand.password.reveal()
       const warning = findPasswordWarning(password)
       if (warning !== undefined) deps.mistake?.(warning)
@@ -155,7 +155,7 @@ const passwordCommandVariable = 'TSCTL_ASKS_PASSWORD'
 async function runPasswordCommand(
   command: string,
   { context, env }: { context: string; env: Environment },
-): Promise<Passwords> {
+): Promise<Secret> {
   const failure = (reason: string): Error =>
     new PasswordCommandError(`the passwordCommand of the context ${context} ${reason}`)
   if (env[passwordCommandVariable] !== undefined)
@@ -174,15 +174,9 @@ async function runPasswordCommand(
   const code = await exited
   if (code !== 0)
     throw failure(`failed with ${typeof code === 'number' ? `exit code ${code}` : code}`)
-  const output = Buffer.concat(chunks)
-  const password = firstLineOf(convertMarkedText(output)).replace(/\r$/, '')
+  const [password = ''] = convertMarkedText(Buffer.concat(chunks))
+    .toString()
+    .split(/\r?\n|\r$/, 1)
   if (password === '') throw failure('printed nothing')
-  // A password may have been set with its byte-order mark, as by `user add "ann:$(cat file)"`.
-  const verbatim = firstLineOf(output)
-  return {
-    password: new Secret(password),
-    ...(verbatim !== password && { fallbackPassword: new Secret(verbatim) }),
-  }
+  return new Secret(password)
 }
-
-const firstLineOf = (output: Buffer): string => output.toString().split(/\r?\n/, 1)[0] ?? ''
