@@ -9,7 +9,14 @@ import type { OutputPlan } from './plan.js'
 import type { FormatSettings, RowWriter } from './result.js'
 import { type RowOrder, type RowSelection, selectRows } from './selection/select-rows.js'
 import type { RowRetention } from './selection/sort-rows.js'
-import { chooseRows, formatRows, loadSorting, type WriteChunk, writeChunks } from './stages.js'
+import {
+  chooseRows,
+  formatRows,
+  loadSorting,
+  type RowOutput,
+  type WriteChunk,
+  writeChunks,
+} from './stages.js'
 
 /**
  * Rows in batches, such as a page of keys, the events of one response, or all rows at once. Each
@@ -63,20 +70,40 @@ export async function printRowList<Row>(list: RowList<Row>, deps: RowListDeps): 
   // The order does not change a count.
   const order =
     plan.isCountOnly || list.order === 'none' ? undefined : (list.order ?? selection.order)
-  const needsAllRows = order !== undefined || selection.columns.some(({ expand }) => expand)
-  const held = needsAllRows ? await holdMatches(list, selection, { order, limit }) : undefined
+  const isExpanded = selection.columns.some(({ expand }) => expand)
+  // The widths of a table and the header of Markdown depend on the rows.
+  const sortsBytes = limit === 0 && !isExpanded && !plan.format.hasCells
+  const holdsRows = isExpanded || (order !== undefined && !sortsBytes)
+  const held = holdsRows ? await holdMatches(list, selection, { order, limit }) : undefined
   const columns = held ? expandColumns(selection.columns, held) : selection.columns
   const writer = await loadRowWriter(list, columns, { plan, settings })
-  const choice = chooseRows<Row>(held ? { matches: () => true } : selection, limit)
-  const writeBatch = (list.isExpiring && !held && deps.enqueue) || write
-  for await (const batch of held ? [held] : list.batches) {
-    await writeChunks(formatRows(batch, { choice, writer, out }), writeBatch)
-    if (choice.isComplete()) break
+  const output = { writer, out, write, limit, matches: selection.matches }
+  let count: number
+  if (held) count = await writeRows([held], { ...output, matches: () => true })
+  else if (order) {
+    const { writeSortedRows } = await import('./sort-printed.js')
+    count = await writeSortedRows(list.batches, { ...output, order })
+  } else {
+    const writeBatch = (list.isExpiring && deps.enqueue) || write
+    count = await writeRows(list.batches, { ...output, write: writeBatch })
   }
-  const rowCount = Math.min(choice.count() + (list.omittedCount ?? 0), limit > 0 ? limit : Infinity)
+  const rowCount = Math.min(count + (list.omittedCount ?? 0), limit > 0 ? limit : Infinity)
   writer.end(out, { rowCount, emptyReport: list.emptyReport })
   await writeChunks(out.stream(writer.drawBuffered?.() ?? []), write)
   return rowCount
+}
+
+/** Writes the matching rows as they arrive, and returns their number. */
+async function writeRows<Row>(
+  batches: Batches<Row>,
+  { writer, out, write, matches, limit }: RowOutput<Row> & { limit: number },
+): Promise<number> {
+  const choice = chooseRows({ matches }, limit)
+  for await (const batch of batches) {
+    await writeChunks(formatRows(batch, { choice, writer, out }), write)
+    if (choice.isComplete()) break
+  }
+  return choice.count()
 }
 
 /** Returns the rows to print. Without an order, it reads no more of them than the limit needs. */

@@ -66,6 +66,14 @@ export function* formatRows<Row>(
 /** It must resolve only when it no longer needs the chunk, whose memory is then reused. */
 export type WriteChunk = (chunk: Buffer) => Promise<void>
 
+export interface RowOutput<Row> {
+  matches(row: Row): boolean
+  readonly writer: RowWriter<Row>
+  /** It must be empty, and is left empty. */
+  readonly out: OutputBuffer
+  readonly write: WriteChunk
+}
+
 export async function writeChunks(chunks: Iterable<Buffer>, write: WriteChunk): Promise<void> {
   for (const chunk of chunks) await write(chunk)
 }

@@ -157,7 +157,8 @@ export function parseRfc3339(text: string): OrderedTime | undefined {
   const year = part(0) * 100 + part(2) + cycleYears
   const month = part(5)
   const dayMs = Date.UTC(year, month - 1, part(8))
-  if (month < 1 || month > 12 || part(8) < 1 || dayMs >= Date.UTC(year, month, 1)) return undefined
+  const isBeyondMonth = part(8) > 28 && dayMs >= Date.UTC(year, month, 1)
+  if (month < 1 || month > 12 || part(8) < 1 || isBeyondMonth) return undefined
   const hasOffset = text.charCodeAt(text.length - 3) === colon
   const zone = text.length - (hasOffset ? '+01:00'.length : 'Z'.length)
   if (hasOffset && (part(zone + 1) > 23 || part(zone + 4) > 59)) return undefined

@@ -26,11 +26,14 @@ export function toSortKey(value: Value, column: Column<never>): SortKey {
   const fraction = reading && /^-?\d+\.(\d+)$/.exec(reading.text)?.[1]
   const decimal = fraction && parseDecimal(reading.text)
   if (decimal) return { ...decimal, fractionLength: fraction.length }
-  const text = fieldText(value)
-  const isAscii = typeof text === 'string' && !/[^\p{ASCII}]/u.test(text)
-  const bytes = isAscii ? text : Buffer.from(text).toString('latin1')
+  const bytes = toByteString(fieldText(value))
   if (!column.isStoredValue) return bytes
   return bytes === '' ? undefined : toNaturalKey(bytes)
+}
+
+function toByteString(text: string | Buffer): string {
+  if (typeof text !== 'string') return text.toString('latin1')
+  return /[^\p{ASCII}]/u.test(text) ? Buffer.from(text).toString('latin1') : text
 }
 
 /** An ID has a run of 12 letters and digits with a digit, so other text has shorter numbers. */
@@ -65,15 +68,12 @@ function compareKey(a: SortKey, b: SortKey, direction: number): number {
   return direction * (typeof b === 'string' ? -1 : compareOrdered(a, b))
 }
 
-/** Returns numbers that order the keys of one kind, unless they are equal. Other keys get NaN. */
-export function toAmounts(keys: readonly SortKey[]): Float64Array {
-  const kind = keys.find((key) => typeof key === 'object')?.kind
-  const amounts = keys.map((key) => {
-    if (typeof key !== 'object' || key.kind !== kind) return Number.NaN
-    if (key.kind === 'time') return key.epochSeconds + key.fraction
-    return key.kind === 'number' ? key.rounded : key.amount
-  })
-  return new Float64Array(amounts)
+/** Returns the rounded amount of a key that has the kind of `sample`, and otherwise NaN. */
+export function amountOf(key: SortKey, sample: SortKey): number {
+  if (typeof key !== 'object' || typeof sample !== 'object' || key.kind !== sample.kind)
+    return Number.NaN
+  if (key.kind === 'time') return key.epochSeconds + key.fraction
+  return key.kind === 'number' ? key.rounded : key.amount
 }
 
 /** The rows of one kind. Unreadable values count as a kind, and have a `reason`. */

@@ -2,7 +2,7 @@
 // `sort-field.ts` defines the order of one field. Equal rows keep their order.
 import { GeneralError } from '../../../platform/operating-error.js'
 import type { RowOrder } from './select-rows.js'
-import { compareKeys, createSortField, type SortKey, toAmounts, toSortKey } from './sort-field.js'
+import { amountOf, compareKeys, createSortField, type SortKey, toSortKey } from './sort-field.js'
 
 /** Returns the comparison of two rows, for a command that ranks rows while it computes them. */
 export function compareRows<Row>({ columns, isDescending }: RowOrder<Row>) {
@@ -10,20 +10,20 @@ export function compareRows<Row>({ columns, isDescending }: RowOrder<Row>) {
   return (a: Row, b: Row): number => compareKeys(keysOf(a), keysOf(b), isDescending ? -1 : 1)
 }
 
-/** Says how a row is held until all rows have arrived. */
-export interface RowRetention<Row> {
+/** Says how a row is held until all rows have arrived. Only `detach` can change its type. */
+export interface RowRetention<Row, Held = Row> {
   /** Returns a row that stays valid until the end of its batch, if the source reuses the object. */
-  detach?(row: Row): Row
+  detach?(row: Row): Held
   /** Returns a row that shares no memory with its source. */
-  copy(row: Row): Row
+  copy(row: Held): Held
   /** Returns the number of bytes in the keys and values of a held row. */
-  sizeOf(row: Row): number
+  sizeOf(row: Held): number
 }
 
-export interface SortOptions<Row> {
+export interface SortOptions<Row, Held> {
   /** The number of first rows to keep, or 0 for all. */
   readonly limit: number
-  readonly retention?: RowRetention<Row> | undefined
+  readonly retention?: RowRetention<Row, Held> | undefined
 }
 
 /** The memory limit for the held rows: their keys and values, plus `rowOverheadBytes` each. */
@@ -42,21 +42,21 @@ interface HeldRow<Row> {
  * Collects rows. With a limit, it discards the rows beyond it whenever their number has doubled. A
  * row is copied only at the end of its batch, by when a later row may have displaced it.
  */
-export class RowSorter<Row> {
+export class RowSorter<Row, Held = Row> {
   readonly #order: RowOrder<Row>
-  readonly #options: SortOptions<Row>
+  readonly #options: SortOptions<Row, Held>
   readonly #fields: readonly ReturnType<typeof createSortField<Row>>[]
   readonly #direction: number
   /** Equal rows are in the order of their arrival. */
-  #held: HeldRow<Row>[] = []
+  #held: HeldRow<Held>[] = []
   #heldBytes = 0
   /** The held rows before this index have been copied. */
   #copiedCount = 0
   #addedCount = 0
   /** The last row within the limit. A later row is needed only if it precedes this one. */
-  #lastKept: HeldRow<Row> | undefined
+  #lastKept: HeldRow<Held> | undefined
 
-  constructor(order: RowOrder<Row>, options: SortOptions<Row>) {
+  constructor(order: RowOrder<Row>, options: SortOptions<Row, Held>) {
     this.#order = order
     this.#options = options
     this.#fields = order.columns.map((column) => createSortField(column, order))
@@ -66,36 +66,44 @@ export class RowSorter<Row> {
   /** Adds the rows that `matches` accepts. Throws if the held rows exceed the memory limit. */
   addBatch(batch: Iterable<Row>, matches: (row: Row) => boolean): void {
     const { limit, retention } = this.#options
+    // The array is reused, because a limit drops most rows at once.
+    const keys: SortKey[] = []
     for (const row of batch) {
       if (!matches(row)) continue
       this.#addedCount++
-      const keys = this.#fields.map((field) => field.read(row))
+      let index = 0
+      for (const field of this.#fields) keys[index++] = field.read(row)
       if (this.#lastKept && compareKeys(keys, this.#lastKept.keys, this.#direction) >= 0) continue
-      this.#held.push({ keys, row: retention?.detach ? retention.detach(row) : row, sizeBytes: 0 })
+      const held = retention?.detach ? retention.detach(row) : (row as Row & Held)
+      this.#held.push({ keys: keys.slice(), row: held, sizeBytes: 0 })
       if (this.#held.length === 2 * limit) this.#discard()
     }
     this.#copyRows()
   }
 
   /** Returns the first rows of all that were added, and reports the first field of mixed kinds. */
-  finish(): Row[] {
+  finish(): Held[] {
     const rows = this.#firstRows().map(({ row }) => row)
     const mixed = this.#fields.map((field) => field.findMixedRows()).find(Boolean)
     if (mixed) this.#order.onMixedKinds?.(mixed, { isCut: rows.length < this.#addedCount })
     return rows
   }
 
-  #firstRows(): HeldRow<Row>[] {
+  #firstRows(): HeldRow<Held>[] {
     const held = this.#held
     const direction = this.#direction
-    // Most comparisons need only these numbers, which are adjacent in memory.
-    const amounts = toAmounts(held.map(({ keys }) => keys[0]))
-    const compare = (a: number, b: number): number =>
-      direction * ((amounts[a] ?? 0) - (amounts[b] ?? 0)) ||
-      compareKeys(held[a]?.keys ?? [], held[b]?.keys ?? [], direction)
-    const indexes = held.map((_, index) => index).sort(compare)
+    // Most comparisons need only the amounts of the first field, which are adjacent in memory.
+    const sample = held.find(({ keys }) => typeof keys[0] === 'object')?.keys[0]
+    const amounts = new Float64Array(held.map(({ keys }) => amountOf(keys[0], sample)))
+    const indexes = held.map((_, index) => index)
+    indexes.sort(
+      (a, b) =>
+        direction * ((amounts[a] ?? 0) - (amounts[b] ?? 0)) ||
+        compareKeys(held[a]?.keys ?? [], held[b]?.keys ?? [], direction),
+    )
     const first = indexes.slice(0, this.#options.limit || undefined)
-    return first.map((index) => held[index]).filter((it) => it !== undefined)
+    // The indexes are those of `held`.
+    return first.map((index) => held[index] as HeldRow<Held>)
   }
 
   #copyRows(): void {
@@ -105,7 +113,8 @@ export class RowSorter<Row> {
       if (held.sizeBytes > 0) continue
       if (retention) held.row = retention.copy(held.row)
       held.sizeBytes = rowOverheadBytes + (retention?.sizeOf(held.row) ?? 0)
-      for (const [index, key] of held.keys.entries()) {
+      for (let index = 0; index < held.keys.length; index++) {
+        const key = held.keys[index]
         if (typeof key !== 'string') continue
         // The text is copied, because a substring keeps its whole document in memory.
         held.keys[index] = Buffer.from(key, 'latin1').toString('latin1')

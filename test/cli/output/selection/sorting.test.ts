@@ -74,6 +74,19 @@ test('the words of --sort-by and --limit work in json', async () => {
   expect(await tsctl('du /s --sort-by keys -w json')).toMatch(/^0 \| \[\s*{"name":"b\/"/)
 })
 
+test.each([
+  ...['simple', 'csv', 'jsonl', 'yaml', 'markdown'].map((format) => `${get},value.x -w ${format}`),
+  'get /s/ --prefix --hex',
+  'get /none --prefix -w csv',
+  'find /s -w json',
+  'history /s/ --diff',
+])('`%s` prints the same with and without a limit that cuts nothing', async (line) => {
+  const sorted = `${line} --sort-by size --order descend`
+  const expected = await summarize(...`${sorted} --limit 100`.split(' '))
+  expect(expected).toMatch(/^0 \| ./)
+  expect(await summarize(...sorted.split(' '))).toBe(expected)
+})
+
 test('an unknown field lists the fields and the words', async () => {
   expect(await tsctl('find /s --sort-by age')).toMatch(
     /^4 .*use one of: key, .*; --sort-by also takes size, revision, version$/,
@@ -147,6 +160,6 @@ test.each([
   await tsctl('put /held {"a":1}')
   const finish = vi.spyOn(RowSorter.prototype, 'finish')
   onTestFinished(() => finish.mockRestore())
-  expect(await tsctl(`get /held ${flags}`)).toMatch(/^0 /)
+  expect(await tsctl(`get /held --limit 1 ${flags}`)).toMatch(/^0 /)
   expect(finish.mock.results[0].value.map((row) => `${row.value}`)).toEqual([value])
 })
