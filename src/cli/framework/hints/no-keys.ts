@@ -62,7 +62,11 @@ async function refuseMissingPrefix(ctx: CommandContext, options: NoKeysOptions):
   const advise = (prefix: Buffer): string =>
     `write \`${shellQuote(bytesToArg(prefix))} --prefix\` to select them, ` +
     'or add --prefix=false for this one key'
-  await withSource(ctx, options.from, (source) => refuseKeysBelow(source, directory, advise))
+  const { from } = options
+  // A pipe, as in `--from <(…)`, cannot be read a second time.
+  const stats = from?.kind === 'path' ? await ctx.files.stat(from.path) : undefined
+  if (stats !== undefined && !stats.isFile && !stats.isDirectory) return
+  await withSource(ctx, from, (source) => refuseKeysBelow(source, directory, advise))
 }
 
 async function suggestPrefix(
