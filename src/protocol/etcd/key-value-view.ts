@@ -9,6 +9,14 @@ import { type FieldSpan, keyValueTag, locateField, locateKeyValue } from './wire
 const scratchField: FieldSpan = { tag: 0, from: 0, to: 0 }
 
 /**
+ * The start and the end of each numeric field, at its tag and the next index, in the view that has
+ * searched for them last. A report reads all of them, and a search for each would take a sixth
+ * of its time.
+ */
+const numberSpans = new Array<number>(keyValueTag.lease + 2).fill(0)
+let searchCount = 0
+
+/**
  * A view of one encoded `KeyValue`. It keeps all of `bytes` in memory, so a caller that holds
  * key-values for a long time should store copies.
  */
@@ -31,6 +39,8 @@ export class KeyValueView {
   keyTo = 0
   valueFrom = 0
   valueTo = 0
+  /** It equals `searchCount` for as long as `numberSpans` describes this view. */
+  #search = -1
 
   /**
    * Reads the `KeyValue` that lies between the offsets `from` and `to` of `bytes`. Pass `valueSize`
@@ -52,6 +62,7 @@ export class KeyValueView {
   move(from: number, to: number): void {
     this.from = from
     this.to = to
+    this.#search = -1
     locateKeyValue(this.bytes, this, this)
     this.valueSize = this.valueTo - this.valueFrom
   }
@@ -97,54 +108,47 @@ export class KeyValueView {
 
   /** The ID of the key's lease, or 0n if it has none. */
   get lease(): bigint {
-    this.#locateField(keyValueTag.lease)
-    return readVarint64(this.bytes, scratchField.from, scratchField.to)
+    return this.#readBigint(keyValueTag.lease)
   }
 
-  /**
-   * Returns all numeric fields in one pass over the bytes, whereas the getters above make one pass
-   * per field.
-   */
+  /** Returns all numeric fields. It rounds a revision for which the getters above throw. */
   numbers(): { createRevision: number; modRevision: number; version: number; lease: bigint } {
-    const numbers = { createRevision: 0, modRevision: 0, version: 0, lease: 0n }
-    const { bytes } = this
-    for (let offset = this.from; offset < this.to; offset = scratchField.to) {
-      locateField(bytes, offset, this.to, scratchField)
-      const { tag, from, to } = scratchField
-      if (tag === keyValueTag.createRevision) numbers.createRevision = readVarint(bytes, from, to)
-      else if (tag === keyValueTag.modRevision) numbers.modRevision = readVarint(bytes, from, to)
-      else if (tag === keyValueTag.version) numbers.version = readVarint(bytes, from, to)
-      else if (tag === keyValueTag.lease) numbers.lease = readVarint64(bytes, from, to)
+    return {
+      createRevision: this.#readNumber(keyValueTag.createRevision),
+      modRevision: this.#readNumber(keyValueTag.modRevision),
+      version: this.version,
+      lease: this.lease,
     }
-    return numbers
   }
 
   #readRevision(tag: number): number | bigint {
     const revision = this.#readNumber(tag)
-    if (revision <= Number.MAX_SAFE_INTEGER) return revision
-    return readVarint64(this.bytes, scratchField.from, scratchField.to)
+    return revision <= Number.MAX_SAFE_INTEGER ? revision : this.#readBigint(tag)
   }
 
   #readNumber(tag: number): number {
-    this.#locateField(tag)
-    return readVarint(this.bytes, scratchField.from, scratchField.to)
+    if (this.#search !== searchCount) this.#locateNumbers()
+    return readVarint(this.bytes, numberSpans[tag] ?? 0, numberSpans[tag + 1] ?? 0)
   }
 
-  /**
-   * Sets `scratchField` to the span of the field with this tag, or to an empty span if there is no
-   * such field. Numeric fields are located on demand because most listings do not print them.
-   */
-  #locateField(tag: number): void {
-    let from = 0
-    let to = 0
+  #readBigint(tag: number): bigint {
+    if (this.#readNumber(tag) === 0) return 0n
+    return readVarint64(this.bytes, numberSpans[tag] ?? 0, numberSpans[tag + 1] ?? 0)
+  }
+
+  /** Numeric fields are located on demand because most listings do not print them. */
+  #locateNumbers(): void {
+    searchCount++
+    // A missing field has an empty span.
+    for (let tag = 0; tag <= keyValueTag.lease; tag += 8) numberSpans[tag + 1] = 0
     for (let offset = this.from; offset < this.to; offset = scratchField.to) {
       locateField(this.bytes, offset, this.to, scratchField)
-      if (scratchField.tag !== tag) continue
-      from = scratchField.from
-      to = scratchField.to
+      const { tag, from, to } = scratchField
+      if (tag % 8 !== 0 || tag > keyValueTag.lease) continue
+      numberSpans[tag] = from
+      numberSpans[tag + 1] = to
     }
-    scratchField.from = from
-    scratchField.to = to
+    this.#search = searchCount
   }
 }
 
