@@ -12,6 +12,8 @@ import { noPaint, type Paint, renderSpans, type StyledText, type TextStyle } fro
 import { displayText, escapeForTerminal } from './text/display-text.js'
 import { writeHex } from './text/hex.js'
 
+const space = 0x20
+const quote = 0x22
 const initialBytes = 512
 /** Up to this size, copying with a loop is faster than a native copy. */
 const maxLoopCopyBytes = 128
@@ -91,7 +93,20 @@ export class OutputBuffer {
    */
   ascii(text: string): this {
     this.#reserve(text.length)
-    for (let i = 0; i < text.length; i++) this.#buffer[this.#sizeBytes++] = text.charCodeAt(i)
+    const buffer = this.#buffer
+    let end = this.#sizeBytes
+    for (let i = 0; i < text.length; i++) buffer[end++] = text.charCodeAt(i)
+    this.#sizeBytes = end
+    return this
+  }
+
+  spaces(count: number): this {
+    this.#reserve(count)
+    const buffer = this.#buffer
+    const end = this.#sizeBytes + count
+    if (count > maxLoopCopyBytes) buffer.fill(space, this.#sizeBytes, end)
+    else for (let offset = this.#sizeBytes; offset < end; offset++) buffer[offset] = space
+    this.#sizeBytes = end
     return this
   }
 
@@ -102,12 +117,43 @@ export class OutputBuffer {
     return this
   }
 
+  /**
+   * Appends a range of `bytes`, because creating a view of it takes longer than copying it. Most
+   * keys are so short that a loop is faster than a native copy.
+   */
+  range(bytes: Buffer, from: number, to: number): this {
+    this.#reserve(to - from)
+    const buffer = this.#buffer
+    let end = this.#sizeBytes
+    if (to - from > maxLoopCopyBytes) end += bytes.copy(buffer, end, from, to)
+    else for (let offset = from; offset < to; offset++) buffer[end++] = bytes[offset] ?? 0
+    this.#sizeBytes = end
+    return this
+  }
+
+  /** Appends bytes between double quotes, and doubles each quote in them, as CSV requires. */
+  quoted(bytes: Uint8Array): this {
+    this.#reserve(2 * bytes.length + 2)
+    const buffer = this.#buffer
+    // The executable's compiler needs this check to know the types. The loop is then eight times
+    // as fast.
+    if (!(bytes instanceof Uint8Array && buffer instanceof Uint8Array))
+      throw new Error('internal error: not bytes')
+    let end = this.#sizeBytes
+    buffer[end++] = quote
+    for (let i = 0; i < bytes.length; i++) {
+      const byte = bytes[i] ?? 0
+      if (byte === quote) buffer[end++] = quote
+      buffer[end++] = byte
+    }
+    buffer[end++] = quote
+    this.#sizeBytes = end
+    return this
+  }
+
   /** Appends a key or value, followed by a newline. */
   line(bytes: Uint8Array): this {
-    this.keyOrValue(bytes)
-    this.#reserve(1)
-    this.#buffer[this.#sizeBytes++] = lineFeed
-    return this
+    return this.keyOrValue(bytes).#endLine()
   }
 
   /** Appends the key of a key-value and a newline. */
@@ -154,29 +200,28 @@ export class OutputBuffer {
   }
 
   /**
-   * Appends each text with `rendered()`, and yields all contents with `take()`. The chunks end with
-   * whole lines, so that a message on standard error does not appear in the middle of one.
+   * Appends each text with `rendered()`, and yields all contents with `take()`. A buffer is yielded
+   * as it is. The chunks end with whole lines, so that a message on standard error does not appear
+   * in the middle of one.
    */
-  *stream(texts: Iterable<string>): Generator<Buffer> {
-    for (const text of texts) {
-      if (this.rendered(text).hasChunk && text.endsWith('\n')) yield this.take()
+  *stream(parts: Iterable<string | Buffer>): Generator<Buffer> {
+    for (const part of parts) {
+      if (typeof part !== 'string') {
+        if (this.#sizeBytes > 0) yield this.take()
+        yield part
+      } else if (this.rendered(part).hasChunk && part.endsWith('\n')) yield this.take()
     }
     if (this.#sizeBytes > 0) yield this.take()
   }
 
-  /**
-   * Like `line()`, for a range of `bytes`, because creating a view of it takes longer than copying
-   * it. Most keys are so short that a loop is faster than a native copy.
-   */
   #lineFromRange(bytes: Buffer, from: number, to: number): this {
     if (this.#isHex || this.#quotesUnprintable) return this.line(bytes.subarray(from, to))
-    this.#reserve(to - from + 1)
-    const buffer = this.#buffer
-    let end = this.#sizeBytes
-    if (to - from > maxLoopCopyBytes) end += bytes.copy(buffer, end, from, to)
-    else for (let offset = from; offset < to; offset++) buffer[end++] = bytes[offset] ?? 0
-    buffer[end++] = lineFeed
-    this.#sizeBytes = end
+    return this.range(bytes, from, to).#endLine()
+  }
+
+  #endLine(): this {
+    this.#reserve(1)
+    this.#buffer[this.#sizeBytes++] = lineFeed
     return this
   }
 

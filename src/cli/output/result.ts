@@ -290,7 +290,7 @@ export interface RowWriter<Row> {
    */
   end(out: OutputBuffer, list: { rowCount?: number; emptyReport?: string | undefined }): unknown
   /** After `end()`, yields the text of the rows that were buffered, in chunks. */
-  drawBuffered?(): Iterable<string>
+  drawBuffered?(): Iterable<string | Buffer>
 }
 
 /** Creates a `RowWriter` for a set of columns. */

@@ -203,16 +203,13 @@ export interface CellRenderer {
 
 /** Returns the text of a cell, which may have several lines. */
 export const cellText = <Row>(column: Column<Row>, row: Row, renderer: CellRenderer): string =>
-  column.comparedCell?.(row, renderer) ?? uncomparedCellText(column, row, renderer)
+  column.comparedCell?.(row, renderer) ?? renderCell(column, cellValue(column, row), renderer)
 
-export function uncomparedCellText<Row>(
-  column: Column<Row>,
-  row: Row,
-  renderer: CellRenderer,
-): string {
-  const value = column.cell === undefined ? column.value(row) : column.cell(row)
-  return column.isStoredValue ? renderStoredValue(value, renderer) : renderValue(value, renderer)
-}
+export const cellValue = <Row>(column: Column<Row>, row: Row): Value =>
+  column.cell === undefined ? column.value(row) : column.cell(row)
+
+export const renderCell = (column: Column<never>, value: Value, renderer: CellRenderer): string =>
+  column.isStoredValue ? renderStoredValue(value, renderer) : renderValue(value, renderer)
 
 /** Renders a stored value, or its decoded form. */
 export const renderStoredValue = (value: Value, renderer: CellRenderer): string =>

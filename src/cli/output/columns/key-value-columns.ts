@@ -128,11 +128,13 @@ export const keyNameColumn = (separator: Uint8Array = Buffer.from('/')): Column<
 })
 
 function decodedValue(
-  { key, value }: Pick<KeyValueRow, 'key' | 'value'>,
+  row: Pick<KeyValueRow, 'key' | 'value'>,
   { decode, keysOnly }: KeyValueSettings,
 ): Value {
   if (keysOnly === true) return undefined
-  return decode?.(value, key) ?? value
+  // Each read of a view's key or value creates a buffer.
+  const { value } = row
+  return decode?.(value, row.key) ?? value
 }
 
 /**
@@ -178,11 +180,12 @@ export function eventColumns({
 }: EventColumnOptions = {}): readonly Column<EventRow>[] {
   const compare = (side: 'before' | 'after'): Pick<Column<EventRow>, 'comparedCell'> => ({
     comparedCell(row, renderer) {
+      if (comparer === undefined || row.previousKv === undefined) return undefined
       const change = toValueChange(row)
       const maxBytes = renderer.isNarrow ? previewBytes : maxCellLength
       const whole = (value: Uint8Array): string =>
         renderStoredValue(decodedValue({ key: change.key, value }, settings), renderer)
-      return comparer?.cell(change, { side, maxBytes, renderer, whole })
+      return comparer.cell(change, { side, maxBytes, renderer, whole })
     },
   })
   const columns: Column<EventRow>[] = [

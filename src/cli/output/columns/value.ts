@@ -121,3 +121,13 @@ export function needsNoEscaping(bytes: Uint8Array): boolean {
   }
   return true
 }
+
+/** Returns whether a value is bytes, all of which are printable ASCII. */
+export function isPrintableAscii(value: Value): boolean {
+  if (!(value instanceof Uint8Array)) return false
+  for (let i = 0; i < value.length; i++) {
+    const byte = value[i] ?? 0
+    if (byte < 0x20 || byte > 0x7e) return false
+  }
+  return true
+}

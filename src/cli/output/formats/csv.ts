@@ -13,10 +13,10 @@
 import { isUtf8 } from 'node:buffer'
 import { bufferView, quoteGoString } from '../../../protocol/etcd/quote.js'
 import { type CellRenderer, type Column, renderValue } from '../columns/column.js'
-import { formatJson, isList, isNumber, needsNoEscaping, type Value } from '../columns/value.js'
+import { formatJson, isList, isNumber, isPrintableAscii, type Value } from '../columns/value.js'
 import type { OutputBuffer } from '../output-buffer.js'
 import type { FormatSettings, RowFormat } from '../result.js'
-import { hexText } from '../text/display-text.js'
+import { hasControlCharacters, hexText } from '../text/display-text.js'
 
 export const createCsvFormat = ({ hex }: FormatSettings): RowFormat => {
   const renderer: CellRenderer = { bytes: hex ? hexText : renderBytes, text: renderText }
@@ -29,15 +29,15 @@ export const createCsvFormat = ({ hex }: FormatSettings): RowFormat => {
     return {
       writeRow(out, row) {
         writeHeader(out)
-        columns.forEach((column, index) => {
-          if (index > 0) out.ascii(',')
+        let separator = ''
+        for (const column of columns) {
           const value = csvValue(column, row)
-          // Most keys and values need no escaping and are copied directly. Converting them to
-          // strings would take twice as long.
-          const canCopy = !hex && value instanceof Uint8Array && needsNoEscaping(value)
-          if (canCopy && isSafeFirstByte(value[0])) out.ascii('"').bytes(value).ascii('"')
-          else out.text(formatField(value, renderer))
-        })
+          out.ascii(separator)
+          separator = ','
+          if (typeof value === 'number') out.ascii(String(value))
+          else if (!hex && value instanceof Uint8Array && needsOnlyQuotes(value)) out.quoted(value)
+          else if (value !== undefined) out.text(formatField(value, renderer))
+        }
         out.ascii('\n')
       },
       end: writeHeader,
@@ -69,9 +69,15 @@ function formatField(value: Value, renderer: CellRenderer): string {
 
 const quoteText = (text: string): string => `"${escapeFormula(text).replaceAll('"', '""')}"`
 
-/** Returns whether the byte is a letter, a digit or a slash, none of which can start a formula. */
+/** Such bytes are copied, which takes a fraction of the time of `quoteText()`. */
+const needsOnlyQuotes = (bytes: Uint8Array): boolean =>
+  isSafeFirstByte(bytes[0]) &&
+  (isPrintableAscii(bytes) ||
+    (isUtf8(bytes) && !hasControlCharacters(bufferView(bytes).toString())))
+
+/** Returns whether the byte is a digit, a letter, a slash or a bracket. None starts a formula. */
 const isSafeFirstByte = (byte = 0): boolean =>
-  (byte >= 0x2f && byte <= 0x39) || (byte >= 0x41 && byte <= 0x5a) || (byte >= 0x61 && byte <= 0x7a)
+  (byte >= 0x2f && byte <= 0x39) || (byte >= 0x41 && byte <= 0x5b) || (byte >= 0x61 && byte <= 0x7b)
 
 /**
  * Matches control characters other than tab, line feed and carriage return. A terminal or

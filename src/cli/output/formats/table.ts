@@ -53,7 +53,7 @@ export async function createTableFormat(settings: FormatSettings): Promise<Resul
   let watchTable: StreamingTable | undefined
   const isSelection = Boolean(settings.columns?.length || settings.query?.hasConditions)
 
-  function draw(result: RowResult, table: ResultTable): Iterable<string> {
+  function draw(result: RowResult, table: ResultTable): Iterable<string | Buffer> {
     if (settings.imitatesEtcdctl && isSingleRowKind(result.kind))
       throw UnsupportedFormatError.unsupportedResult('table')
     // A watch may deliver many responses without events, and an empty table for each would be
@@ -76,12 +76,14 @@ export async function createTableFormat(settings: FormatSettings): Promise<Resul
     return rows.draw()
   }
 
+  const out = new OutputBuffer({ hex: false })
+  const printChunks = (result: RowResult, table: ResultTable) => out.stream(draw(result, table))
+  // Each chunk is copied, because the next one reuses its memory.
   const print: ResultRowsFormat['print'] = (result, table) =>
     result.kind === 'userDetail' && !isSelection
       ? formatUserDetail(result, (role) => print(role, tableOf(role, settings)))
-      : { stdout: Buffer.from([...draw(result, table)].join('')) }
-  const out = new OutputBuffer({ hex: false })
-  return { print, printChunks: (result, table) => out.stream(draw(result, table)) }
+      : { stdout: Buffer.concat(Array.from(printChunks(result, table), (it) => Buffer.from(it))) }
+  return { print, printChunks }
 }
 
 /** The limit on the total size of a table, which is far more than a user can read. */
@@ -115,7 +117,7 @@ interface TableBuffer<Row> {
   /** Keeps the cells of a row. Throws `UnsupportedFormatError` if the table becomes too large. */
   add(row: Row): void
   /** Yields the table in chunks. */
-  draw(): Iterable<string>
+  draw(): Iterable<string | Buffer>
 }
 
 function createTableBuffer<Row>(
@@ -124,10 +126,13 @@ function createTableBuffer<Row>(
 ): TableBuffer<Row> {
   const { terminal, settings } = drawing
   const renderer = createTableCellRenderer({ hex: settings.hex, isNarrow: terminal !== undefined })
+  // etcdctl's versions measure marks and emoji differently from each other, so no measure matches
+  // them all. Under its name, scripts keep the bytes that they have always got.
+  const widthOf = settings.imitatesEtcdctl ? libraryWidth : textWidth
   const showsDurations = settings.isTerminal && !settings.imitatesEtcdctl
   const buffers = columns.map((column) => ({
     column,
-    cells: new ColumnCells(showsDurations ? withDurationCells(column) : column, renderer),
+    cells: new ColumnCells(showsDurations ? withDurationCells(column) : column, renderer, widthOf),
     isUsed: !column.isOptional,
     width: columnTitle(column).length,
   }))
@@ -138,7 +143,7 @@ function createTableBuffer<Row>(
     add(row) {
       let lineWidth = 0
       for (const buffer of buffers) {
-        const { length } = buffer.cells.add(row)
+        const length = buffer.cells.add(row)
         buffer.isUsed ||= buffer.column.value(row) !== undefined
         buffer.width = Math.max(buffer.width, length)
         lineWidth += buffer.width
@@ -153,22 +158,23 @@ function createTableBuffer<Row>(
       }
     },
     draw() {
-      const used = buffers.flatMap((it) => (it.isUsed ? it.cells.toTextColumn() : []))
-      return drawColumns(used, drawing)
+      const used = buffers.flatMap(({ isUsed, cells }) => (isUsed ? cells : []))
+      if (terminal !== undefined) {
+        const texts = used.map((cells) => cells.toTextColumn())
+        return drawFitted(texts, terminal, drawing)
+      }
+      const headers = used.map((cells) => cells.toTextColumn([]))
+      const encoded = used.map((cells) => cells.encoded)
+      return drawTable(toTableText(headers, encoded), drawing.appearance, widthOf)
     },
   }
 }
 
-function drawColumns(
+function drawFitted(
   columns: readonly TextColumn[],
-  { appearance, terminal, settings }: Drawing,
-): Iterable<string> {
-  if (terminal === undefined) {
-    // etcdctl's versions measure marks and emoji differently from each other, so no measure matches
-    // them all. Under its name, scripts keep the bytes that they have always got.
-    const widthOf = settings.imitatesEtcdctl ? libraryWidth : textWidth
-    return drawTable(toTableText(columns), appearance, widthOf)
-  }
+  terminal: Terminal,
+  { appearance, settings }: Drawing,
+): Iterable<string | Buffer> {
   const isSelection = Boolean(settings.columns?.length)
   const { isOnScreen } = terminal
   const space = spaceInBox(terminal.width)

@@ -9,7 +9,9 @@
 // The module does not use the YAML library, for two reasons. The library takes a hundred times as
 // long per row. It also leaves strings such as `=` and `0o7` unquoted, and YAML 1.1 parsers then do
 // not read them as strings.
+import { isUtf8 } from 'node:buffer'
 import { JsonText } from '../../../data/values/json-text.js'
+import { bufferView } from '../../../protocol/etcd/quote.js'
 import { encodeField, formatJson, isList, type Value } from '../columns/value.js'
 import type { RowFormat } from '../result.js'
 
@@ -17,20 +19,38 @@ import type { RowFormat } from '../result.js'
 export const formatYaml = (value: Value): string => formatItem(value, '')
 
 export const createYamlFormat = (): RowFormat => (columns) => {
+  // Each name is encoded once, with one character for each byte, which is what `ascii()` copies.
+  const fields = columns.map((column) => {
+    const name = column.customTitle ?? column.name
+    return { column, name, label: Buffer.from(`${formatString(name)}: `).toString('latin1') }
+  })
   let isEmpty = true
   return {
     writeRow(out, row) {
       isEmpty = false
-      const fields = columns.map((column) =>
-        formatField(column.customTitle ?? column.name, column.value(row), indentStep),
-      )
-      out.text(`- ${fields.filter((text) => text !== '').join(indentStep) || '{}\n'}`)
+      let start = '- '
+      for (const { column, name, label } of fields) {
+        const value = column.value(row)
+        if (value === undefined) continue
+        out.ascii(start)
+        start = indentStep
+        const field =
+          value instanceof Uint8Array && isUtf8(value) ? bufferView(value).toString() : value
+        if (Number.isSafeInteger(field)) out.ascii(label).ascii(String(field)).ascii('\n')
+        else if (isScalar(field))
+          out.ascii(label).text(formatScalar(field, blockIndent)).ascii('\n')
+        else out.text(formatField(name, field, indentStep))
+      }
+      if (start !== indentStep) out.ascii('- {}\n')
     },
     end: (out) => isEmpty && out.ascii('[]\n'),
   }
 }
 
 const indentStep = '  '
+
+/** The indentation of the lines of a block scalar that is a field of a row. */
+const blockIndent = indentStep.repeat(2)
 
 /**
  * Formats `name: value`, with continuation lines indented by at least `indent`. Returns an empty

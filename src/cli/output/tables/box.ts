@@ -10,10 +10,12 @@
 import CliTable3 from 'cli-table3'
 import { strlen } from 'cli-table3/src/utils.js'
 import type { TextColumn } from '../columns/column.js'
+import { OutputBuffer } from '../output-buffer.js'
 import type { TableStyle } from '../result.js'
 import type { Terminal } from '../terminal.js'
 import { noPaint, type Paint, renderSpans, type TextStyle } from '../text/colors.js'
 import { isAscii, textWidth } from '../text/text-width.js'
+import { type CellCursor, EncodedCells, multilineWidth } from './encoded-cells.js'
 
 type Row = readonly string[]
 
@@ -22,16 +24,19 @@ export interface TableText {
   titles: readonly string[]
   /** The titles that select the colors of the cells, which a custom title must not change. */
   defaultTitles?: readonly string[]
-  rows: readonly Row[]
+  columns: readonly EncodedCells[]
   /** For each column, whether it is left-aligned. The others are right-aligned, as in etcdctl. */
   isLeftAligned: readonly boolean[]
 }
 
-export const toTableText = (columns: readonly TextColumn[]): TableText => ({
+export const toTableText = (
+  columns: readonly TextColumn[],
+  encoded = columns.map(({ cells }) => new EncodedCells(textWidth, cells)),
+): TableText => ({
   titles: columns.map(({ title, wrappedTitle = title }) => wrappedTitle),
   defaultTitles: columns.map(({ title, defaultTitle = title }) => defaultTitle),
   isLeftAligned: columns.map(({ isLeftAligned }) => isLeftAligned),
-  rows: columns[0]?.cells.map((_, row) => columns.map(({ cells }) => cells[row] ?? '')) ?? [],
+  columns: encoded,
 })
 
 /** Returns the space for cells: ` | ` is between two of them, and `| ` and ` |` around a row. */
@@ -51,13 +56,6 @@ const maxLibraryRows = 50
 
 /** cli-table3 takes quadratic time for a cell with wide characters: 8 s for 10,000 of them. */
 const maxLibraryCellLength = 200
-
-/**
- * A longer cell is yielded by itself, because joining it with its row would copy it. The executable
- * collects such copies late, and they raised the peak memory of a large table by nearly half.
- * Forcing collections would save as much memory, but add two fifths to the processor time.
- */
-const maxJoinedCellLength = 100
 
 /** The padding of a cell: one space on each side. */
 const cellPadding = 2
@@ -83,21 +81,23 @@ export function drawTable(
   table: TableText,
   appearance: TableAppearance,
   widthOf = textWidth,
-): Iterable<string> {
-  const { rows, titles } = table
+): Iterable<string | Buffer> {
+  const { columns, titles } = table
   // cli-table3 cannot draw a table without columns.
-  const isSmall = rows.length <= maxLibraryRows && titles.length > 0
+  const isSmall = rowCountOf(columns) <= maxLibraryRows && titles.length > 0
   const suitsLibrary = (cell: string): boolean =>
     cell.length <= maxLibraryCellLength &&
     cell.split('\n').every((line) => widthOf(line) === libraryWidth(line))
-  return isSmall && [titles, ...rows].flat().every(suitsLibrary)
+  return isSmall && [...titles, ...columns.flatMap((cells) => cells.texts())].every(suitsLibrary)
     ? [drawWithLibrary(table, appearance)]
     : drawStreaming(table, appearance, widthOf)
 }
 
+const rowCountOf = (columns: TableText['columns']): number => columns[0]?.count ?? 0
+
 /** Draws a table with cli-table3. */
 export function drawWithLibrary(
-  { titles, defaultTitles = titles, rows, isLeftAligned }: TableText,
+  { titles, defaultTitles = titles, columns, isLeftAligned }: TableText,
   appearance: TableAppearance,
 ): string {
   const table = new CliTable3({
@@ -108,10 +108,12 @@ export function drawWithLibrary(
     // No cell is truncated, but the library measures this text, which is faster for ASCII.
     truncate: '.',
   })
-  for (const row of rows) {
+  const cursors = columns.map((cells) => cells.cursor())
+  const rowCount = rowCountOf(columns)
+  for (let row = 0; row < rowCount; row++) {
     table.push(
-      row.map((cell, columnIndex) => ({
-        content: paintCell(cell, defaultTitles[columnIndex] ?? '', appearance),
+      cursors.map((cursor, columnIndex) => ({
+        content: paintCell(cursor.advance().text(), defaultTitles[columnIndex] ?? '', appearance),
         hAlign: isLeftAligned[columnIndex] ? 'left' : 'right',
       })),
     )
@@ -119,7 +121,7 @@ export function drawWithLibrary(
   const text = `${table.toString()}\n`
   // etcdctl's ASCII table has the line below the header even if there are no rows. cli-table3 omits
   // it, so repeat the first border line.
-  const needsExtraBorder = rows.length === 0 && appearance.tableStyle === 'ascii'
+  const needsExtraBorder = rowCount === 0 && appearance.tableStyle === 'ascii'
   return needsExtraBorder ? text + text.slice(0, text.indexOf('\n') + 1) : text
 }
 
@@ -146,21 +148,13 @@ function libraryChars(tableStyle: TableStyle): Record<CliTable3.CharName, string
 
 /** Draws the same table as `drawWithLibrary()`, in chunks and in linear time. */
 export function* drawStreaming(
-  { titles, defaultTitles = titles, rows, isLeftAligned }: TableText,
+  { titles, defaultTitles = titles, columns, isLeftAligned }: TableText,
   appearance: TableAppearance,
   widthOf = textWidth,
-): Generator<string> {
-  // Measuring reads every character, so each cell is measured only once.
-  const cellWidths = new Uint32Array(rows.length * titles.length)
-  const widths = titles.map((title) => measureCell(title, widthOf))
-  let cellIndex = 0
-  for (const cells of rows) {
-    for (let columnIndex = 0; columnIndex < titles.length; columnIndex++) {
-      const width = measureCell(cells[columnIndex] ?? '', widthOf)
-      cellWidths[cellIndex++] = width
-      widths[columnIndex] = Math.max(widths[columnIndex] ?? 0, width)
-    }
-  }
+): Generator<string | Buffer> {
+  const widths = titles.map((title, index) =>
+    Math.max(columns[index]?.maxWidth ?? 0, ...title.split('\n').map((line) => widthOf(line))),
+  )
   const drawer = createBoxDrawer(
     { titles, defaultTitles, widths, isLeftAligned, widthOf },
     appearance,
@@ -168,17 +162,9 @@ export function* drawStreaming(
   yield drawer.header
   // Without rows, the Unicode style omits the line below the header, whereas the ASCII style draws
   // it.
-  if (rows.length > 0 || appearance.tableStyle === 'ascii') yield drawer.separator
-  yield* drawer.drawRows(rows, cellWidths)
+  if (rowCountOf(columns) > 0 || appearance.tableStyle === 'ascii') yield drawer.separator
+  yield* drawer.drawRows(columns)
   yield drawer.bottom
-}
-
-const isMultiline = (cell: string): boolean => cell.includes('\n')
-
-/** Returns the width of the widest line of a cell. */
-function measureCell(cell: string, widthOf: Layout['widthOf']): number {
-  if (!isMultiline(cell)) return widthOf(cell)
-  return cell.split('\n').reduce((width, line) => Math.max(width, widthOf(line)), 0)
 }
 
 /** Returns the width of a line as cli-table3 measures it, with an old version of string-width. */
@@ -190,12 +176,12 @@ interface Layout extends Pick<TableText, 'titles' | 'defaultTitles' | 'isLeftAli
   widthOf(line: string): number
 }
 
-/** The parts of a table. Each ends with a line feed, but a chunk of the rows may not. */
+/** The parts of a table. Each ends with a line feed. */
 export interface BoxDrawer {
   readonly header: string
   readonly separator: string
-  /** Yields the rows in chunks. `cellWidths` has the width of each cell, row by row, if known. */
-  drawRows(rows: readonly Row[], cellWidths?: ArrayLike<number>): Generator<string>
+  /** Yields the rows in chunks. A chunk is valid until the next is requested. */
+  drawRows(columns: TableText['columns']): Generator<Buffer>
   readonly bottom: string
 }
 
@@ -246,30 +232,35 @@ export function createBoxDrawer(
       ),
     ).join('')
   }
-  function* drawRows(rows: readonly Row[], cellWidths?: ArrayLike<number>): Generator<string> {
-    for (let rowIndex = 0; rowIndex < rows.length; rowIndex++) {
-      const cells = rows[rowIndex] ?? []
-      if (cells.some(isMultiline)) {
-        yield drawMultilineRow(cells)
-        continue
-      }
-      let text = lineStart
-      for (let columnIndex = 0; columnIndex < cells.length; columnIndex++) {
-        const cell = cells[columnIndex] ?? ''
-        const width = cellWidths?.[rowIndex * titles.length + columnIndex] ?? widthOf(cell)
-        const styled = paintCell(cell, defaultTitles[columnIndex] ?? '', appearance)
-        const space = paddingFor(width, columnIndex)
-        if (columnIndex > 0) text += cellGap
-        if (!isLeftAligned[columnIndex]) text += space
-        if (styled.length <= maxJoinedCellLength) text += styled
-        else {
-          yield text
-          yield styled
-          text = ''
-        }
-        if (isLeftAligned[columnIndex]) text += space
-      }
-      yield text + lineEnd
+  // These have one character for each byte, which is what `ascii()` copies.
+  const [startBytes = '', gapBytes = '', endBytes = ''] = [lineStart, cellGap, lineEnd].map((it) =>
+    Buffer.from(it).toString('latin1'),
+  )
+  const isPainted = defaultTitles.map((it) => appearance.paint !== noPaint && hasCellStyles(it))
+  const out = new OutputBuffer({ hex: false })
+  function writeRow(cells: readonly CellCursor[]): void {
+    let isMultiline = false
+    for (const cell of cells) if (cell.advance().width === multilineWidth) isMultiline = true
+    if (isMultiline) {
+      out.rendered(drawMultilineRow(cells.map((cell) => cell.text())))
+      return
+    }
+    let columnIndex = 0
+    for (const cell of cells) {
+      const padding = (widths[columnIndex] ?? 0) - cell.width
+      out.ascii(columnIndex === 0 ? startBytes : gapBytes)
+      if (!isLeftAligned[columnIndex]) out.spaces(padding)
+      if (!isPainted[columnIndex]) cell.writeTo(out)
+      else out.rendered(paintCell(cell.text(), defaultTitles[columnIndex] ?? '', appearance))
+      if (isLeftAligned[columnIndex++]) out.spaces(padding)
+    }
+    out.ascii(endBytes)
+  }
+  function* drawRows(columns: TableText['columns']): Generator<Buffer> {
+    const cells = columns.map((column) => column.cursor())
+    for (let count = rowCountOf(columns); count > 0; count--) {
+      writeRow(cells)
+      if (out.hasChunk || count === 1) yield out.take()
     }
   }
   return {
@@ -285,6 +276,9 @@ const cellStyle = (
   { title, defaultTitle = title }: Pick<TextColumn, 'title' | 'defaultTitle'>,
   text: string,
 ): TextStyle | undefined => cellStyles[`${defaultTitle} ${text}`] ?? cellStyles[defaultTitle]
+
+const hasCellStyles = (title: string): boolean =>
+  Object.keys(cellStyles).some((key) => `${key} `.startsWith(`${title} `))
 
 function paintCell(text: string, title: string, { paint }: TableAppearance): string {
   const style = paint === noPaint ? undefined : cellStyle({ title }, text)

@@ -138,6 +138,6 @@ function createBoxRowDrawer(
     // On a screen, a later hint would stand between two rows. The ellipsis marks what is cut.
     else if (!terminal.isOnScreen) report({ shortened })
     isFirst = false
-    return header + [...drawer.drawRows(toTableText(narrowed).rows)].join('')
+    return header + Array.from(drawer.drawRows(toTableText(narrowed).columns), String).join('')
   }
 }

@@ -36,12 +36,18 @@ const replaceVowelAm = (text: string): string => text.replace(/[\u0e33\u0eb3]/g,
  */
 const chunkLength = 512
 
+const firstWideCode = 0x1100
+
 /** Returns the number of terminal columns that the text occupies. */
 export function textWidth(text: string): number {
   if (isAscii(text)) return text.length
   let width = 0
   if (isSimpleText(text)) {
-    for (const character of text) width += eastAsianWidth(character.codePointAt(0) ?? 0)
+    for (let index = 0; index < text.length; index++) {
+      const code = text.codePointAt(index) ?? 0
+      width += code < firstWideCode ? 1 : eastAsianWidth(code)
+      if (code > 0xffff) index++
+    }
   } else {
     const parts = text.length > chunkLength ? graphemes(text) : [text]
     for (const part of parts) width += stringWidth(replaceVowelAm(part))
@@ -101,6 +107,8 @@ export function wrapAtSpaces(text: string, maxWidth: number): string[] {
 
 /** Truncates text that is wider than `maxWidth` columns, ending it with an ellipsis. */
 export function truncateText(text: string, maxWidth: number): string {
+  if (maxWidth > 1 && isAscii(text))
+    return text.length <= maxWidth ? text : `${text.slice(0, maxWidth - 1)}…`
   const [firstLine] = wrappedLines(text, maxWidth)
   if (firstLine === text && textWidth(text) <= maxWidth) return text
   const [start] = wrappedLines(text, Math.max(1, maxWidth - 1))
