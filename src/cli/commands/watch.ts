@@ -144,8 +144,8 @@ async function watchResumable(ctx: CommandContext, options: FollowOptions & Resu
   const { runResumableWatch } = await import('./watch/resumable.js')
   const { timeoutMs, initial, stateFile } = options
   checkFormatSupportsTime(ctx, options)
-  // --initial and --state begin with a read, which does not wait for the cluster.
-  const waits = timeoutMs !== undefined || !(initial || stateFile !== undefined)
+  // --initial begins with a read, which is repeated only with --state or --timeout.
+  const waits = !initial || stateFile !== undefined || timeoutMs !== undefined
   const connection = await ctx.connect(waits ? { logsInLazily: true } : undefined)
   using _outages = reportOutages(ctx, connection)
   const runWatch: RunWatch = (print) => runResumableWatch(ctx, { connection, print }, options)

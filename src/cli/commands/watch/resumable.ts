@@ -61,8 +61,8 @@ interface RunningWatch {
   keyCount: KeyCount | undefined
   /** It is set from the search for deletions until the listing that follows it has begun. */
   fallback?: Fallback | undefined
-  /** Unless the cluster has responded in this run, its address may be wrong. */
-  cluster: 'notReached' | 'available' | 'unavailable'
+  /** Whether a read has failed since the cluster last responded. */
+  isUnavailable: boolean
 }
 
 /** The state of a watch before it has searched for deletions. */
@@ -97,7 +97,7 @@ export async function runResumableWatch(
       timeout,
       checkpoint: saved?.checkpoint ?? (options.initial ? startOfListing() : undefined),
       keyCount: options.only === 'delete' ? undefined : saved?.keyCount,
-      cluster: 'notReached',
+      isUnavailable: false,
     })
   } catch (error) {
     // The timeout has canceled a read with which --initial and --state begin.
@@ -291,16 +291,18 @@ function takeFallback(watch: RunningWatch): Checkpoint | undefined {
   return fallback.checkpoint
 }
 
+const outlastsOutages = ({ state, options }: RunningWatch): boolean =>
+  state !== undefined || options.timeoutMs !== undefined
+
 /** A stream resumes by itself, but the reads before it time out. This repeats them. */
 async function waitForCluster(watch: RunningWatch, error: unknown): Promise<void> {
-  const { ctx, connection, options, state, call, cluster } = watch
-  const waits = options.timeoutMs !== undefined || (state !== undefined && cluster !== 'notReached')
-  if (!waits || !isTransientFailure(error)) throw error
+  const { ctx, connection, call } = watch
+  if (!outlastsOutages(watch) || !isTransientFailure(error)) throw error
   watch.timeout.onInterrupt()
   // `reportOutages` reports the failures to connect.
-  if (cluster !== 'unavailable' && connection.lastConnectError === undefined)
+  if (!watch.isUnavailable && connection.lastConnectError === undefined)
     ctx.warning(`the cluster is unavailable, retrying: ${errorMessage(error)}`)
-  watch.cluster = 'unavailable'
+  watch.isUnavailable = true
   await pause(ctx, retryDelayMs, { signal: call.signal })
 }
 
@@ -311,10 +313,10 @@ async function followParamsOf(watch: RunningWatch): Promise<FollowParams<KeyValu
     request: requestOf(options),
     checkpoint,
     decodesLate: true,
-    waitsForLeader: state !== undefined || options.timeoutMs !== undefined,
+    waitsForLeader: outlastsOutages(watch),
     async findEvidence(start) {
       const evidence = await state?.updateCounters(watch, start)
-      watch.cluster = 'available'
+      watch.isUnavailable = false
       return evidence
     },
     onInterrupt() {

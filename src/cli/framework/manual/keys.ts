@@ -216,9 +216,9 @@ system, use \`tsctl watch KEY --count 1 --where value=done\`.
 one, it takes up to --command-timeout more to reach a server and to report the changes that it has
 missed.
 + With --user, the watch exits with 2 if no server is reachable at the start. To make it wait for a
-server, add --timeout.
+server, add --timeout or --state.
 + With --initial, the watch begins by reading the existing keys. If no server responds to that read
-within --command-timeout, the exit code is 1. With --timeout, the watch repeats the read.
+within --command-timeout, the exit code is 1. With --timeout or --state, the watch repeats the read.
 + For the existing keys that --initial reports, ETCD_WATCH_REVISION is the revision at which tsctl
 read the keys.
 + With \`-w jsonl\`, your command also gets the event on standard input, as one line of JSON. Read

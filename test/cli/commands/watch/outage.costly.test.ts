@@ -4,6 +4,8 @@ import { expect, test } from 'vitest'
 import { liveRun } from '../../../support/cli/live-run.js'
 import { run } from '../../../support/cli/run.js'
 import { temporaryDir } from '../../../support/disks/temporary-dir.js'
+import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
 import { startEmbeddedCluster } from '../../../support/servers/embedded-cluster.js'
 
 test('a watch with --state reports the outage and resumes, and other watches end', async () => {
@@ -48,4 +50,22 @@ test('a watch with --state reports the outage and resumes, and other watches end
     0,
     ['', 'before\n', 'during\n', 'after\n'],
   ])
+})
+
+test.concurrent.each([
+  ['a saved revision', '1\n', []],
+  ['--initial', '', ['--initial']],
+  ['--user', '1\n', ['--user=a:b', '--dial-timeout=300ms']],
+])('a watch with --state and %s waits for a cluster that is down', async (_what, saved, flags) => {
+  await using dir = temporaryDir()
+  await using server = await startEmbedded({ storage: 'memory' })
+  await using proxy = await startCuttingProxy({ target: { host: '127.0.0.1', port: server.port } })
+  await run([`--endpoints=${server.endpoint}`, 'put', 'k', 'v'], { connection: 'real' })
+  await writeFile(dir.file('state'), saved)
+  proxy.refuse()
+  const line = ['watch', 'k', '--count=1', '--command-timeout=300ms', '--state', dir.file('state')]
+  const watch = liveRun([`--endpoints=127.0.0.1:${proxy.port}`, ...line, ...flags])
+  await watch.waitForOutput(/the cluster is unavailable, retrying/)
+  proxy.resume()
+  expect([await watch.code, watch.stdout()]).toEqual([0, 'PUT\nk\nv\n'])
 })
