@@ -342,6 +342,11 @@ export interface KeepAliveOptions {
    * @internal
    */
   onUnconfirmedEnd?: (() => void) | undefined
+  /**
+   * Called if the renewals end because the server no longer has the lease.
+   * @internal
+   */
+  onLeaseGone?: (() => void) | undefined
   /** Called with the error of each renewal that will be retried, unless a new login cures it. */
   onError?: ((error: unknown) => void) | undefined
 }

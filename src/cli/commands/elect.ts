@@ -7,11 +7,7 @@ import {
   createCandidacy,
   observeLeaders,
 } from '../../connection/concurrency/election.js'
-import {
-  defaultSessionTtlSeconds,
-  openSession,
-  type Session,
-} from '../../connection/concurrency/session.js'
+import { defaultSessionTtlSeconds, type Session } from '../../connection/concurrency/session.js'
 import type { Connection } from '../../connection/connect.js'
 import { UnsupportedError } from '../../connection/errors.js'
 import { LinkedAbortController } from '../../platform/abort/linked-abort.js'
@@ -23,14 +19,13 @@ import {
   defineCommand,
   UsageError,
 } from '../framework/command.js'
+import { reportOutages, scheduleWaitingNotice } from '../framework/hints/waiting-notice.js'
 import {
-  createSessionErrorReporter,
-  reportOutages,
-  scheduleWaitingNotice,
-  warnOfClockJump,
-  warnOfUnconfirmedEnd,
-} from '../framework/hints/waiting-notice.js'
-import { catchInterrupts, waitForAbort } from '../framework/process/interrupts.js'
+  catchInterrupts,
+  type InterruptHandler,
+  waitForAbort,
+} from '../framework/process/interrupts.js'
+import { withQueuedSession } from './lock/queued-session.js'
 
 export interface ElectOptions {
   name: string
@@ -52,18 +47,15 @@ export const electCommand = defineCommand({
     const connection = await ctx.connect()
     using _outages = reportOutages(ctx, connection)
     if (proposal === undefined) return await runListen(ctx, connection, argToBytes(name))
-    const onError = createSessionErrorReporter(ctx, 'leadership')
-    const session = await openSession(connection, defaultSessionTtlSeconds, {
-      onError,
-      onLostAfterJump: () => warnOfClockJump(ctx),
-      onNotRenewed: (cause) => warnOfUnconfirmedEnd(ctx, connection.lastConnectError ?? cause),
-    })
-    try {
+    const options = {
+      connection,
+      ttlSeconds: defaultSessionTtlSeconds,
+      claim: 'leadership',
+    } as const
+    await withQueuedSession(ctx, options, (session, interrupts) => {
       const candidacy = createCandidacy(connection, session, argToBytes(name))
-      await runCampaign(ctx, { connection, session, candidacy }, argToBytes(proposal))
-    } finally {
-      await session.close()
-    }
+      return runCampaign(ctx, { connection, session, candidacy, interrupts }, argToBytes(proposal))
+    })
   },
 })
 
@@ -85,14 +77,14 @@ interface CampaignDeps {
   connection: Connection
   session: Session
   candidacy: Candidacy
+  interrupts: InterruptHandler
 }
 
 async function runCampaign(
   ctx: CommandContext,
-  { connection, session, candidacy }: CampaignDeps,
+  { connection, session, candidacy, interrupts }: CampaignDeps,
   proposal: Buffer,
 ): Promise<void> {
-  const interrupts = catchInterrupts(ctx)
   const stopSignal = new LinkedAbortController(interrupts.signal, session.lost).signal
   const cancelNotice = scheduleWaitingNotice(ctx, 'waiting for the current leader to resign')
   try {
@@ -106,8 +98,6 @@ async function runCampaign(
     // Report the original error. If resigning fails too, the key is deleted when the lease ends.
     await candidacy.resign(ctx.commandTimeout()).catch(() => undefined)
     throw error
-  } finally {
-    interrupts.stop()
   }
   if (!interrupts.signal.aborted) throw sessionExpiredError()
   await candidacy.resign(ctx.commandTimeout())

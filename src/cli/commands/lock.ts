@@ -11,7 +11,6 @@ import {
 } from '../../connection/concurrency/lease-queue.js'
 import {
   defaultSessionTtlSeconds,
-  openSession,
   revokeLease,
   type TimedSession,
 } from '../../connection/concurrency/session.js'
@@ -31,21 +30,12 @@ import {
   goQuote,
   UsageError,
 } from '../framework/command.js'
-import {
-  createSessionErrorReporter,
-  reportOutages,
-  scheduleWaitingNotice,
-  warnOfClockJump,
-  warnOfUnconfirmedEnd,
-} from '../framework/hints/waiting-notice.js'
+import { reportOutages, scheduleWaitingNotice } from '../framework/hints/waiting-notice.js'
 import { describeChildFailure } from '../framework/process/child-process.js'
-import {
-  catchInterrupts,
-  type InterruptHandler,
-  waitForAbort,
-} from '../framework/process/interrupts.js'
+import { type InterruptHandler, waitForAbort } from '../framework/process/interrupts.js'
 import { supervise } from '../framework/process/supervisor.js'
 import { watchForLoss } from './lock/loss.js'
+import { withQueuedSession } from './lock/queued-session.js'
 
 export interface LockOptions {
   name: string
@@ -96,27 +86,19 @@ export const lockCommand = defineCommand({
           `so the default of ${defaultSessionTtlSeconds} seconds is used`,
       )
     }
-    const session = await openSession(
+    const sessionOptions = {
       connection,
-      ttlSeconds > 0 ? ttlSeconds : defaultSessionTtlSeconds,
-      {
-        onError: createSessionErrorReporter(ctx, 'the lock'),
-        onLostAfterJump: () => warnOfClockJump(ctx),
-        onNotRenewed: (cause) => warnOfUnconfirmedEnd(ctx, connection.lastConnectError ?? cause),
-        deadlineMs: getLimit()?.joinTimeoutMs,
-      },
-    )
-    const interrupts = catchInterrupts(ctx)
-    const mutex = createMutex(connection, session, argToBytes(name))
-    const lockState = { connection, session, mutex, interrupts }
-    try {
+      ttlSeconds: ttlSeconds > 0 ? ttlSeconds : defaultSessionTtlSeconds,
+      claim: 'the lock',
+      getDeadlineMs: () => getLimit()?.joinTimeoutMs,
+    } as const
+    await withQueuedSession(ctx, sessionOptions, async (session, interrupts) => {
+      const mutex = createMutex(connection, session, argToBytes(name))
+      const lockState = { connection, session, mutex, interrupts }
       const revision = await acquire(ctx, lockState, { ...options, limit: getLimit() })
       if (command.length > 0) await runLocked(ctx, lockState, { ...options, revision })
       else await holdLock(ctx, lockState)
-    } finally {
-      interrupts.stop()
-      await session.close()
-    }
+    })
   },
 })
 

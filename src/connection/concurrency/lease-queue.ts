@@ -10,6 +10,8 @@
 // these. Each client watches only the key directly before its own, so that a release wakes one
 // client instead of all.
 
+import { toCallSignal } from '../../platform/abort/call-signal.js'
+import { ContextError } from '../../platform/abort/context-error.js'
 import { LinkedAbortController } from '../../platform/abort/linked-abort.js'
 import { OperatingError } from '../../platform/operating-error.js'
 import { pause, waitAtMost } from '../../platform/time/pause.js'
@@ -22,7 +24,7 @@ import {
 } from '../../protocol/etcd/gen/rpc_kv.js'
 import { hexId } from '../../protocol/etcd/ids.js'
 import { type KeyRange, prefixRange } from '../../protocol/etcd/key-range.js'
-import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { EtcdError, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { Connection } from '../connection.js'
 import type { CallOptions } from '../contracts/calls.js'
 import { eventsAfter } from './key-events.js'
@@ -74,7 +76,7 @@ export async function joinQueue(
 ): Promise<QueueEntry> {
   const key = queueKey(name, session)
   const readOldest = { request_range: oldestKeyRequest(queuePrefix(name)) }
-  const { header, succeeded, responses } = await kv.txn(
+  const joining = kv.txn(
     {
       compare: [ifAbsent(key)],
       success: [{ request_put: { key, value, lease: session.leaseId } }, readOldest],
@@ -83,6 +85,11 @@ export async function joinQueue(
     // The transaction is idempotent: a repeat finds the existing key.
     { ...options, isRepeatable: true },
   )
+  const { header, succeeded, responses } = await joining.catch(async (error: unknown) => {
+    // After an outage, the next renewal tells the session that its lease is gone.
+    if (isEtcdError(error, 'leaseNotFound')) await session.confirm(toCallSignal(options.signal))
+    throw error
+  })
   const [existing, oldest] = responses.map(({ response_range }) => response_range?.kvs[0])
   const created = succeeded ? header?.revision : existing?.create_revision
   const revision = BigInt(created ?? '0')
@@ -263,9 +270,14 @@ async function joinAndWaitWithin(
 ): Promise<QueueEntry | undefined> {
   const { clock } = connection
   const joinOptions = { signal, isLongLived: true, deadlineMs: limit.joinTimeoutMs }
+  const joinEndMs = clock.now() + limit.joinTimeoutMs
   const entry = await joinQueue(connection, candidate, joinOptions)
-  const confirm = async (first: QueueEntry | undefined) =>
-    (await candidate.session.confirm(signal)) ? first : undefined
+  async function confirm(first: QueueEntry | undefined): Promise<QueueEntry | undefined> {
+    const confirmation = candidate.session.confirm(signal)
+    const isHeld = await waitAtMost(confirmation, { clock, ms: joinEndMs - clock.now() })
+    if (isHeld === undefined) throw new ContextError('deadlineExceeded')
+    return isHeld ? first : undefined
+  }
   if (entry.isFirst) return confirm(entry)
   if (clock.now() < limit.endMs) {
     const waiting = waitUntilFirst(connection, { name: candidate.name, entry }, signal)

@@ -8,6 +8,7 @@ import { EtcdError, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { Connection } from '../connection.js'
 import type { CallOptions } from '../contracts/calls.js'
 import { registerLeaseSignal } from '../contracts/lease-signal.js'
+import { isTransientFailure } from '../failure-rules.js'
 import { grantFreshLease } from '../lease/fresh-lease.js'
 import { LeaseExpiry, withUpdateOnRead } from '../lease/lease-expiry.js'
 
@@ -29,8 +30,9 @@ export interface Session {
   /** Whether the lease is certain to be alive, unless it was revoked. */
   readonly isHeld: boolean
   /**
-   * Waits while the lease is unconfirmed, which is normally for a second at most, and resolves with
-   * whether it is held. Throws a ContextError if the signal ends that wait.
+   * Waits while the lease is unconfirmed, and resolves with whether it is held. That normally takes
+   * a second at most, unless the session is provisional. Throws a ContextError if the signal ends
+   * that wait.
    */
   confirm(signal?: AbortSignal): Promise<boolean>
   /**
@@ -50,6 +52,8 @@ export interface TimedSession extends Session {
   readonly ttlMs: number
   /** The `Clock.now()` until which the lease lasts without a renewal, unless it is revoked. */
   readonly expiresAtMs: number
+  /** Whether the server reported the provisional lease as gone after a TTL without a renewal. */
+  readonly hasExpiredInOutage: boolean
 }
 
 /** The background work of a session: renewing its lease, and checking the key of a holder. */
@@ -66,6 +70,14 @@ export interface SessionListeners {
   onNotRenewed?: ((cause: unknown) => void) | undefined
 }
 
+interface SessionOptions extends CallOptions, SessionListeners {
+  /**
+   * Whether the session outlasts any outage until `confirm` has first succeeded. It suits a client
+   * that waits in a queue, and so holds nothing yet.
+   */
+  readonly isProvisional?: boolean
+}
+
 /** The default session TTL of etcd's Go client. */
 export const defaultSessionTtlSeconds = 60
 
@@ -73,22 +85,24 @@ export const defaultSessionTtlSeconds = 60
 export async function openSession(
   connection: Pick<Connection, 'lease' | 'keepAlive' | 'clock' | 'abilities' | 'lastConnectError'>,
   ttlSeconds: number,
-  { onError, onLostAfterJump, onNotRenewed, ...grantOptions }: CallOptions & SessionListeners = {},
+  { onError, onLostAfterJump, onNotRenewed, isProvisional, ...grantOptions }: SessionOptions = {},
 ): Promise<TimedSession> {
   const { keepAlive, clock } = connection
   const { leaseId, ttlMs, sentAt } = await grantFreshLease(connection, ttlSeconds, grantOptions)
-  const expiry = new LeaseExpiry(clock, ttlMs, { sentAt })
+  const expiry = new LeaseExpiry(clock, ttlMs, { sentAt, isProvisional })
   const lostController = new AbortController()
   const publicController = new AbortController()
   const closeController = new AbortController()
   /** The last failure since the last successful renewal. */
   let renewalError: unknown
   let lostReason: unknown
+  let hasExpiredInOutage = false
   // A renewal that is still waiting for a connection has not failed.
   const findCause = (): unknown => renewalError ?? connection.lastConnectError
   const lose = (reason: unknown): void => {
-    if (lostReason === undefined && expiry.hasTtlElapsedByJump) onLostAfterJump?.()
-    else if (lostReason === undefined && expiry.hasTtlElapsed) onNotRenewed?.(findCause())
+    const isReported = lostReason === undefined && !hasExpiredInOutage
+    if (isReported && expiry.hasTtlElapsedByJump) onLostAfterJump?.()
+    else if (isReported && expiry.hasTtlElapsed) onNotRenewed?.(findCause())
     // A listener may read either signal, which calls this function again.
     lostReason ??= reason
     lostController.abort(lostReason)
@@ -111,6 +125,11 @@ export async function openSession(
       onError(error: unknown): void {
         renewalError = error
         onError?.(error, 'renewal')
+        // A refusal, such as that of a changed password, is not an outage.
+        if (expiry.isProvisional && !isTransientFailure(error)) endUnlessHeld()
+      },
+      onLeaseGone(): void {
+        hasExpiredInOutage = expiry.isProvisional && expiry.isUnconfirmed
       },
     }
     try {
@@ -133,6 +152,9 @@ export async function openSession(
     get expiresAtMs() {
       return expiry.expiresAtMs
     },
+    get hasExpiredInOutage() {
+      return hasExpiredInOutage
+    },
     onError,
     lost,
     publicLost,
@@ -140,7 +162,8 @@ export async function openSession(
       return !expiry.hasTtlElapsed && !expiry.isOver
     },
     async confirm(signal) {
-      if (expiry.isUnconfirmed) await waitAtMost(expiry.confirm(), { clock, ms: undefined, signal })
+      const confirmation = expiry.confirm()
+      if (expiry.isUnconfirmed) await waitAtMost(confirmation, { clock, ms: undefined, signal })
       return !expiry.isOver
     },
     async close() {

@@ -16,6 +16,9 @@
 //   only if forward jumps count     unconfirmed: held again after a renewal that was sent since the
 //                                   jump, and over one second after the jump was detected
 //   by the monotonic clock          over
+//
+// A lease that protects nothing yet need not be given up, because etcd keeps it through an outage.
+// With `isProvisional`, it is unconfirmed in both of the last cases, for as long as that takes.
 import type { Clock, Timer } from '../../platform/time/clock.js'
 import { ClockJumps, type ClockReading, readClocks } from '../../platform/time/clock-jumps.js'
 
@@ -32,6 +35,8 @@ interface LeaseExpiryOptions {
   readonly sentAt?: ClockReading
   /** How long after a jump the lease may be unconfirmed. */
   readonly confirmationTimeoutMs?: number | undefined
+  /** Whether time alone cannot end the lease until `confirm` has found it held. */
+  readonly isProvisional?: boolean | undefined
 }
 
 export class LeaseExpiry {
@@ -45,6 +50,7 @@ export class LeaseExpiry {
   #ttlStart: ClockReading
   #ttlMs: number
   #timer: Timer | undefined
+  #isProvisional: boolean
 
   constructor(clock: Clock, ttlMs: number, options: LeaseExpiryOptions = {}) {
     this.#clock = clock
@@ -52,6 +58,7 @@ export class LeaseExpiry {
     this.#confirmationTimeoutMs = options.confirmationTimeoutMs ?? defaultConfirmationTimeoutMs
     this.#ttlStart = options.sentAt ?? readClocks(clock)
     this.#ttlMs = ttlMs
+    this.#isProvisional = options.isProvisional ?? false
     this.#unsubscribe = this.#jumps.subscribe(() => this.#check())
     this.#scheduleTimer()
   }
@@ -64,6 +71,10 @@ export class LeaseExpiry {
     return this.#expiredController.signal
   }
 
+  get isProvisional(): boolean {
+    return this.#isProvisional
+  }
+
   /** The `Clock.now()` at which the TTL passes by the monotonic clock. */
   get expiresAtMs(): number {
     return this.#ttlStart.now + this.#ttlMs
@@ -74,11 +85,11 @@ export class LeaseExpiry {
    * timer, because other callbacks can run before the timer after the process was suspended.
    */
   get isOver(): boolean {
-    if (this.#remainingMs() <= 0) this.end()
+    if (!this.#isProvisional && this.#remainingMs() <= 0) this.end()
     return this.signal.aborted
   }
 
-  /** Whether the lease has expired if the machine slept, and no renewal has ruled that out yet. */
+  /** Whether the lease may have expired, and no renewal has ruled that out yet. */
   get isUnconfirmed(): boolean {
     return this.hasTtlElapsed && !this.isOver
   }
@@ -97,6 +108,10 @@ export class LeaseExpiry {
   /** Waits while the lease is unconfirmed, and resolves with whether it is held. */
   async confirm(): Promise<boolean> {
     while (this.isUnconfirmed) await new Promise<void>((wake) => this.#waiters.push(wake))
+    if (this.#isProvisional && !this.isOver) {
+      this.#isProvisional = false
+      this.#scheduleTimer()
+    }
     return !this.isOver
   }
 
@@ -141,6 +156,7 @@ export class LeaseExpiry {
   }
 
   #scheduleTimer(): void {
+    if (this.#isProvisional) return
     this.#timer?.cancel()
     this.#timer = this.#clock.after(Math.max(0, this.#remainingMs()), () => this.#check())
   }

@@ -116,7 +116,7 @@ export class LeaseKeeper {
   }
 }
 
-interface KeptLease extends Pick<KeepAliveOptions, 'onError' | 'onUnconfirmedEnd'> {
+interface KeptLease extends Pick<KeepAliveOptions, 'onError' | 'onUnconfirmedEnd' | 'onLeaseGone'> {
   readonly leaseId: string
   /** The TTL that is assumed until the first response. */
   readonly ttlMs: number
@@ -162,7 +162,7 @@ class RenewalLoop {
       try {
         const { response, sentAt } = await this.#request(round)
         const ttlMs = Number(response.TTL) * 1000
-        if (ttlMs <= 0) return
+        if (ttlMs <= 0) return this.#lease.onLeaseGone?.()
         expiry.renew(ttlMs, sentAt)
         if (expiry.isOver) break
         this.#state = afterRenewal(this.#state, { ttlMs, sentAtMs: sentAt.now })

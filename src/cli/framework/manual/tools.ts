@@ -205,7 +205,9 @@ to --command-timeout for that response.
 * The command gets no standard input, as in etcdctl. With --stdin, it inherits the standard input of
 tsctl.
 * The lock is released when the command exits, even if its background processes keep running.
-* If the lease is lost or the lock's key is deleted, tsctl exits with 1. The command and the
+* While it waits for the lock, tsctl outlasts any outage that ends within --wait. To cancel a job
+that waits, revoke its lease.
+* If the lease of the holder is lost or its key is deleted, tsctl exits with 1. The command and the
 processes that it started first receive SIGTERM, and then SIGKILL. docs/reference/exit-codes.md
 describes the delays, and how tsctl forwards signals.
 
