@@ -1,5 +1,5 @@
 // `tsctl ls [prefix]` lists the keys and directories directly under a prefix, like `ls` in a file
-// system. It reads only a few keys per directory, however many the directory contains.
+// system. It reads only the first keys of a large directory, however many that contains.
 
 import { type DirectoryEntry, listDirectory } from '../../data/keyspace/listing/list-directory.js'
 import type { Source } from '../../data/keyspace/sources/source.js'

@@ -12,12 +12,13 @@ import { describeWithEtcd, startRealEtcd } from '../../support/servers/real-etcd
 const names = Array.from({ length: 30 }, (_, index) => `shard-${index}`)
 
 /**
- * Writes forty keys into each directory. The neighboring keys show up if a listing reads outside
- * `/app/`.
+ * Writes forty keys into each directory, and into the first one enough to be skipped. The
+ * neighboring keys show up if a listing reads outside `/app/`.
  */
 async function fill({ kv }: Connection, opsMax: number): Promise<void> {
   for (const name of names) {
-    const keys = Array.from({ length: 40 }, (_, index) => `/app/${name}/${index}`)
+    const length = name === 'shard-0' ? 1000 : 40
+    const keys = Array.from({ length }, (_, index) => `/app/${name}/${index}`)
     const success = ['/ap', '/app', '/app0', '/application/x', ...keys].map((key) => ({
       request_put: { key: Buffer.from(key), value: Buffer.from('x') },
     }))

@@ -9,6 +9,8 @@ import { KeyValueView } from '../../../src/protocol/etcd/key-value-view.js'
 export interface ListedKeys extends Pick<Source, 'keyValues' | 'usage' | 'firstKeys'> {
   readonly calls: number
   readonly pairsRead: number
+  /** The keys of all requested ranges, which etcd counts whatever the limit. */
+  readonly pairsCounted: number
 }
 
 /**
@@ -24,6 +26,7 @@ export function listedKeys(names: readonly string[], { isFar = false } = {}): Li
   })
   let calls = 0
   let pairsRead = 0
+  let pairsCounted = 0
   /** Returns the number of keys that sort before `key`. */
   const countBefore = (key: Buffer): number => {
     let [low, high] = [0, pairs.length]
@@ -41,7 +44,9 @@ export function listedKeys(names: readonly string[], { isFar = false } = {}): Li
     return ranges.map((range) => {
       const inside = within(range)
       pairsRead += Math.min(inside.length, max)
-      return { keys: inside.slice(0, max).map(({ key }) => key), hasMore: inside.length > max }
+      pairsCounted += inside.length
+      const keys = inside.slice(0, max).map(({ key }) => key)
+      return { keys, hasMore: inside.length > max, count: inside.length }
     })
   }
   return {
@@ -52,12 +57,16 @@ export function listedKeys(names: readonly string[], { isFar = false } = {}): Li
     get pairsRead() {
       return pairsRead
     },
+    get pairsCounted() {
+      return pairsCounted
+    },
     async *keyValues(range, { firstBatchMax = 1000 } = {}) {
       const inside = within(range)
       for (let at = 0, size = firstBatchMax; at < inside.length; at += size, size *= 2) {
         calls++
         const page = inside.slice(at, at + size)
         pairsRead += page.length
+        pairsCounted += inside.length - at
         yield page
       }
     },

@@ -7,8 +7,8 @@
 //     entry   a/                                        b/
 //
 // A cluster is queried for the first keys of many ranges at once, which `ListingPlanner` chooses.
-// If the subdirectories have few keys each, the keys are read sequentially instead, because one
-// page then covers many subdirectories.
+// If the subdirectories have less than some hundred keys each, the keys are read sequentially
+// instead, because one page then covers many subdirectories.
 import { type KeyRange, prefixRange } from '../../../protocol/etcd/key-range.js'
 import { childPrefix, type KeyDirectory, segmentEnd, startsWith } from '../key-directory.js'
 import type { FirstKeys, Source } from '../sources/source.js'
@@ -36,10 +36,11 @@ export interface DirectoryEntry {
 }
 
 /**
- * The number of keys in the first page. A subdirectory with more keys than this is cheaper to skip
- * than to read.
+ * A subdirectory is skipped once it has filled most of this many keys. The limit of a cluster is
+ * higher, because etcd counts the skipped keys several times, and reading a key costs it only as
+ * much as counting it three to five times.
  */
-const firstPageSize = 64
+const keysBeforeSkip = { file: 64, cluster: 1000 }
 
 /**
  * Yields the entries of `directory` in key order. If `from` is set, the listing starts at that key.
@@ -53,16 +54,22 @@ export async function* listDirectory(
   const allKeys = prefixRange(base)
   const findSubdirectory = subdirectoryFinder(base.length, directory.separator, depthMax)
   const builder = new EntryBuilder(base.length, directory.separator, depthMax)
+  const canSplit = source.firstKeys !== undefined
   const planner = new ListingPlanner(from === undefined ? allKeys : { ...allKeys, key: from }, {
     findSubdirectory,
-    canSplit: source.firstKeys !== undefined,
+    canSplit,
   })
   for (let query = planner.nextQuery(); query !== undefined; query = planner.nextQuery()) {
     let results: readonly FirstKeys[] = [{ keys: [], hasMore: false }]
     if ('read' in query) {
-      for await (const kvs of source.keyValues(query.read, { firstBatchMax: firstPageSize })) {
+      const firstBatchMax = canSplit ? keysBeforeSkip.cluster : keysBeforeSkip.file
+      let skippableCount = 0
+      for await (const kvs of source.keyValues(query.read, { firstBatchMax })) {
         const keys = kvs.map(({ key }) => key)
-        if (isMostlyOneSubdirectory(keys, findSubdirectory)) {
+        // A batch can be short, such as the last one of a page, and then shows too little alone.
+        const isSkippable = isMostlyOneSubdirectory(keys, findSubdirectory)
+        skippableCount = isSkippable ? skippableCount + keys.length : 0
+        if (skippableCount >= firstBatchMax) {
           results = [{ keys, hasMore: true }]
           break
         }

@@ -14,7 +14,8 @@
 // ranges is therefore proportional to the number of entries.
 //
 // Narrow ranges also save work on the server. etcd counts all keys of a range for each response, so
-// with one wide range per entry it would count the same keys over and over.
+// with one wide range per entry it would count the same keys over and over. A wide gap is therefore
+// split even if that gives more gaps than one query can take. The later ones wait for their turn.
 
 import { keyAfter, openEnd, prefixEnd } from '../../../protocol/etcd/key-order.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
@@ -45,11 +46,14 @@ export type ListingQuery =
  */
 export type FindSubdirectory = (key: Buffer) => Subdirectory | undefined
 
-/**
- * The maximum number of gaps, and so of ranges in a query. It is etcd's default limit on the
- * operations in a transaction.
- */
-const gapsMax = 128
+/** A query has at most as many ranges as etcd allows in a transaction by default. */
+const rangesMax = 128
+
+/** This limit on the gaps bounds the memory of their keys. */
+const gapsMax = 4096
+
+/** A gap gets one split for this many keys, because a range costs as much as counting them. */
+const keysPerSplit = 300
 
 /**
  * The size limit of a query. It covers the start keys of the ranges, and the keys that were already
@@ -98,7 +102,7 @@ export class ListingPlanner {
     const ranges: KeyRange[] = []
     let bytes = 0
     for (const { foundKeys, gap } of this.#sections) {
-      if (gap === undefined) break
+      if (gap === undefined || ranges.length === rangesMax) break
       const { range, isDense } = gap
       if (isDense && ranges.length === 0) return { read: range }
       bytes += foundKeys.reduce((sum, key) => sum + key.length, range.key.length)
@@ -119,14 +123,15 @@ export class ListingPlanner {
     const others = this.#sections.slice(results.length)
     const gapCapacity = gapsMax - others.length + 1
     const unfinishedCount = results.filter(({ hasMore }) => hasMore).length
-    const splitsMax = Math.max(0, Math.floor(gapCapacity / unfinishedCount) - 1)
+    const splitsMax = Math.min(rangesMax, Math.floor(gapCapacity / unfinishedCount)) - 1
     const sections: Section[] = []
     let foundKeys: readonly Buffer[] = []
-    for (const [at, { keys, hasMore }] of results.entries()) {
+    for (const [at, { keys, hasMore, count = Infinity }] of results.entries()) {
       const section = this.#sections[at]
       foundKeys = foundKeys.concat(section?.foundKeys ?? [], keys)
       if (section?.gap === undefined || !hasMore) continue
-      for (const gap of this.#remainingGaps(section.gap, keys, splitsMax)) {
+      const splitCount = Math.max(0, Math.min(splitsMax, Math.floor(count / keysPerSplit)))
+      for (const gap of this.#remainingGaps(section.gap, keys, splitCount)) {
         sections.push({ foundKeys, gap })
         foundKeys = []
       }
@@ -189,8 +194,10 @@ const characterClasses: readonly (readonly [first: number, last: number])[] = [
 //     pods/                                          q… r… s… … z…
 //
 // A number at the end of the name is incremented. The rest of the name gets a later letter at the
-// first position where that stays inside the gap. A wrong guess costs an empty result but never
-// loses an entry, because it only decides where one range ends and the next starts.
+// first position where that stays inside the gap. In a large gap, a range also ends after each
+// prefix of the name (`pods`, `pod`, `po`), because many names may share one of them. A wrong guess
+// costs an empty result but never loses an entry, because it only decides where one range ends and
+// the next starts.
 
 interface Subdirectory {
   /** The path of the subdirectory, including its trailing separator. */
@@ -213,10 +220,22 @@ function guessSplitKeys(subdirectory: Subdirectory, { isInside, max }: SplitOpti
   const numbers = numericSplitKeys(subdirectory, digitsFrom, max).filter(isInside)
   for (let at = 0; at < digitsFrom; at++) {
     const letters = letterSplitKeys(path, at).filter(isInside)
-    if (letters.length > 0) return [...numbers, ...letters].slice(0, max)
+    if (letters.length === 0) continue
+    const ends = max >= rangesMax / 2 ? prefixSplitKeys(path, at, digitsFrom).filter(isInside) : []
+    const letterCount = Math.max(0, max - numbers.length - ends.length)
+    // If not all letters fit, every second or third one still divides the gap evenly.
+    const step = Math.ceil(letters.length / letterCount)
+    const spread = letters.filter((_, index) => index % step === 0)
+    return [...numbers, ...ends, ...spread].slice(0, max)
   }
   return numbers
 }
+
+/** Returns the ends of the prefixes of `path` whose last byte lies between two offsets. */
+const prefixSplitKeys = (path: Buffer, after: number, before: number): Buffer[] =>
+  Array.from({ length: before - after - 1 }, (_, step) =>
+    prefixEnd(path.subarray(0, before - step)),
+  )
 
 const isDigit = (byte: number | undefined): boolean =>
   byte !== undefined && byte >= zero && byte <= nine

@@ -240,10 +240,11 @@ class ClusterSource implements Source {
     const limits = { keys_only: true, limit: String(max) }
     const responses = await this.#rangeMany(ranges.map((range) => ({ ...range, ...limits })))
     const { internalKey } = this.connection.abilities
-    return responses.map(decodeFirstKeys).map(({ keys, hasMore }) => ({
-      keys: keys.filter((key) => !internalKey?.equals(key)),
-      hasMore,
-    }))
+    return responses.map((response) => {
+      const { keys, hasMore } = decodeFirstKeys(response)
+      const count = Number(summarizeRange(response).metadata.count)
+      return { keys: keys.filter((key) => !internalKey?.equals(key)), hasMore, count }
+    })
   }
 
   get hasChangeTimes(): boolean {

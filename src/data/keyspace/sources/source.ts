@@ -58,6 +58,8 @@ export type LookupResults = readonly (KeyValueView | undefined)[]
 export interface FirstKeys {
   readonly keys: readonly Buffer[]
   readonly hasMore: boolean
+  /** The number of keys in the whole range, if it is known. */
+  readonly count?: number
 }
 
 /**

@@ -1,5 +1,6 @@
 // Tests listing the path segments under a prefix and their usage. The results are compared with
 // naive splitting of each key, and must need few reads.
+import { createHash } from 'node:crypto'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import type { KeyDirectory } from '../../../../src/data/keyspace/key-directory.js'
@@ -113,7 +114,7 @@ const unevenName = fc.record({
     fc.nat(30).map(String),
     fc.string({ unit: fc.constantFrom('0', '9', 'a', 'z', '\u0000', '\u00ff'), maxLength: 4 }),
   ),
-  keyCount: fc.constantFrom(0, 1, 3, 40, 150),
+  keyCount: fc.constantFrom(0, 1, 3, 40, 150, 1100),
 })
 
 test('querying many ranges at once finds the same names as reading all keys', async () => {
@@ -156,6 +157,8 @@ test('querying many ranges at once finds the same names as reading all keys', as
 const numbered = (count: number, width: number): string[] =>
   Array.from({ length: count }, (_, at) => String(at).padStart(width, '0'))
 
+const hash = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 12)
+
 const kinds =
   'configmaps deployments endpoints events ingresses jobs leases minions namespaces pods'
 
@@ -163,10 +166,11 @@ test.each([
   ['numbers', numbered(50, 2).map((one) => `name${one}`), 2],
   ['numbers without zeros', numbered(50, 0), 4],
   ['words', kinds.split(' '), 4],
-  ['many names', numbered(600, 3), 25],
-])('%s: a remote source needs few calls', async (_what, names, callsMax) => {
+  ['many names', numbered(300, 3), 8],
+  ['names with a common prefix', numbered(200, 0).map((one) => `tenant-${hash(one)}`), 22],
+])('%s: a remote source needs few calls, which overlap little', async (_what, names, callsMax) => {
   const source = listedKeys(
-    names.flatMap((name) => numbered(100, 2).map((key) => `/${name}/${key}`)),
+    names.flatMap((name) => numbered(1000, 3).map((key) => `/${name}/${key}`)),
     { isFar: true },
   )
   const actual: string[] = []
@@ -175,6 +179,17 @@ test.each([
   }
   expect(actual).toEqual(names.map((name) => `${name}/`).sort())
   expect(source.calls).toBeLessThanOrEqual(callsMax)
+  expect(source.pairsCounted).toBeLessThan(7 * names.length * 1000)
+  expect(source.pairsRead).toBeLessThan(1000 + names.length * 40)
+})
+
+test('a remote source is read sequentially if its names have a hundred keys each', async () => {
+  const keys = numbered(500, 0).flatMap((name) => numbered(100, 2).map((key) => `/${name}/${key}`))
+  const source = listedKeys(keys, { isFar: true })
+  const actual = []
+  for await (const batch of listDirectory(source, levelAt('/'), { depthMax: 1 }))
+    actual.push(...batch)
+  expect([actual.length, source.pairsRead]).toEqual([500, keys.length])
 })
 
 test('a name with many keys costs one read, and names with few keys share reads', async () => {
