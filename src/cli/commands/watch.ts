@@ -132,7 +132,7 @@ async function watchPlain(ctx: CommandContext, options: FollowOptions): Promise<
       reader.suspend()
       reader.recordEvents(response)
       explainSilentWatch(ctx, options.createRequest, response)
-      await print(response, responses)
+      await print(response, { watch: responses })
       reader.resume(response, startRevision)
     }
   }

@@ -3,16 +3,17 @@
 // error. As in etcdctl, it gets no standard input, except with `-w jsonl`, where it receives the
 // event's JSON line.
 
-import type { ChildExit } from '../../../platform/process/child-process.js'
 import { ExitCode } from '../../../platform/process/exit-codes.js'
 import { type Event, Event_EventType } from '../../../protocol/etcd/gen/kv.js'
 import { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { quoteGoString, quoteGoStringList } from '../../../protocol/etcd/quote.js'
-import { type CommandContext, CommandExit } from '../../framework/command.js'
+import type { CommandContext } from '../../framework/command.js'
 import { describeChildFailure, signalExitError } from '../../framework/process/child-process.js'
 import { Supervisor } from '../../framework/process/supervisor.js'
 import { loadFormat } from '../../output/format.js'
 import { planFormat } from '../../output/plan.js'
+import { IncompleteBatch } from './incomplete-batch.js'
+import type { WatchTimeout } from './timeout.js'
 
 /** These signals also end the watch, once the running command has exited. */
 const stopSignals: readonly NodeJS.Signals[] = ['SIGINT', 'SIGTERM', 'SIGQUIT', 'SIGBREAK']
@@ -31,20 +32,31 @@ export class EventCommand implements Disposable {
   }
 
   /**
-   * Runs the command for each event. If it fails, prints the reason and throws a `CommandExit`
-   * without a message.
+   * Runs the command for each event. Throws `IncompleteBatch` after a signal, if `timeout` has
+   * expired before an event, or if the command fails. It prints the reason for a failure.
    */
-  async runForEvents({ header, events }: WatchResponse): Promise<void> {
+  async runForEvents(
+    { header, events }: WatchResponse,
+    timeout?: Pick<WatchTimeout, 'hasExpired'>,
+  ): Promise<void> {
     if (this.#ctx.out.format.isCommandInput) this.#formatEvent ??= await loadEventFormatter()
-    for (const event of events) {
-      const failure = describeChildFailure(await this.#run(header?.revision ?? '0', event))
+    for (const [handledCount, event] of events.entries()) {
+      if (timeout?.hasExpired)
+        throw new IncompleteBatch(ExitCode.interrupted, { reason: 'timeout', handledCount })
+      const { exit, stopSignal } = await this.#run(header?.revision ?? '0', event)
+      // A command that exits with 0 after a signal may not have finished its work.
+      if (stopSignal !== undefined) {
+        const { exitCode } = signalExitError(stopSignal)
+        throw new IncompleteBatch(exitCode, { reason: 'signal', handledCount })
+      }
+      const failure = describeChildFailure(exit)
       if (failure === undefined) continue
       this.#ctx.writeStderr(`command ${quoteGoStringList(this.#command)} error (${failure})\n`)
-      throw new CommandExit(ExitCode.failure)
+      throw new IncompleteBatch(ExitCode.failure, { reason: 'failure', handledCount })
     }
   }
 
-  async #run(revision: string, event: Event): Promise<ChildExit> {
+  async #run(revision: string, event: Event) {
     const env = { ...this.#ctx.env, ...eventVariables(revision, event) }
     const stdin = this.#formatEvent === undefined ? 'ignore' : { text: this.#formatEvent(event) }
     let stopSignal: NodeJS.Signals | undefined
@@ -58,8 +70,7 @@ export class EventCommand implements Disposable {
       delete env[name]
       exit = await this.#supervisor.run(this.#command, env, { stdin, onSignal })
     }
-    if (stopSignal !== undefined) throw signalExitError(stopSignal)
-    return exit
+    return { exit, stopSignal }
   }
 
   [Symbol.dispose](): void {

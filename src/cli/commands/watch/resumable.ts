@@ -1,6 +1,7 @@
 // This module runs a watch that has --initial, --state, --only, --count or --timeout. It resumes
 // from the state file or lists the keys, follows the changes, prints each response, and then saves
 // its checkpoint. A process that is killed in between repeats that response, but never misses one.
+// If the user's command ends within a response, the checkpoint is that of its last success.
 // `loss-decision.ts` decides what follows a compaction or a restore. docs/internals/watch.md
 // defines the terms.
 
@@ -8,7 +9,7 @@ import {
   hasSkippedRevisions,
   hasStartedFromSnapshot,
 } from '../../../connection/cluster-position.js'
-import type { Connection, WatchCreate } from '../../../connection/connect.js'
+import type { Connection, Watch, WatchCreate } from '../../../connection/connect.js'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
 import {
   type FollowParams,
@@ -22,23 +23,28 @@ import { unlessRejected } from '../../../connection/watch/restore/restore-check.
 import { ContextError } from '../../../platform/abort/context-error.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { pause } from '../../../platform/time/pause.js'
-import { WatchCreateRequest_FilterType } from '../../../protocol/etcd/gen/rpc.js'
+import {
+  WatchCreateRequest_FilterType,
+  type WatchResponse,
+} from '../../../protocol/etcd/gen/rpc.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { toRevisionNumber } from '../../../protocol/etcd/revision-number.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { explainSilentWatch } from './hints.js'
+import { IncompleteBatch } from './incomplete-batch.js'
 import { type KeyCount, withCreations, withDeletions } from './key-count.js'
 import { throwIfTooFewEvents, type WatchLimits, type WatchProgress } from './limits.js'
 import { decideAfterLoss, describeLoss, lossError } from './loss-decision.js'
 import { ReaderCheck } from './reader.js'
-import { selectEvents, takeAll } from './selection.js'
+import { checkpointAfter, countMatches, selectEvents } from './selection.js'
 import type { PrintResponse } from './single-watch.js'
 import type { StateFile } from './state-file.js'
 import { WatchTimeout } from './timeout.js'
 
 export interface ResumableWatchOptions extends WatchLimits {
   readonly createRequest: WatchCreate
+  readonly command: readonly string[]
   /** Whether to start with the existing keys, each as a put event. */
   readonly initial: boolean
   readonly stateFile: string | undefined
@@ -55,6 +61,7 @@ interface RunningWatch {
   readonly progress: WatchProgress
   readonly reader: ReaderCheck
   readonly timeout: WatchTimeout
+  readonly onWatch?: (watch: Watch) => void
   /** It is undefined until a watch that starts now, or at --rev, has been created. */
   checkpoint: Checkpoint | undefined
   /** It is undefined until the keys have been counted, and if the watch receives no puts. */
@@ -68,7 +75,11 @@ interface RunningWatch {
 /** The state of a watch before it has searched for deletions. */
 interface Fallback extends Pick<RunningWatch, 'checkpoint' | 'keyCount'> {
   readonly disconnectCount: number
+  /** The deletions that the search has found. They are printed when the listing has begun. */
+  readonly deletions?: WatchResponse | undefined
 }
+
+type Update = Exclude<RangeUpdate<KeyValueView>, Loss>
 
 const retryDelayMs = 500
 
@@ -82,6 +93,15 @@ export async function runResumableWatch(
   await timeout.start(timeoutMs)
   const call = { deadlineMs: ctx.globals.commandTimeoutMs, signal: timeout.signal }
   const progress: WatchProgress = { remainingCount }
+  // The end of a watch discards the responses that have arrived while a command was running.
+  const unread: WatchResponse[] = []
+  const keepUnread = (watch: Watch): void => {
+    timeout.onExpire = () => {
+      for (let next = watch.takeEvents?.(); next; next = watch.takeEvents?.()) unread.push(next)
+    }
+  }
+  const mustHandleAll = options.command.length > 0 && options.stateFile === undefined
+  let isBatchIncomplete = false
   try {
     using reader = new ReaderCheck(ctx)
     await using state = await openState(ctx, options)
@@ -95,19 +115,29 @@ export async function runResumableWatch(
       progress,
       reader,
       timeout,
+      ...(mustHandleAll && { onWatch: keepUnread }),
       checkpoint: saved?.checkpoint ?? (options.initial ? startOfListing() : undefined),
       keyCount: options.only === 'delete' ? undefined : saved?.keyCount,
       isUnavailable: false,
     })
   } catch (error) {
     // The timeout has canceled a read with which --initial and --state begin.
-    if (!(timeout.hasExpired && error instanceof ContextError)) throw error
-    timeout.throwIfUnconfirmed()
-    throw new CommandError('timed out while reading the keys', { cause: error })
+    if (timeout.hasExpired && error instanceof ContextError) {
+      timeout.throwIfUnconfirmed()
+      throw new CommandError('timed out while reading the keys', { cause: error })
+    }
+    isBatchIncomplete = error instanceof IncompleteBatch && error.end.reason === 'timeout'
+    if (!isBatchIncomplete) throw error
   }
   const hasReachedCount = remainingCount > 0 && progress.remainingCount <= 0
   if (hasReachedCount || !timeout.hasExpired) return
   timeout.throwIfUnconfirmed()
+  const hasUnread = unread.some(({ events }) => countMatches(events, options) > 0)
+  if (mustHandleAll && (isBatchIncomplete || hasUnread)) {
+    const hint = 'raise --timeout, or use --state so that the next run handles the rest'
+    const problem = 'timed out before the command had run for every event'
+    throw new CommandError(problem, { code: 'interrupted', hint })
+  }
   throwIfTooFewEvents(progress, options)
 }
 
@@ -129,7 +159,7 @@ async function follow(watch: RunningWatch): Promise<void> {
 
 /** Prints and saves each update. Returns the loss or the other checkpoint that has ended them. */
 async function printUpdates(watch: RunningWatch): Promise<Loss | Checkpoint | undefined> {
-  const { ctx, connection, print, options, state, progress, reader, timeout } = watch
+  const { ctx, connection, options, state, progress, reader, timeout } = watch
   for await (const update of followRange(connection, await followParamsOf(watch))) {
     reader.suspend()
     const startRevision = watch.checkpoint
@@ -137,22 +167,27 @@ async function printUpdates(watch: RunningWatch): Promise<Loss | Checkpoint | un
       : BigInt(options.createRequest.start_revision ?? 0)
     timeout.recordArrival(update)
     if (update.kind === 'lost') return update
+    const deletions = watch.fallback?.deletions
     const previous = takeFallback(watch)
     if (previous) return previous
     if (update.kind === 'response') explainSilentWatch(ctx, options.createRequest, update.response)
     const newer = update.kind === 'keys' ? await renewListing(watch, update.checkpoint) : undefined
     if (newer) return newer
     await countKeys(watch, update)
+    if (deletions) await printDeletions(watch, deletions)
+    const { remainingCount } = progress
     const { response, listingStart, checkpoint, mayEndListing } = selectEvents(update, watch)
     if (listingStart) await state?.save(listingStart, watch.keyCount)
-    if (response) await print(response)
+    try {
+      if (response) await watch.print(response, { timeout })
+    } catch (error) {
+      if (!(error instanceof IncompleteBatch)) throw error
+      progress.remainingCount = remainingCount - error.end.handledCount
+      await saveLastSuccess(watch, update, error)
+      throw error
+    }
     if (options.eventCount === 0) break
-    const isFirst = watch.checkpoint === undefined
-    watch.checkpoint = checkpoint ?? watch.checkpoint
-    if (checkpoint && watch.keyCount && update.kind === 'response')
-      watch.keyCount = withDeletions(watch.keyCount, update.response.events, checkpoint.revision)
-    if (checkpoint) await state?.save(checkpoint, watch.keyCount)
-    if (checkpoint && isFirst) await state?.addCounters(watch, checkpoint)
+    if (checkpoint) await advance(watch, update, checkpoint)
     if (response) reader.recordEvents(response)
     if (update.kind === 'response') reader.resume(update.response, startRevision)
     timeout.recordHandled(update, startRevision)
@@ -162,8 +197,37 @@ async function printUpdates(watch: RunningWatch): Promise<Loss | Checkpoint | un
   return undefined
 }
 
+/** Records and saves that `update` has been handled up to `checkpoint`. */
+async function advance(watch: RunningWatch, update: Update, checkpoint: Checkpoint): Promise<void> {
+  const isFirst = watch.checkpoint === undefined
+  watch.checkpoint = checkpoint
+  if (watch.keyCount && update.kind === 'response')
+    watch.keyCount = withDeletions(watch.keyCount, update.response.events, checkpoint.revision)
+  await watch.state?.save(checkpoint, watch.keyCount)
+  if (isFirst) await watch.state?.addCounters(watch, checkpoint)
+}
+
+async function saveLastSuccess(watch: RunningWatch, update: Update, { end }: IncompleteBatch) {
+  // The next run reads a corrected value only if it can renew the listing.
+  const isFirstBatch = update.kind === 'keys' && update.checkpoint.list?.after === undefined
+  if (isFirstBatch && end.reason === 'failure') return
+  const checkpoint = checkpointAfter(end.handledCount, update, watch)
+  if (checkpoint) await advance(watch, update, checkpoint)
+}
+
+/**
+ * Prints the deletions before a renewed listing. No checkpoint lies between two of them, so
+ * --timeout does not stop their commands. The listing's first update has already been read, so that
+ * its checkpoint can be saved even if the time ends meanwhile.
+ */
+async function printDeletions(watch: RunningWatch, deletions: WatchResponse): Promise<void> {
+  watch.progress.remainingCount -= countMatches(deletions.events, watch.options)
+  await watch.print(deletions)
+  watch.reader.recordEvents(deletions)
+}
+
 /** Counts the keys that the consumer may have once `update` is printed. */
-async function countKeys(watch: RunningWatch, update: Exclude<RangeUpdate<unknown>, Loss>) {
+async function countKeys(watch: RunningWatch, update: Update) {
   const { connection, call, options, state } = watch
   const checkpoint = update.kind === 'response' ? watch.checkpoint : update.checkpoint
   if (checkpoint === undefined || options.only === 'delete') return
@@ -183,7 +247,7 @@ async function countKeys(watch: RunningWatch, update: Exclude<RangeUpdate<unknow
 
 /**
  * Returns the start of a newer listing, if it can replace one that ended in its first batch. The
- * deletions between the two are printed first.
+ * deletions between the two are left in `watch.fallback`.
  */
 async function renewListing(
   watch: RunningWatch,
@@ -191,7 +255,7 @@ async function renewListing(
 ): Promise<Checkpoint | undefined> {
   // Only the placeholder of `beforeKeys()` names a last key although no key has been handled.
   if (watch.checkpoint?.list?.after === undefined || list?.after !== undefined) return undefined
-  const { ctx, connection, call, options, progress, reader } = watch
+  const { ctx, connection, call, options, progress } = watch
   if (progress.remainingCount <= 0) return undefined
   const fallback = fallbackOf(watch)
   const { findRenewal } = await import('./stopped-listing.js')
@@ -205,13 +269,9 @@ async function renewListing(
   const renewal = await unlessRejected(findRenewal(deps, options.createRequest, { needsDeletions }))
   if (renewal === undefined || call.signal.aborted) return undefined
   const { deletions } = renewal
-  if (deletions !== undefined) {
-    // No checkpoint lies between two of these deletions, so --count must allow all of them.
-    if (!takeAll(deletions.events, watch)) return undefined
-    await watch.print(deletions)
-    reader.recordEvents(deletions)
-  }
-  watch.fallback = fallback
+  // No checkpoint lies between two of these deletions, so --count must allow all of them.
+  if (countMatches(deletions?.events ?? [], options) > progress.remainingCount) return undefined
+  watch.fallback = { ...fallback, deletions }
   watch.keyCount = undefined
   return startOfListing(list?.since, renewal.revision)
 }
@@ -307,7 +367,7 @@ async function waitForCluster(watch: RunningWatch, error: unknown): Promise<void
 }
 
 async function followParamsOf(watch: RunningWatch): Promise<FollowParams<KeyValueView>> {
-  const { options, call, state, timeout, checkpoint } = watch
+  const { options, call, state, timeout, checkpoint, onWatch } = watch
   const params: FollowParams<KeyValueView> = {
     ...call,
     request: requestOf(options),
@@ -324,6 +384,7 @@ async function followParamsOf(watch: RunningWatch): Promise<FollowParams<KeyValu
       timeout.onInterrupt()
     },
     onResume: timeout.onResume,
+    ...(onWatch && { onWatch }),
   }
   if (checkpoint?.list === undefined) return params
   const openSource = await loadSourceOpener(watch)

@@ -70,9 +70,9 @@ function selectKeys(
   )
   const mayEndListing = end === keys.length
   const isFirst = state.checkpoint?.list?.after === undefined
-  // A renewed listing has its revision from the start. It is saved even if --count has ended with
-  // the deletions before it, which the next run would otherwise repeat.
-  const isRenewed = Boolean(state.checkpoint?.revision) && state.progress.remainingCount <= 0
+  // A renewed listing has its revision from the start. It is saved even without events, because
+  // the next run would otherwise repeat the deletions before it.
+  const isRenewed = Boolean(state.checkpoint?.revision)
   const savesStart = isFirst && (events.length > 0 || isRenewed)
   const listingStart = savesStart ? beforeKeys(checkpoint, keys) : undefined
   if (events.length === 0) return { listingStart, mayEndListing }
@@ -84,8 +84,7 @@ function selectKeys(
 function selectChanges(response: WatchResponse, state: SelectionState): Selection {
   const all = response.events
   const { revision: from = 0n, extraEvents = 0, baseline } = state.checkpoint ?? {}
-  const isWanted = (event: Event) =>
-    state.options.only !== 'put' || event.type === Event_EventType.PUT
+  const isWanted = (event: Event) => hasWantedType(event, state.options)
   let skipCount = extraEvents
   const { events, end } = take(all, state, (event) => {
     if (!isWanted(event)) return undefined
@@ -108,13 +107,23 @@ function selectChanges(response: WatchResponse, state: SelectionState): Selectio
   return { response: events.length > 0 ? { ...response, events } : undefined, checkpoint }
 }
 
-/** Counts all of the events for --count. Returns false, and counts none, if they exceed it. */
-export function takeAll(events: readonly Event[], { progress, options }: SelectionState): boolean {
-  if (options.eventCount === undefined) return true
-  const count = events.filter((event) => options.matches?.(event) ?? true).length
-  if (count > progress.remainingCount) return false
-  progress.remainingCount -= count
-  return true
+/** The server itself filters the events for `--only delete`. */
+const hasWantedType = ({ type }: Event, { only }: WatchLimits): boolean =>
+  only !== 'put' || type === Event_EventType.PUT
+
+/** Returns the number of events that pass --only and --where. */
+export const countMatches = (events: readonly Event[], limits: WatchLimits): number =>
+  events.filter((it) => hasWantedType(it, limits) && (limits.matches?.(it) ?? true)).length
+
+/** Returns the checkpoint that --count would reach with the first `count` matching events. */
+export function checkpointAfter(
+  count: number,
+  update: Exclude<RangeUpdate<KeyValueView>, { kind: 'lost' }>,
+  { checkpoint, options }: SelectionState,
+): Checkpoint | undefined {
+  if (count === 0) return undefined
+  const limits = { progress: { remainingCount: count }, options: { ...options, eventCount: count } }
+  return selectEvents(update, { checkpoint, ...limits }).checkpoint
 }
 
 /** Returns the events of the items up to --count, and the index of the first item that is left. */

@@ -23,6 +23,7 @@ import { loadValueComparer } from '../../output/changes/load-comparer.js'
 import type { ResultOf } from '../../output/result.js'
 import type { DiffPrinter } from './diff.js'
 import type { EventFilter } from './rows.js'
+import type { WatchTimeout } from './timeout.js'
 
 /** The flags that shape one watch. A line of `watch -i` has only those of etcdctl. */
 type RequestFlags = Partial<Record<'prevKv' | 'progressNotify' | 'diff', boolean>> & {
@@ -121,14 +122,15 @@ export interface FollowOptions extends WatchOptions {
   withPrevious?: boolean
 }
 
-/**
- * Prints a response, and runs the command, if any, for each of its events. It may continue with
- * the responses that `watch` has already received.
- */
-export type PrintResponse = (
-  response: WatchResponse,
-  watch?: Pick<Watch, 'takeEvents'>,
-) => Promise<void>
+interface PrintOptions {
+  /** Printing may continue with the responses that this watch has already received. */
+  readonly watch?: Pick<Watch, 'takeEvents'>
+  /** No command is started once it has expired. */
+  readonly timeout?: Pick<WatchTimeout, 'hasExpired'>
+}
+
+/** Prints a response, and runs the command, if any, for each of its events. */
+export type PrintResponse = (response: WatchResponse, options?: PrintOptions) => Promise<void>
 
 /** Runs a watch, and passes its responses to `print`. */
 export type RunWatch = (print: PrintResponse) => Promise<void>
@@ -160,7 +162,7 @@ export async function followWatch(
     return events.length > 0 ? toResult({ ...response, events }) : undefined
   }
 
-  function* withReceived(first: WatchResult, watch: Pick<Watch, 'takeEvents'> | undefined) {
+  function* withReceived(first: WatchResult, watch: PrintOptions['watch']) {
     yield first
     for (let next = watch?.takeEvents?.(); next; next = watch?.takeEvents?.()) {
       const result = select(next)
@@ -168,14 +170,14 @@ export async function followWatch(
     }
   }
 
-  await runWatch(async (response, watch) => {
+  await runWatch(async (response, { watch, timeout } = {}) => {
     const result = select(response)
     if (result === undefined) return
     if (result.response.events.length === 0) return ctx.out.printEvents([result])
     if (printDiff) await printDiff(result.response, result.time?.text)
     else
       await ctx.out.printEvents(eventCommand ? [result] : withReceived(result, watch), writeOptions)
-    if (eventCommand) await eventCommand.runForEvents(result.response)
+    if (eventCommand) await eventCommand.runForEvents(result.response, timeout)
   })
   return { cancellation }
 }

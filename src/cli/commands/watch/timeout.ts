@@ -29,6 +29,8 @@ type TimeoutContext = Pick<CommandContext, 'clock' | 'globals' | 'signal'>
 export class WatchTimeout implements Disposable {
   /** It is aborted when the watch must end, also by Ctrl-C. */
   readonly signal: AbortSignal
+  /** It is called when the time has ended, before `signal` is aborted. */
+  onExpire: (() => void) | undefined
   readonly #ctx: TimeoutContext
   readonly #connection: Connection
   readonly #request: WatchCreate
@@ -118,6 +120,7 @@ export class WatchTimeout implements Disposable {
     const isConfirmed = await waitAtMost(this.#confirm(), limit).catch(() => false)
     if (this.signal.aborted) return
     this.#state = isConfirmed ? 'confirmed' : 'unconfirmed'
+    this.onExpire?.()
     this.#controller.abort()
   }
 

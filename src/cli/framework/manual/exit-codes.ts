@@ -51,6 +51,7 @@ export const exitCodeDescriptions: Readonly<
       'The server canceled a watch, for example because its revision was compacted.',
       '`watch --initial` or `watch --state` [may have missed a deletion]' +
         '(file-formats.md#state-file-of-a-watch).',
+      '`watch --timeout` without `--state` ended before its command had run for every event.',
       '`snapshot save` saved nothing.',
       'You interrupted a prompt, a restore, or a bulk change such as `import`.',
     ],

@@ -215,6 +215,9 @@ system, use \`tsctl watch KEY --count 1 --where value=done\`.
 + When --timeout expires, the watch checks that the cluster responds. During an outage or just after
 one, it takes up to --command-timeout more to reach a server and to report the changes that it has
 missed.
++ Once --timeout has expired, a running command finishes, and no other is started, except to catch
+up after an outage. Events that are left may have been printed, but do not count for --count. With
+--state, the next run handles them. Without --state, the exit code is 5.
 + With --user, the watch exits with 2 if no server is reachable at the start. To make it wait for a
 server, add --timeout or --state.
 + With --initial, the watch begins by reading the existing keys. If no server responds to that read
@@ -226,14 +229,16 @@ large values from there, because tsctl then omits any ETCD_WATCH_ variable that 
 size limit (128 KiB on Linux).
 + With --state, the watch resumes where its previous run stopped. The file of other keys is
 refused. A missing or empty file means that this is the first run.
-+ The state file is saved after each batch of events or keys. If the watch is stopped or your
-command fails within a batch, the next run repeats that batch. It repeats the values of that time,
-even if you have corrected them since. To start again from the current values, delete the state
-file and use --initial. Also delete what your command has stored, because that run reports no
-earlier deletions.
-+ If a run has ended in the first batch of --initial, the next one reports the keys that were
-deleted since then, and lists the current values. Your command must accept the deletion of a key
-that it has not received. If those deletions exceed --count, or cannot be read in time, the run
++ The state file is saved after each batch of events or keys. If your command fails within a batch,
+or a signal or --timeout stops the watch, the next run continues after the last success. It repeats
+the event whose command received the signal, and after SIGKILL the whole batch.
++ A repeated event has the value of that time, even if you have corrected it since. To start again
+from the current values, delete the state file and use --initial. Also delete what your command has
+stored, because that run reports no earlier deletions.
++ If your command has failed in the first batch of --initial, and no earlier run has saved a part of
+that batch, the next run reports the keys that were deleted since then, and lists all current
+values. Your command must accept the deletion of a key that it has not received. It runs for all of
+those deletions, even after --timeout. If they exceed --count, or cannot be read in time, the run
 repeats the old values and then reports each change.
 + The watch exits with 5 if it finds that the cluster was restored, or if changes were compacted
 before it received them. With --initial, it continues after a compaction unless one of its keys was
