@@ -163,7 +163,6 @@ function violatedDataOrder(...files: [string, string]): string | undefined {
 const packages: Readonly<Record<string, readonly string[]>> = {
   '@aws-sdk/client-s3': ['data/s3'],
   '@aws-sdk/credential-provider-http': ['data/s3'],
-  '@aws-sdk/credential-provider-ini': ['data/s3'],
   '@aws-sdk/credential-provider-login': ['data/s3'],
   '@aws-sdk/credential-provider-sso': ['data/s3'],
   '@aws-sdk/nested-clients': ['data/s3'],

@@ -17,7 +17,6 @@ export class CredentialCache {
   #renewAtMs = Number.NEGATIVE_INFINITY
   /** The running fetch, which concurrent requests share. */
   #renewal: Promise<Credentials> | undefined
-  #usesWholeSecret = false
 
   constructor(source: CredentialSource, clock: Clock) {
     this.#source = source
@@ -31,22 +30,6 @@ export class CredentialCache {
 
   /** @throws BucketError, which is always transient if the source has worked before */
   async get(): Promise<Credentials> {
-    const credentials = await this.#getCurrent()
-    const { wholeSecret } = credentials
-    if (wholeSecret === undefined || !this.#usesWholeSecret) return credentials
-    return { ...credentials, secretAccessKey: wholeSecret }
-  }
-
-  /**
-   * Switches to the other reading of a secret with ` #` or ` ;`, and returns whether it has one.
-   * Only the server knows whether that text is a comment, so call this if it rejects a signature.
-   */
-  switchSecret({ secretAccessKey, wholeSecret }: Credentials): boolean {
-    this.#usesWholeSecret = wholeSecret !== undefined && secretAccessKey !== wholeSecret
-    return wholeSecret !== undefined
-  }
-
-  async #getCurrent(): Promise<Credentials> {
     if (this.#current !== undefined && this.#clock.wall() < this.#renewAtMs) return this.#current
     this.#renewal ??= this.#renew().finally(() => {
       this.#renewal = undefined

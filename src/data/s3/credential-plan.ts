@@ -12,26 +12,18 @@ export type CredentialPlan =
   | { readonly type: 'role'; readonly fields: Env; readonly source: CredentialPlan }
   | { readonly type: 'webIdentity'; readonly fields: Env }
   | { readonly type: 'sso' | 'login'; readonly profile: string }
-  | { readonly type: 'process'; readonly command: string; readonly usesShell?: true }
+  | { readonly type: 'process'; readonly command: string }
   | { readonly type: 'container' | 'instance' }
-  /** The selected profile as the SDK interprets it. Only `planFallback` returns this. */
-  | { readonly type: 'sdkProfile'; readonly usesService: boolean }
 
 /** A configuration that botocore rejects. */
 export interface InvalidPlan {
   readonly type: 'invalid'
   readonly problem: string
-  /** The source that is configured incompletely. It is absent if the profile itself is missing. */
-  readonly source?: CredentialPlan['type']
 }
 
 type Outcome = CredentialPlan | InvalidPlan
 
-const invalid = (source: CredentialPlan['type'], problem: string): InvalidPlan => ({
-  type: 'invalid',
-  source,
-  problem,
-})
+const invalid = (problem: string): InvalidPlan => ({ type: 'invalid', problem })
 
 /** Formats the escaped name of a profile for a message. */
 const quote = (profile: string): string => `"${formatFieldValue(querystring.unescape(profile))}"`
@@ -47,7 +39,7 @@ export function planVariables(env: Env): Outcome | undefined {
   }
   const [multiline] = Object.entries(fields).find(([, value]) => /[\r\n]/.test(value ?? '')) ?? []
   if (fields.aws_access_key_id && multiline !== undefined)
-    return invalid('keys', `${multiline.toUpperCase()} contains a line break`)
+    return invalid(`${multiline.toUpperCase()} contains a line break`)
   return planLiteralKeys(fields, 'AWS_ACCESS_KEY_ID is set, but AWS_SECRET_ACCESS_KEY is not')
 }
 
@@ -61,7 +53,7 @@ export function findMissingProfile({ name, sdkOptions, cliProfiles }: Profile): 
 /** Returns the source that the profile or the variables of a web identity configure, if any. */
 export function planProfile(profile: Profile, env: Env): Outcome | undefined {
   const problem = findMissingProfile(profile)
-  if (problem !== undefined) return { type: 'invalid', problem }
+  if (problem !== undefined) return invalid(problem)
   const { cliProfiles: profiles, sdkOptions } = profile
   if (assumesRole(fieldsOf(sdkOptions.profile, profiles) ?? {}))
     return planRole(sdkOptions.profile, { profiles, env, visited: [] })
@@ -73,69 +65,21 @@ export const planMachine = (env: Env): CredentialPlan => ({
   type: isContainer(env) ? 'container' : 'instance',
 })
 
-/** Returns the source that the SDK takes from a profile, whose order differs from botocore's. */
-function sdkSourceOf(fields: Env): CredentialPlan['type'] | undefined {
-  if (fields.role_arn && !fields.source_profile !== !fields.credential_source) return 'role'
-  if (fields.aws_access_key_id && fields.aws_secret_access_key) return 'keys'
-  if (fields.role_arn && fields.web_identity_token_file) return 'webIdentity'
-  if (fields.credential_process) return 'process'
-  if (Object.keys(fields).some((key) => key.startsWith('sso_'))) return 'sso'
-  return fields.login_session ? 'login' : undefined
-}
-
-/**
- * Returns what to try if `plan` yields no credentials. Installations rely on the SDK's more lenient
- * syntax, and their backups must not stop. A source that is configured is never replaced by
- * another one, which would be another identity.
- */
-export function planFallback(
-  plan: Outcome,
-  profile: Profile,
-  env: Env,
-): CredentialPlan | undefined {
-  // The instance role is what botocore tries if it sees no configured source.
-  if (plan.type !== 'invalid' && plan.type !== 'instance') return planWithShell(plan)
-  const { name, sdkFields: fields } = profile
-  if (fields === undefined && name !== 'default') return undefined
-  const source = sdkSourceOf(fields ?? {})
-  if (plan.type === 'invalid' && plan.source !== undefined && plan.source !== source)
-    return undefined
-  if (source !== undefined) return { type: 'sdkProfile', usesService: source !== 'keys' }
-  if (plan.type === 'instance' || fields?.role_arn || fields?.aws_access_key_id) return undefined
-  const next = planWebIdentity({}, env) ?? planMachine(env)
-  return next.type === 'invalid' ? undefined : next
-}
-
-/** Matches a command that may work only in a shell, in which the SDK runs it. */
-const shellSyntaxPattern = /[|&;<>()$`~#*%]|^\w+=/
-
-function planWithShell(plan: CredentialPlan): CredentialPlan | undefined {
-  if (plan.type === 'role') {
-    const source = planWithShell(plan.source)
-    return source && { ...plan, source }
-  }
-  if (plan.type !== 'process' || !shellSyntaxPattern.test(plan.command)) return undefined
-  // A shell would run each further line as a command of its own.
-  if (plan.command.includes('\n')) return undefined
-  return { ...plan, command: stripComment(plan.command), usesShell: true }
-}
-
 /** Returns the keys in the fields of a file. */
 export function planKeys(fields: Env | undefined, incomplete: string): Outcome | undefined {
   const plan = planLiteralKeys(fields, incomplete)
   if (plan?.type !== 'keys') return plan
-  const { secretAccessKey: wholeSecret, sessionToken } = plan.credentials
-  if ([wholeSecret, sessionToken].some((secret) => secret?.reveal().includes('\n')))
-    return invalid('keys', 'an indented line continues the secret access key or the session token')
-  const secretAccessKey = new Secret(stripComment(wholeSecret.reveal()))
-  if (secretAccessKey.reveal() === wholeSecret.reveal()) return plan
-  return { ...plan, credentials: { ...plan.credentials, secretAccessKey, wholeSecret } }
+  const { secretAccessKey: written, sessionToken } = plan.credentials
+  if ([written, sessionToken].some((secret) => secret?.reveal().includes('\n')))
+    return invalid('an indented line continues the secret access key or the session token')
+  const secretAccessKey = new Secret(stripComment(written.reveal()))
+  return { ...plan, credentials: { ...plan.credentials, secretAccessKey } }
 }
 
 function planLiteralKeys(fields: Env | undefined, incomplete: string): Outcome | undefined {
   const { aws_access_key_id: accessKeyId, aws_secret_access_key: secretAccessKey } = fields ?? {}
   if (!accessKeyId) return undefined
-  if (!secretAccessKey) return invalid('keys', incomplete)
+  if (!secretAccessKey) return invalid(incomplete)
   const sessionToken = fields?.aws_security_token || fields?.aws_session_token
   const credentials = createCredentials({ accessKeyId, secretAccessKey, sessionToken })
   return { type: 'keys', credentials }
@@ -165,8 +109,7 @@ function planWebIdentity(profileFields: Env, env: Env): Outcome | undefined {
     role_session_name: env.AWS_ROLE_SESSION_NAME || profileFields.role_session_name,
   }
   if (!fields.web_identity_token_file) return undefined
-  if (!fields.role_arn)
-    return invalid('webIdentity', 'the web identity has neither AWS_ROLE_ARN nor role_arn')
+  if (!fields.role_arn) return invalid('the web identity has neither AWS_ROLE_ARN nor role_arn')
   return { type: 'webIdentity', fields }
 }
 
@@ -177,10 +120,7 @@ function planSso(profile: string, fields: Env): Outcome | undefined {
     (key) => !fields[key],
   )
   if (missing.length === 0) return { type: 'sso', profile }
-  return invalid(
-    'sso',
-    `the profile ${quote(profile)} uses SSO, but lacks ${missing.join(' and ')}`,
-  )
+  return invalid(`the profile ${quote(profile)} uses SSO, but lacks ${missing.join(' and ')}`)
 }
 
 interface RoleChain {
@@ -195,36 +135,33 @@ function planRole(profile: string, chain: RoleChain): Outcome {
   const { source_profile: sourceProfile, credential_source: credentialSource } = fields
   if (!sourceProfile === !credentialSource) {
     const problem = 'needs either source_profile or credential_source'
-    return invalid('role', `the role_arn of the profile ${quote(profile)} ${problem}`)
+    return invalid(`the role_arn of the profile ${quote(profile)} ${problem}`)
   }
   const source = sourceProfile
     ? planSourceProfile(sourceProfile, { ...chain, visited: [...chain.visited, profile] })
     : planCredentialSource(credentialSource, chain.env)
-  return source.type === 'invalid'
-    ? invalid('role', source.problem)
-    : { type: 'role', fields, source }
+  return source.type === 'invalid' ? source : { type: 'role', fields, source }
 }
 
 function planSourceProfile(profile: string, chain: RoleChain): Outcome {
   const { profiles, visited } = chain
   const fields = fieldsOf(profile, profiles)
-  if (fields === undefined)
-    return invalid('role', `the source_profile ${quote(profile)} does not exist`)
+  if (fields === undefined) return invalid(`the source_profile ${quote(profile)} does not exist`)
   const hasKeys = Boolean(fields.aws_access_key_id || fields.aws_secret_access_key)
   // A profile may assume its role with its own keys.
   if (visited.includes(profile) && !(hasKeys && visited.at(-1) === profile))
-    return invalid('role', `source_profile forms a loop: ${[...visited, profile].join(', ')}`)
+    return invalid(`source_profile forms a loop: ${[...visited, profile].join(', ')}`)
   if (assumesRole(fields) && !hasKeys) return planRole(profile, chain)
   // The variables of a web identity apply only to the selected profile.
   const plan = planWithoutRole(profile, profiles, {})
-  return plan ?? invalid('role', `the source_profile ${quote(profile)} has no credentials`)
+  return plan ?? invalid(`the source_profile ${quote(profile)} has no credentials`)
 }
 
 /** The source `Environment` never has keys here, because they would have taken precedence. */
 function planCredentialSource(name: string | undefined, env: Env): Outcome {
   if (name === 'EcsContainer' && isContainer(env)) return { type: 'container' }
   if (name === 'Ec2InstanceMetadata' && !isMetadataDisabled(env)) return { type: 'instance' }
-  return invalid('role', `the credential_source ${formatFieldValue(name ?? '')} is not available`)
+  return invalid(`the credential_source ${formatFieldValue(name ?? '')} is not available`)
 }
 
 export const isMetadataDisabled = (env: Env): boolean =>

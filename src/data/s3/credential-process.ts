@@ -1,5 +1,5 @@
 // This module runs a `credential_process` as botocore does. The SDK's provider uses a shell, which
-// would interpret `&` or `$` in an argument, so a shell is only the second attempt.
+// would interpret `&` or `$` in an argument.
 import path from 'node:path'
 import { GeneralError } from '../../platform/operating-error.js'
 import { captureOutput } from '../../platform/process/child-process.js'
@@ -9,17 +9,15 @@ import type { Env } from './profile.js'
 
 export async function runCredentialProcess(
   command: string,
-  { env, clock, usesShell = false }: { env: Env; clock: Clock; usesShell?: boolean },
+  { env, clock }: { env: Env; clock: Clock },
 ): Promise<Credentials> {
   const split = path.sep === '\\' ? splitWindowsCommand : splitPosixCommand
-  const args = usesShell ? [command] : split(command)
+  const args = split(command)
   // The errors below name the program, which here would be the value of a variable.
-  if (!usesShell && /^\w+=/.test(args[0] ?? ''))
-    throw new GeneralError('the command sets a variable, which needs a shell')
-  const { hasSucceeded, stdout, stderr } = await captureOutput(args, env, { shell: usesShell })
-  // The command line of a shell may contain a secret.
-  const failure = usesShell ? 'it exited with an error' : `${args[0]} failed without a message`
-  if (!hasSucceeded) throw new GeneralError(stderr.trim() || failure)
+  if (/^\w+=/.test(args[0] ?? ''))
+    throw new GeneralError('the command sets a variable, which needs a shell: use sh -c')
+  const { hasSucceeded, stdout, stderr } = await captureOutput(args, env)
+  if (!hasSucceeded) throw new GeneralError(stderr.trim() || `${args[0]} failed without a message`)
   const { Version, AccessKeyId, SecretAccessKey, SessionToken, Expiration } = parseOutput(stdout)
   if (Version !== 1) throw new GeneralError('its output does not have "Version": 1')
   if (typeof AccessKeyId !== 'string' || typeof SecretAccessKey !== 'string')

@@ -2,7 +2,6 @@
 // providers and with botocore's timeouts and attempts.
 
 import { fromHttp } from '@aws-sdk/credential-provider-http'
-import { fromIni } from '@aws-sdk/credential-provider-ini'
 import { fromLoginCredentials } from '@aws-sdk/credential-provider-login'
 import { fromSSO } from '@aws-sdk/credential-provider-sso'
 import type { AssumeRoleResponse } from '@aws-sdk/nested-clients/sts'
@@ -106,13 +105,11 @@ async function execute(
         createCredentials,
       )
     case 'process':
-      return runCredentialProcess(plan.command, { ...deps, usesShell: plan.usesShell === true })
+      return runCredentialProcess(plan.command, deps)
     case 'container':
       return fetchContainerRole(deps)
     case 'instance':
       return fetchInstanceRole(profile, deps)
-    case 'sdkProfile':
-      return fromIni({ ...profile.sdkOptions, ...clients })().then(createCredentials)
   }
 }
 
@@ -237,8 +234,6 @@ function reasonOf(error: unknown): string {
   if (error instanceof SyntaxError) return 'its response is not JSON'
   const text = error instanceof Error ? error.message || error.name : String(error)
   const message = text
-    // The SDK quotes the command line of a `credential_process`, which may have a secret.
-    .replace(/^Command failed: .*/, 'credential_process exited with an error')
     .replaceAll(/https?:\/\/\S+/g, withoutUserInfo)
     .trim()
     .replaceAll(/\s*\n\s*/g, ' ')

@@ -4,8 +4,6 @@ import { Secret } from '../../platform/secret.js'
 export interface Credentials {
   readonly accessKeyId: string
   readonly secretAccessKey: Secret
-  /** The secret with the text that was taken for a comment, if its line in a file has such text. */
-  readonly wholeSecret?: Secret
   readonly sessionToken?: Secret
   readonly expiration?: Date
 }

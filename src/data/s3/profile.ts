@@ -44,8 +44,6 @@ export interface Profile {
    * as `s3.endpoint_url`.
    */
   readonly fields: Env | undefined
-  /** The fields as the SDK reads them. */
-  readonly sdkFields: Env | undefined
   /** The fields of the `[services NAME]` section that the profile refers to. */
   readonly services: Env | undefined
   /** The options that make a credential provider of the SDK use this profile. */
@@ -95,7 +93,7 @@ export async function readProfile(deps: ProfileDeps): Promise<Profile> {
     ...warningsFor(configFilepath, config.ignored, configHeading),
     ...warningsFor(filepath, credentials.ignored, name),
   ]
-  return { name, fields, sdkFields, services, sdkOptions, cliProfiles, warnings }
+  return { name, fields, services, sdkOptions, cliProfiles, warnings }
 }
 
 /**

@@ -58,9 +58,8 @@ export class S3Requester {
   ): Promise<T> {
     const { endpoint, region, credentials, random, stopSignal } = this.#settings
     for (let attempt = 1; ; attempt++) {
-      const used = await credentials.get()
+      const { accessKeyId, sessionToken } = await credentials.get()
       signal.throwIfAborted()
-      const { accessKeyId, sessionToken } = used
       const { systemClockOffset } = this.#client.config
       try {
         return await request(this.#client)
@@ -79,8 +78,6 @@ export class S3Requester {
         this.#stopDeadline.noteFailure(error)
         const shouldRenew = isExpiredSession(failure) && credentials.isRenewable
         if (shouldRenew) credentials.invalidate()
-        const hasOtherSecret =
-          failure.code === 'SignatureDoesNotMatch' && credentials.switchSecret(used)
         // The SDK takes the signing time from the `Date` header of each response. The error code
         // cannot decide, because the response to a HEAD request has none.
         const correctionMs = Math.abs(this.#client.config.systemClockOffset - systemClockOffset)
@@ -88,8 +85,7 @@ export class S3Requester {
           correctionMs > signingTimeNoiseMs && [400, 403].includes(failure.status)
         // If the source has no new session yet, it may take long to get one. Only `backup follow`
         // waits for that.
-        const shouldRetry =
-          hasOtherTime || (shouldRenew || hasOtherSecret ? attempt === 1 : error.code === 'EAGAIN')
+        const shouldRetry = hasOtherTime || (shouldRenew ? attempt === 1 : error.code === 'EAGAIN')
         // A command that is stopping still retries its last uploads, but not for minutes.
         const isLast =
           attempt === attemptsMax || (stopSignal?.aborted && failure.code === stallCode)

@@ -91,7 +91,7 @@ export async function loadBucketSettings(
     ca,
     stallTimeoutMs: options.stallTimeoutMs ?? serviceTimeoutMs,
   })
-  const sourceDeps = { env, files, clock, warn, region, requestHandler: serviceHandler }
+  const sourceDeps = { env, files, clock, region, requestHandler: serviceHandler }
   const source = await chooseCredentialSource(profile, sourceDeps)
   return {
     endpoint,

@@ -29,10 +29,9 @@ export interface ChildOptions {
 export function captureOutput(
   [file = '', ...args]: readonly string[],
   env: Readonly<Record<string, string | undefined>>,
-  { shell = false }: Pick<ChildOptions, 'shell'> = {},
 ): Promise<{ hasSucceeded: boolean; stdout: string; stderr: string }> {
   return new Promise((resolve, reject) => {
-    const child = spawn(file, args, { env, shell, stdio: ['ignore', 'pipe', 'pipe'] })
+    const child = spawn(file, args, { env, stdio: ['ignore', 'pipe', 'pipe'] })
     const output = { stdout: '', stderr: '' }
     for (const name of ['stdout', 'stderr'] as const) {
       child[name]?.setEncoding('utf8').on('data', (text: string) => {

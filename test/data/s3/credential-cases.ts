@@ -8,8 +8,6 @@ export interface CredentialCase {
   readonly env?: Readonly<Record<string, string>>
   /** botocore's access key, or undefined if it had no credentials. */
   readonly botocore: string | undefined
-  /** The access key that tsctl uses with a warning where botocore has none. */
-  readonly fallback?: string
 }
 
 const keys = (id: string): string => `aws_access_key_id = ${id}\naws_secret_access_key = s\n`
@@ -169,24 +167,20 @@ export const credentialCases: Readonly<Record<string, CredentialCase>> = {
     config: `[prod]\n${keys('bare')}`,
     env: { ...prod, ...instance },
     botocore: undefined,
-    fallback: 'bare',
   },
   'keys only in [prod]': {
     config: `[profile prod]\nregion = a\n[prod]\n${keys('bare')}`,
     env: prod,
     botocore: undefined,
-    fallback: 'bare',
   },
   'only [prod], without keys': {
     config: '[prod]\nregion = a\n',
     env: { ...prod, ...container },
     botocore: undefined,
-    fallback: 'metadata-container',
   },
   'variables with a missing profile': {
     env: { ...variables, ...prod },
     botocore: undefined,
-    fallback: 'variable',
   },
   'keys beside a role without a source': {
     config: `[default]\n${role('')}${keys('own')}`,
@@ -205,7 +199,6 @@ export const credentialCases: Readonly<Record<string, CredentialCase>> = {
     config: '[default]\naws_secret_access_key = s\n',
     credentials: '[default]\naws_access_key_id = split\n',
     botocore: undefined,
-    fallback: 'split',
   },
   'a variable in the path of the credentials file, before an instance': {
     credentials: `[default]\n${keys('file')}`,
@@ -232,24 +225,21 @@ export const credentialCases: Readonly<Record<string, CredentialCase>> = {
   'a process that needs a shell': {
     config: '[default]\ncredential_process = cat ~/key.json | cat',
     botocore: undefined,
-    fallback: 'process',
+  },
+  'a process that starts a shell': {
+    config: `[default]\ncredential_process = sh -c 'cat ~/key.json | cat'`,
+    botocore: 'process',
   },
   'a process that needs a shell, beside old keys': {
     config: `[default]\n${keys('old')}credential_process = cat ~/key.json ; a comment`,
     botocore: undefined,
-    fallback: 'process',
   },
   'a role whose process needs a shell, beside old keys': {
     config: `[default]\n${role('source_profile = b')}[profile b]\n${keys('old')}credential_process = cat ~/key.json`,
     botocore: undefined,
-    fallback: 'sts-process',
   },
   'a failing process beside old keys': {
     config: `[default]\n${keys('old')}credential_process = false`,
-    botocore: undefined,
-  },
-  'a process that fails in a shell too, beside old keys': {
-    config: `[default]\n${keys('old')}credential_process = false | false`,
     botocore: undefined,
   },
   'a key without its secret, beside a process': {
@@ -265,7 +255,6 @@ export const credentialCases: Readonly<Record<string, CredentialCase>> = {
   'a secret that is indented too far': {
     credentials: '[default]\naws_access_key_id = own\n  aws_secret_access_key = s\n',
     botocore: undefined,
-    fallback: 'own',
   },
   'keys in [DEFAULT], before an instance': {
     credentials: `[prod]\n[DEFAULT]\n${keys('shared')}`,

@@ -65,20 +65,17 @@ async function configure({ config = '', credentials = '', env }: Partial<Credent
 }
 
 test.each(Object.entries(credentialCases))('%s', async (_, credentialCase) => {
-  const { botocore, fallback } = credentialCase
-  const warnings: string[] = []
   const env = await configure(credentialCase)
-  const accessKeyId = await testSettings({ env, warn: (text) => warnings.push(text) })
+  const accessKeyId = await testSettings({ env })
     .then(async ({ credentials }) => (await credentials.get()).accessKeyId)
     .catch((error) => void expect(error).toMatchObject({ code: 'EACCES' }))
-  expect(accessKeyId).toBe(botocore ?? fallback)
-  const hasWarned = warnings.some((text) => text.includes('the AWS CLI would find none'))
-  expect(hasWarned).toBe(fallback !== undefined)
+  expect(accessKeyId).toBe(credentialCase.botocore)
 })
 
 test('a command prints each warning once, and still uses the endpoint in [prod]', async () => {
   const env = await configure({
-    config: '[prod]\nendpoint_url = MOCK\naws_access_key_id = bare\naws_secret_access_key = s\n',
+    config: '[prod]\nendpoint_url = MOCK\n',
+    credentials: '[prod]\naws_access_key_id = own\naws_secret_access_key = s\n',
     env: { AWS_PROFILE: 'prod' },
   })
   const { AWS_ENDPOINT_URL: _, ...withoutEndpoint } = env
@@ -87,7 +84,6 @@ test('a command prints each warning once, and still uses the endpoint in [prod]'
   })
   expect(stderr.split('\n')).toEqual([
     expect.stringMatching(/ignores \[prod\] in .*config: .* section \[profile prod\]$/),
-    expect.stringContaining('using the credentials of the profile "prod"; the AWS CLI'),
     'Error: stat s3://backups/a.db: no such file or directory',
     '',
   ])
@@ -100,15 +96,6 @@ test('the role of the instance does not take over while a key file is being rewr
   await credentials.get()
   await writeFile(path.join(home, 'credentials'), '')
   expect([(await credentials.get()).accessKeyId, mock.requests]).toEqual(['file', []])
-})
-
-test('a fallback does not take over after the role of the instance has worked', async () => {
-  const env = await configure(credentialCases['an instance before keys in [prod]'] ?? {})
-  const { credentials } = await testSettings({ env })
-  await credentials.get()
-  mock.script = () => ({ status: 503 })
-  credentials.invalidate()
-  expect((await credentials.get()).accessKeyId).toBe('metadata-v2')
 })
 
 test('old keys do not take over while SSO is overloaded', async () => {

@@ -49,23 +49,6 @@ describe('a request', () => {
     expect(server.requests[0]?.headers.authorization).toContain('/us-east-1/s3/')
   })
 
-  test('uses the text after ` #` as part of the secret only if the server requires it', async () => {
-    const text = '[default]\naws_access_key_id = id\naws_secret_access_key = s #1'
-    const files = { readFile: async () => Buffer.from(text) }
-    const settings = await testSettings({ files }, { endpoint: server.endpoint })
-    const bucket = openBucket('backups', settings)
-    const secretAfter = async (...responses: ScriptedResponse[]): Promise<string> => {
-      respondWith(...responses)
-      await bucket.write('a', content)
-      return (await settings.credentials.get()).secretAccessKey.reveal()
-    }
-    const mismatch = s3Error(403, 'SignatureDoesNotMatch')
-    expect(await secretAfter()).toBe('s')
-    expect(await secretAfter(mismatch)).toBe('s #1')
-    expect(await secretAfter()).toBe('s #1')
-    await expect(secretAfter(mismatch, mismatch)).rejects.toThrow('secret')
-  })
-
   test('names the bucket in the path, or with virtual-hosted style in the host', async () => {
     const urls: string[] = []
     for (const isVirtualHosted of [false, true]) {

@@ -112,7 +112,7 @@ describe('credentials', () => {
   const keys = { AWS_ACCESS_KEY_ID: accessKeyId, AWS_SECRET_ACCESS_KEY: secretAccessKey }
 
   test('are read from environment variables', async () => {
-    const { credentials } = await settingsOf({ ...keys, AWS_SESSION_TOKEN: 't', AWS_PROFILE: 'p' })
+    const { credentials } = await settingsOf({ ...keys, AWS_SESSION_TOKEN: 't' })
     expect(revealCredentials(await credentials.get())).toMatchObject({
       accessKeyId,
       secretAccessKey,
@@ -125,8 +125,7 @@ describe('credentials', () => {
   const cases: Record<string, string> = {
     'in the standard format': `${otherProfile}[backup]\n${profileKeys}`,
     'with Windows line ends and a byte order mark': `\uFEFF[backup]\r\n${profileKeys.replaceAll('\n', '\r\n')}`,
-    'with blanks and comments': `# [x]\n ; y\n[ backup ] # mine\n\n${profileKeys.replaceAll('=', ' = ').replace('et = ', 'et=')}`,
-    'with an indented line below the secret': `[backup]\n${profileKeys}  region = eu-west-1`,
+    'with blanks and comments': `# [x]\n ; y\n[backup] # mine\n\n${profileKeys.replaceAll('=', ' = ').replace('et = ', 'et=')}`,
     'with indented lines': `[backup]\n${profileKeys.replaceAll(/^(?=.)/gm, '  ')}${otherProfile}`,
     'with uppercase names and a trailing comment': `[backup]\n${profileKeys.replace('aws_access', 'AWS_ACCESS').replace('\n', '  # since May\n')}`,
   }
@@ -145,7 +144,7 @@ describe('credentials', () => {
 
   test('are read again when another tool has renewed them', async () => {
     const files: Record<string, string> = {
-      '/home/me/.aws/config': `[profile my backup]\n${profileKeys}`,
+      '/home/me/.aws/config': `[profile "my backup"]\n${profileKeys}`,
     }
     const { credentials } = await settingsOf({ AWS_PROFILE: 'my backup' }, files)
     expect(revealCredentials(await credentials.get())).toMatchObject({
