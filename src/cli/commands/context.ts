@@ -124,14 +124,7 @@ async function saveContext(
     const protect = changeProtection(ctx, (await loadContexts(ctx)).prefixesOf(name), protection)
     return { kind: 'set', name, fields: { ...fields, protect } }
   })
-  warnOfSpaces(ctx, await loadContexts(ctx), [name])
   await ctx.out.write(`context ${name} saved\n`)
-}
-
-/** Contexts share a warning if its line is outside all of them. */
-function warnOfSpaces(ctx: CommandContext, contexts: Contexts, names: readonly string[]): void {
-  for (const warning of new Set(names.map(contexts.spaceWarningOf)))
-    if (warning !== undefined) ctx.warning(warning)
 }
 
 const changesCluster = (fields: ContextFields): boolean =>
@@ -200,7 +193,6 @@ async function runList(ctx: CommandContext): Promise<void> {
     out.text(`${ctx.out.terminalWidth === undefined ? row.name : wideLine}\n`)
   }
   await ctx.out.printRows(listColumns, [rows], writeRow, { header })
-  warnOfSpaces(ctx, contexts, contexts.names)
   if (contexts.currentName !== undefined && !isSelectedByFlag(settings))
     warnOfOverride(ctx, contexts.currentName)
   if (rows.length === 0 && ctx.stderr.isTTY) {
@@ -261,8 +253,6 @@ const effectiveColumns: readonly Column<ShowRow>[] = [
 async function runShow(ctx: CommandContext, { name, isEffective }: ShowOptions): Promise<void> {
   if (isEffective) {
     const rows = await buildEffectiveRows(ctx)
-    const warning = ctx.settings.guardContext?.spaceWarning
-    if (warning !== undefined) ctx.warning(warning)
     await ctx.out.printRows(effectiveColumns, [rows], (out, { setting, value, source }) =>
       out.text(`${setting}: ${value} (${source})\n`),
     )
@@ -285,10 +275,8 @@ async function runShow(ctx: CommandContext, { name, isEffective }: ShowOptions):
   await ctx.out.printRows(showColumns, [rows], (out, { setting, value }) =>
     out.text(`${setting}: ${value}\n`),
   )
-  warnOfSpaces(ctx, contexts, [contextName])
   const damage = context.guard?.damage
-  if (damage !== undefined && damage !== context.spaceWarning)
-    ctx.mistake(`the context ${contextName} refuses every write: ${damage}`)
+  if (damage !== undefined) ctx.mistake(`the context ${contextName} refuses every write: ${damage}`)
 }
 
 /** Returns the rows for the settings that are neither a global flag nor a guard. */
@@ -365,7 +353,6 @@ export const contextCommand = defineGroup({
       const override = describeOverride(ctx.env, name)
       if (override !== undefined) ctx.mistake(override)
       await updateContextsFile(ctx, { kind: 'use', name })
-      if (name !== undefined) warnOfSpaces(ctx, await loadContexts(ctx), [name])
       await ctx.out.write(`${name === undefined ? 'no context' : `context ${name}`} is in use\n`)
     },
   }),

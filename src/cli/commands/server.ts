@@ -135,17 +135,11 @@ async function readConfigFileOptions(
   })
   const { decodeTextFile } = await import('../../data/documents/file-text.js')
   const { parseConfigFile } = await import('./server/config-file.js')
-  const { flagLookup, unknownKeys, spaceWarnings, typeWarnings } = parseConfigFile(
+  const { flagLookup, unknownKeys, typeWarnings } = parseConfigFile(
     decodeTextFile(content, configFile),
   )
-  try {
-    const options = parseServerOptions(flagLookup, unknownKeys)
-    return { ...options, warnings: [...spaceWarnings, ...typeWarnings, ...options.warnings] }
-  } catch (error) {
-    // The warnings are logged only if the settings are valid, but may explain why they are not.
-    if (error instanceof Error) error.message = [error.message, ...spaceWarnings].join('; ')
-    throw error
-  }
+  const options = parseServerOptions(flagLookup, unknownKeys)
+  return { ...options, warnings: [...typeWarnings, ...options.warnings] }
 }
 
 /**

@@ -69,7 +69,6 @@ export async function findTarget(
     // The full CLI refuses an empty variable that leaves the choice to this context.
     if ([env.TSCTL_CONTEXT, env.ETCDCTL_ENDPOINTS, env.ETCDCTL_USER].includes('')) return undefined
     if (!isRead && context.guard !== undefined) return undefined
-    if (context.spaceWarning !== undefined) return undefined
     const { resolveConnectionFlags } = await import('./context-flags.js')
     const resolvedFlags = resolveConnectionFlags(context, { flags, env })
     return resolvedFlags && createTarget(resolvedFlags, {})

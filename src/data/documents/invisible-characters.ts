@@ -9,9 +9,9 @@ const invisiblePattern = new RegExp(
   'gu',
 )
 
-export const withoutZeroWidth = (name: string): string => name.replace(zeroWidthPattern, '')
+export const hasZeroWidth = (name: string): boolean => name.search(zeroWidthPattern) >= 0
 
-const blank = String.raw`(?:${zeroWidthPattern.source}|${specialSpace}|[ \t])`
+const blank = String.raw`(?:${zeroWidthPattern.source}|[ \t])`
 /** The lookbehind keeps the search linear in a name with a long run of spaces. */
 const blankEdgePattern = new RegExp(`^${blank}+|(?<!${blank})${blank}+$`, 'gu')
 

@@ -12,7 +12,7 @@ import {
   tooDeepMessage,
   WrittenProblem,
 } from './document.js'
-import { hasSpecialSpace, replaceSpecialSpaces, spaceMessages } from './special-spaces.js'
+import { hasSpecialSpace } from './special-spaces.js'
 
 /**
  * Parses `text` into a document tree.
@@ -36,16 +36,6 @@ export function tryParseJson(text: string): DocumentNode | SyntaxProblem {
     if (error instanceof SyntaxProblem) return error
     throw error
   }
-}
-
-/**
- * Rejects `text` if special spaces are all that makes it invalid JSON. YAML would accept it, and
- * read those spaces and the quotes after them as part of a name.
- * @throws WrittenProblem in the line of `problem`
- */
-export function rejectPastedJson(text: string, problem: SyntaxProblem): void {
-  if (hasSpecialSpace(text) && !(tryParseJson(replaceSpecialSpaces(text)) instanceof SyntaxProblem))
-    throw new WrittenProblem(problem.line, spaceMessages.json)
 }
 
 const whitespacePattern = /(?:[ \t\r\n]+|\/\/.*|\/\*[\s\S]*?\*\/)*/y
@@ -168,7 +158,10 @@ class JsonParser {
     const column = this.#offset - this.#text.slice(0, this.#offset).lastIndexOf('\n')
     const location =
       this.#offset < this.#text.length ? ` in column ${column}` : ', found the end of the input'
-    return new SyntaxProblem(this.#currentLine(), `invalid JSON: expected ${expected}${location}`)
+    const wanted = hasSpecialSpace(this.#text.charAt(this.#offset))
+      ? 'an ordinary space instead of the no-break or other special space'
+      : expected
+    return new SyntaxProblem(this.#currentLine(), `invalid JSON: expected ${wanted}${location}`)
   }
 }
 

@@ -8,7 +8,7 @@ import {
 } from './document.js'
 import { InputError, normalizeLineEnds } from './file-text.js'
 import type { FileDescription } from './foreign-formats.js'
-import { looksLikeJson, rejectPastedJson, tryParseJson } from './json.js'
+import { looksLikeJson, tryParseJson } from './json.js'
 import { codeFenceMessage } from './text-mistakes.js'
 
 /**
@@ -62,10 +62,7 @@ export async function parseDocument(
 ): Promise<DocumentNode> {
   const jsonResult = format === 'json' || looksLikeJson(text) ? tryParseJson(text) : undefined
   if (jsonResult !== undefined && !(jsonResult instanceof SyntaxProblem)) return jsonResult
-  if (jsonResult !== undefined && format !== 'yaml') {
-    rejectPastedJson(text, jsonResult)
-    throw jsonResult
-  }
+  if (jsonResult !== undefined && format !== 'yaml') throw jsonResult
   try {
     return await parseYamlText(text, onMistake)
   } catch (error) {

@@ -9,13 +9,7 @@ import {
   type MistakeListener,
   WrittenProblem,
 } from './document.js'
-import {
-  hasSpecialSpace,
-  isLookalikeName,
-  type LineFinding,
-  spaceMessages,
-  summarizeSpaces,
-} from './special-spaces.js'
+import { describeSpecialSpace, hasSpecialSpace } from './special-spaces.js'
 
 /**
  * Returns the properties in file order. As in Java, the last value of a repeated name wins.
@@ -26,52 +20,37 @@ export function parseProperties(text: string, onMistake?: MistakeListener): Impo
   const conflict = findConflictMarker(text)
   if (conflict !== undefined) throw conflict
   rejectLoneBackslash(text)
+  const nodes = readNodes(text)
+  // Generated text may have such a space in every line, so only the first one is reported.
+  const spaceLine = nodes.map(findMisplacedSpace).find((line) => line !== undefined)
+  if (spaceLine !== undefined)
+    onMistake?.(new WrittenProblem(spaceLine, describeSpecialSpace('write it as a \\u escape')))
   const entries = new Map<string, ImportEntry>()
-  const spaces: SpaceFinding[] = []
-  for (const node of readNodes(text)) {
+  for (const node of nodes) {
     const { key, value, startingLineNumber: line } = node
     if (key === '') throw new WrittenProblem(line, 'the name is empty')
     checkWellFormed(`${key}=${value}`, line)
-    const space = findSpecialSpace(node)
-    if (space !== undefined) spaces.push(space)
     const mistake = findMistake(node)
     if (mistake !== undefined) onMistake?.(new WrittenProblem(line, mistake))
     if (entries.has(key)) onMistake?.(new WrittenProblem(line, duplicateNameMessage(key)))
     entries.set(key, { key: Buffer.from(key), value: Buffer.from(value), line })
   }
-  const first = spaces.find(({ remedy }) => remedy !== undefined) ?? spaces[0]
-  if (first !== undefined) onMistake?.(summarizeSpaces(first, spaces.length, first.remedy))
   return [...entries.values()]
 }
 
-interface SpaceFinding extends LineFinding {
-  /** Set if the space has probably changed the key. */
-  readonly remedy?: string
+/**
+ * Returns the line of a special space at an edge of a name, a value or a line, or in the place of
+ * the separator. It examines the text as written, so an escape such as `\u00a0` is always accepted.
+ */
+function findMisplacedSpace(node: PropertyNode): number | undefined {
+  const { rawLines, escapedKey: name, escapedValue: value, startingLineNumber: line } = node
+  const index = rawLines.findIndex(hasSpaceAtEdge)
+  if (index >= 0) return line + index
+  const lacksSeparator = node.separatorChar === undefined && hasSpecialSpace(name)
+  return lacksSeparator || [name, value].some(hasSpaceAtEdge) ? line : undefined
 }
 
-/**
- * Finds a special space that is probably not meant as text. It examines the text as written, so an
- * escape such as `\u00a0` is always accepted.
- */
-function findSpecialSpace(node: PropertyNode): SpaceFinding | undefined {
-  const { rawLines, escapedKey: name, escapedValue: value, startingLineNumber: line } = node
-  if (!rawLines.some(hasSpecialSpace)) return undefined
-  const refuse = (message: string) => ({ line, message, remedy: 'write it as a \\u escape' })
-  if (hasSpecialSpace(name.charAt(0))) return refuse(spaceMessages.nameStart)
-  if (hasSpecialSpace(name.slice(-1))) return refuse(spaceMessages.nameEnd)
-  if (node.separatorChar === undefined && hasSpecialSpace(name))
-    return refuse(spaceMessages.asSeparator)
-  const describe = (subject: string, lineOffset = 0): LineFinding => ({
-    line: line + lineOffset,
-    message: `${subject} a no-break or other special space; remove it, or write it as a \\u escape`,
-  })
-  if (isLookalikeName(name)) return describe('a name contains')
-  if (hasSpecialSpace(value.charAt(0))) return describe('a value starts with')
-  if (hasSpecialSpace(value.slice(-1))) return describe('a value ends with', rawLines.length - 1)
-  const isIndented = (text: string): boolean => hasSpecialSpace(/^\s*/.exec(text)?.[0] ?? '')
-  const index = rawLines.findIndex(isIndented)
-  return index < 0 ? undefined : describe('a continuation line starts with', index)
-}
+const hasSpaceAtEdge = (text: string): boolean => hasSpecialSpace(text.replace(text.trim(), ''))
 
 function findMistake({ rawLines, escapedKey, escapedValue }: PropertyNode): string | undefined {
   if (/^\s*\[[^=]*\]\s*([#;].*)?$/.test(rawLines[0] ?? ''))

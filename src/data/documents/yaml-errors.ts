@@ -5,7 +5,7 @@ import * as yaml from 'yaml'
 import { conflictMessage, isConflictMarker } from './conflict-markers.js'
 import { tooDeepMessage, WrittenProblem } from './document.js'
 import { codeFenceMessage, isCodeFence } from './text-mistakes.js'
-import { findCause, findSpecialSpaces } from './yaml-spaces.js'
+import { findMisplacedSpaces, misplacedSpaceMessage } from './yaml-spaces.js'
 
 export const tagMessage = 'this YAML tag is not supported; quote text that starts with !'
 export const unknownAliasMessage =
@@ -33,6 +33,13 @@ export function lacksClosingQuote(source: string): boolean {
 
 export const lineAt = (text: string, offset: number): number =>
   text.slice(0, offset).split('\n').length
+
+/** Returns the first special space of `text` that breaks the rule of `yaml-spaces.ts`. */
+export function findSpaceProblem(text: string): WrittenProblem | undefined {
+  const [offset] = findMisplacedSpaces(text)
+  if (offset === undefined) return undefined
+  return new WrittenProblem(lineAt(text, offset), misplacedSpaceMessage)
+}
 
 const messagesByCode: Partial<Record<yaml.ErrorCode, string>> = {
   ALIAS_PROPS: 'an alias cannot have an anchor or a tag',
@@ -72,8 +79,8 @@ export function describeYamlError(
   if (isCodeFence(line)) return problemAt(offset, codeFenceMessage)
   if (/\r./.test(line)) return problemAt(offset, loneCrMessage)
   // YAML reads a special space as text, so the error that it causes is about something else.
-  const space = findCause(findSpecialSpaces(text), lineAt(text, offset))
-  if (space !== undefined) return new WrittenProblem(space.line, space.message)
+  const space = findSpaceProblem(text)
+  if (space !== undefined) return space
   const { scalar, flow } = nodesAt(document, offset)
   const scalarStart = scalar?.range?.[0] ?? offset
   const scalarText = text.slice(scalarStart, scalar?.range?.[1] ?? offset)

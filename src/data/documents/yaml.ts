@@ -22,8 +22,8 @@ import {
   WrittenWarning,
 } from './document.js'
 import { trimInvisible } from './invisible-characters.js'
-import { hasOnlyDataSpaces } from './yaml-data-spaces.js'
 import {
+  findSpaceProblem,
   findSyntaxError,
   indentMessage,
   lacksClosingQuote,
@@ -35,7 +35,6 @@ import {
 } from './yaml-errors.js'
 import { parseYamlDocuments } from './yaml-parser.js'
 import { type Field, type YamlPair, YamlReferences } from './yaml-references.js'
-import { findSpacesInFreeText, summarizeYamlSpaces } from './yaml-spaces.js'
 
 /**
  * The limit on alias expansion. Without it, a few lines could expand to more than the available
@@ -105,11 +104,8 @@ function parseOneDocument(text: string, onMistake: MistakeListener | undefined):
     const problem = 'a second document starts here; put each document in its own file'
     throw new WrittenProblem(converter.lineOf(second.contents), problem)
   }
-  const spaces = hasOnlyDataSpaces(first.contents, text) ? [] : findSpacesInFreeText(text)
-  const joined = yaml.isScalar(first.contents) && spaces.find(({ kind }) => kind === 'separator')
-  if (joined) throw new WrittenProblem(joined.line, joined.message)
-  const warning = summarizeYamlSpaces(spaces)
-  if (warning !== undefined) onMistake?.(warning)
+  const space = findSpaceProblem(text)
+  if (space !== undefined) onMistake?.(space)
   const root = converter.convert(first.contents)
   // If every line lacks the space, the whole file is a single valid scalar.
   if (root.kind === 'text' && lacksSpaceAfterColon(root.text))

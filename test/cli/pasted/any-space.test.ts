@@ -50,13 +50,12 @@ const readContextsFile: Reader = async (text, warning) => {
   using fixture = await withContexts(text)
   const contexts = await readContexts({ file: fixture.file, home: undefined })
   const all = contexts.names.map((name) => contexts.getContext(name, true))
-  for (const { spaceWarning } of all) if (spaceWarning) warning(spaceWarning)
+  for (const { guard } of all) if (guard?.damage) warning(guard.damage)
   return [contexts.currentName, all]
 }
 
-const readServerFile: Reader = async (text, warning) => {
-  const { flagLookup, spaceWarnings } = parseConfigFile(text)
-  spaceWarnings.forEach(warning)
+const readServerFile: Reader = async (text) => {
+  const { flagLookup } = parseConfigFile(text)
   return allSettings.map(({ flag }) => flagLookup(flag))
 }
 
@@ -152,7 +151,7 @@ peer-transport-security:
 `,
   },
   'an encryption configuration': {
-    read: (text, warning) => readEncryptionKeys({ files: filesWith(text), warning }, 'a.yaml'),
+    read: (text) => readEncryptionKeys({ files: filesWith(text) }, 'a.yaml'),
     text: `resources:
   - resources: [secrets, configmaps]
     providers:
@@ -164,7 +163,7 @@ peer-transport-security:
 `,
   },
   'a kubeadm manifest': {
-    read: (text, warning) => readKubeadmFields('etcd.yaml', { files: filesWith(text), warning }),
+    read: (text) => readKubeadmFields('etcd.yaml', { files: filesWith(text) }),
     text: `spec:
   containers:
   - command:

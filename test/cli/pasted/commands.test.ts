@@ -3,7 +3,6 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { findTarget } from '../../../src/cli/fast-path/target.js'
 import { Etcd } from '../../../src/sdk/client/client.js'
 import { type ContextsFixture, withContexts } from '../../support/cli/with-contexts.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
@@ -44,50 +43,51 @@ describe('a context', () => {
   }
 
   test.each([
-    ['_   readOnly: true', 6],
-    ['____readOnly: true', 6],
-    ['  __readOnly: true', 6],
-    ['    _readOnly: true', 6],
-    ['    readOnly:_true', 6],
-    ['    readOnly: true_# note', 6],
-    ['_ _ protect:\n      - /a/', 6],
     ['    protect: [/a/,_/b/]', 6],
-    ['    protect: [/a/, _/b/]', 6],
+    ['    protect: [/Salle_#1/]', 6],
+    ['    protect: [app:_x/]', 6],
     ['    protect:\n      - /a/\n      - _/b/', 8],
     ['    protect:\n      - /a/_# note', 7],
-    ['    protect: [app:_x/,_/b/]', 6],
-  ])('with %j only reads, and leaves the others alone', async (lines, line) => {
-    for (const isLast of [false, true]) {
-      await writeContexts(lines, { isLast })
-      const warned = { code: 0, stderr: naming(line) }
-      const write = await tsctl('--context prod put k v')
-      expect(write.code).not.toBe(0)
-      expect(write.stderr).toMatch(RegExp(`nothing was written: .*:${line}: .*no-break`))
-      expect(await tsctl('--context prod get k --strict=all')).toMatchObject(warned)
-      expect(await tsctl('context show prod --strict=all')).toMatchObject(warned)
-      expect(await tsctl(`--context ${isLast ? 'dev' : 'test'} put k v`)).toMatchObject(silent)
-    }
+    ['    protect:\n      [\n        a\n\n          b_\n      ]', 10],
+    ['    backup: a_', 6],
+  ])('with %j only reads, even after an edit, and leaves the others alone', async (lines, line) => {
+    await writeContexts(lines)
+    expect(await tsctl('context set test --dial-timeout 9s')).toMatchObject(silent)
+    const write = await tsctl('--context prod put k v')
+    expect(write.code).not.toBe(0)
+    expect(write.stderr).toMatch(RegExp(`nothing was written: .*:${line}: .*no-break`))
+    expect(await tsctl('--context prod get k')).toMatchObject(silent)
+    expect(await tsctl('--context test put k v')).toMatchObject(silent)
   })
 
   test.each([
-    '    protect: [/a/, /b/]',
+    ['____readOnly: true', 6],
+    ['    _readOnly: true', 6],
+    ['    readOnly:_true', 6],
+    ['    protect:\n      - /a/\n       _- /b/', 8],
+    ['    protect: &shared [app:_x/]', 6],
+    ['_current: prod', 6],
+  ])('with %j makes the file invalid, which no edit changes', async (lines, line) => {
+    await writeContexts(lines, { isLast: true })
+    const before = contexts.text()
+    for (const command of ['--context prod get k', 'context remove prod'])
+      expect(await tsctl(command)).toMatchObject({ code: 1, stderr: naming(line) })
+    expect(contexts.text()).toBe(before)
+  })
+
+  test('names the space that makes a value invalid', async () => {
+    await writeContexts('    readOnly: true_# note')
+    expect(await tsctl('--context prod put k v')).toMatchObject({ code: 1, stderr: naming(6) })
+  })
+
+  test.each([
     '    protect: [/My_App/] # a_note',
-    '    protect: [/Salle_#1/, app:_x/]',
-    '    protect:\n      - /Salle_#1/\n      - app:_x/',
-    '    passwordCommand: _echo a_#b_',
+    '    protect: ["/Salle_#1/", "app:_x/"]',
+    '    passwordCommand: echo a:_b',
   ])('with %j writes silently', async (lines) => {
     await writeContexts(lines)
     expect(await tsctl('--context prod put k v --strict=all')).toMatchObject(silent)
   })
-
-  test.each(['____commandTimeout: 9s', '    _commandTimeout: 9s', '____readOnly: false'])(
-    'with %j writes with a warning',
-    async (lines) => {
-      await writeContexts(lines)
-      const result = await tsctl('--context prod put k v --strict=all')
-      expect(result).toMatchObject({ code: 0, stderr: naming(6) })
-    },
-  )
 
   test.each(['/a/_', '/a/\u3000', '\u3000あ/', '"_/a/"'])(
     'with the prefix %j only reads',
@@ -98,21 +98,9 @@ describe('a context', () => {
     },
   )
 
-  test('in one line has a damaged guard only if the space is in the guard', async () => {
-    const put = async (fields: string) => {
-      const line = `  prod: { endpoints: '${server.endpoint}', ${fields} }`
-      await contexts.write(pasted(`contexts:\n${line}\n`))
-      return tsctl('--context prod put k v')
-    }
-    expect(await put('backup: a_, protect: [/a/]')).toMatchObject({ code: 0, stderr: naming(2) })
-    for (const fields of ['protect: [/a/,_/b/]', 'backup: a,_protect: /a/', 'protect: /a/,_/b/'])
-      expect((await put(fields)).stderr).toContain('damaged guard')
-  })
-
   test.each([
     ['    read_only: true', 'read\\u00a0'],
-    ['    _readOnyl: true', '\\u00a0readOnyl'],
-    ['    "readOnly_": true\n    _user: ann', 'readOnly\\u00a0'],
+    ['    "readOnly_": true', 'readOnly\\u00a0'],
     ['    \u200buser: ann', '\\u200buser'],
     ['    \u200breadOnly: true', '\\u200breadOnly'],
     ['    protect\u2060: [/a/]', 'protect\\u2060'],
@@ -121,67 +109,6 @@ describe('a context', () => {
     const { code, stderr } = await tsctl('--context prod del k')
     expect([code, stderr]).toEqual([7, expect.stringContaining(`:6: unknown field: ${field};`)])
   })
-
-  test.each([
-    '  p_:\n    endpoints: a:1\n    readOnly: true',
-    '  p_:\n    endpoints: a:1',
-    '__p:\n____endpoints: a:1\n____readOnly: true',
-  ])('%j is neither duplicated nor left behind by an edit', async (lines) => {
-    for (const edit of ['set p --endpoints b:1', 'remove p']) {
-      await writeContexts(lines, { isLast: true })
-      const before = contexts.text()
-      expect(await tsctl(`context ${edit}`)).toMatchObject({ code: 1, stderr: naming(6) })
-      expect(contexts.text()).toBe(before)
-    }
-  })
-
-  test('that merges a damaged guard only reads', async () => {
-    const base = `base: &base\n  endpoints: ${server.endpoint}\n  _readOnly: true\n`
-    const dev = `  dev: { endpoints: '${server.endpoint}' }\n`
-    await contexts.write(pasted(`${base}contexts:\n  prod: { <<: *base }\n${dev}`))
-    expect((await tsctl('--context prod put k v')).stderr).toContain('damaged guard')
-    expect(await tsctl('--context dev put k v')).toMatchObject(silent)
-  })
-
-  test('stays the current one if that line is damaged', async () => {
-    await contexts.write(pasted('_current: a\ncontexts:\n  a:\n    endpoints: 127.0.0.1:1\n'))
-    const { stdout, stderr } = await contexts.run(['context', 'show'])
-    expect([`${stdout}`, stderr]).toEqual([expect.stringContaining('name: a'), naming(1)])
-  })
-
-  test('with a warning leaves the fast path', async () => {
-    await writeContexts('    _user: ann')
-    const targetOf = (name: string) =>
-      findTarget(
-        { flags: new Map([['context', name]]), args: [], isRead: true, isStrict: false },
-        { env: contexts.env, program: 'tsctl' },
-      )
-    expect(await targetOf('prod')).toBeUndefined()
-    expect(await targetOf('dev')).toBeDefined()
-  })
-
-  test.each(['____readOnly: true', '    _readOnly: true', '    protect: [/a/,_/b/]'])(
-    'keeps %j through edits',
-    async (lines) => {
-      for (const edit of ['use dev', 'set dev --user ann', 'set prod --dial-timeout 9s']) {
-        await writeContexts(lines, { isLast: true })
-        expect((await tsctl(`context ${edit}`)).code).toBe(0)
-        expect((await tsctl('--context prod put k v')).stderr).toContain('damaged guard')
-      }
-    },
-  )
-
-  test.each(['set new --endpoints 127.0.0.1:1', 'remove prod'])(
-    '`context %s` does not give its damaged guard to another',
-    async (edit) => {
-      await writeContexts('____readOnly: true', { isLast: true })
-      const before = contexts.text()
-      expect(await tsctl(`context ${edit}`)).toMatchObject({ code: 1, stderr: naming(6) })
-      expect(contexts.text()).toBe(before)
-      await writeContexts('    _readOnly: true', { isLast: true })
-      expect(await tsctl(`context ${edit}`)).toMatchObject(silent)
-    },
-  )
 
   test('is saved with quotes around a special space', async () => {
     await writeContexts('')
@@ -248,9 +175,9 @@ describe('import', () => {
     ['import -', exported('  value: _1'), 6],
     ['import -', reordered('  value: _1'), 6],
     ['auth import - --dry-run --prune', 'roles:\n  a:\n  - read: _/a/\nusers:\n', 3],
-  ])('`%s` only warns of %j, even in strict mode', async (line, text, lineNumber) => {
-    const result = await tsctl(`${line} --strict=all`, pasted(text))
-    expect(result).toMatchObject({ code: 0, stderr: naming(lineNumber) })
+  ])('`%s` refuses %j', async (line, text, lineNumber) => {
+    const result = await tsctl(line, pasted(text))
+    expect(result).toMatchObject({ code: 1, stderr: naming(lineNumber) })
   })
 
   test.each([exported, reordered])('refuses an export that loses a field', async (format) => {

@@ -54,7 +54,7 @@ interface LibraryFile {
   /** The values by key. */
   readonly values: Record<string, string>
   /** Whether a special space is in a name, or in a value but not between two words. */
-  readonly mayWarn: boolean
+  readonly mayBeRefused: boolean
 }
 
 const hasDoubtfulSpace = ([key, value]: [string, string]): boolean =>
@@ -83,5 +83,5 @@ export const libraryFiles: fc.Arbitrary<LibraryFile> = fc
   .map(({ mapping, text }) => ({
     text,
     values: Object.fromEntries(flatten(mapping)),
-    mayWarn: flatten(mapping).some(hasDoubtfulSpace),
+    mayBeRefused: flatten(mapping).some(hasDoubtfulSpace),
   }))

@@ -6,9 +6,9 @@ import { libraryFiles } from './library-yaml.js'
 import { readSettings } from './read-settings.js'
 
 test('what a library writes is read unchanged', async () => {
-  const property = fc.asyncProperty(libraryFiles, async ({ text, values, mayWarn }) => {
+  const property = fc.asyncProperty(libraryFiles, async ({ text, values, mayBeRefused }) => {
     const reading = await readSettings(text, 'a.yaml')
-    const problems = reading.problems.filter((it) => !mayWarn || !it.includes('no-break'))
+    const problems = reading.problems.filter((it) => !mayBeRefused || !it.includes('no-break'))
     expect({ ...reading, problems }).toEqual({ values, problems: [] })
   })
   await fc.assert(property, { numRuns: repetitions({ always: 40, all: 600 }), endOnFailure: true })

@@ -131,7 +131,7 @@ test.each([
   ['port: 80\n"mode":s3cret', '2: a space is missing after the colon'],
   ['a:\n  b:s3cret\n  c: 1', '2: a space is missing after the colon'],
   ['mode:s3cret\nport:80', '1: a space is missing after the colon'],
-  ['a:\u00a0s3cret\nb: 1', '1: a no-break or other special space follows the colon'],
+  ['a:\u00a0s3cret\nb: 1', '1: a no-break or other special space would be read as text'],
   ['a:\n\tb: s3cret', '2: the line is indented with a tab'],
   ['a: |\n  x\n\ts3cret', '3: the line is indented with a tab'],
   ['a: 1\n=======\nb: s3cret', '2: the file has merge conflict markers'],

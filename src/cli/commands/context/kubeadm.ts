@@ -21,7 +21,7 @@ import { type CommandContext, UsageError } from '../../framework/command.js'
 import type { ContextFields } from '../../framework/contexts/edit.js'
 import { parseYamlSettings } from '../../framework/yaml-settings.js'
 
-type KubeadmDeps = Pick<CommandContext, 'files' | 'warning'>
+type KubeadmDeps = Pick<CommandContext, 'files'>
 
 /** The directory in which kubeadm stores etcd's certificates by default. */
 export const kubeadmFolder = '/etc/kubernetes/pki/etcd'
@@ -191,10 +191,10 @@ async function readConfigFlags(
 /** Reads a YAML file. `subject` names the file in the error. */
 async function readYaml(
   file: string,
-  { subject = file, deps: { files, warning } }: { subject?: string; deps: KubeadmDeps },
+  { subject = file, deps: { files } }: { subject?: string; deps: KubeadmDeps },
 ): Promise<Json> {
   try {
-    return parseYamlSettings((await files.readFile(file)).toString(), { file, warning })
+    return parseYamlSettings((await files.readFile(file)).toString(), file)
   } catch (error) {
     if (error instanceof UsageError) throw error
     const [line] = (systemErrorText(error) ?? errorMessage(error)).split('\n')

@@ -13,20 +13,18 @@
 //
 // etcd ignores unknown keys, whereas this server logs a warning for each. An unknown key in a TLS
 // section prevents the server from starting, because such a key was probably meant to restrict
-// access. So does a TLS setting that a special space or a zero-width character has turned into an
-// unknown key.
+// access. So does a misplaced special space, or a zero-width character in a key, because either may
+// hide such a setting.
 
 import { type Document, isAlias, isPair, isScalar, parseDocument, visit } from 'yaml'
 import { normalizeLineEnds } from '../../../data/documents/file-text.js'
 import {
   describeInvisible,
   escapeInvisible,
-  withoutZeroWidth,
+  hasZeroWidth,
 } from '../../../data/documents/invisible-characters.js'
-import { hasSpecialSpace } from '../../../data/documents/special-spaces.js'
 import { findHiddenText } from '../../../data/documents/text-mistakes.js'
-import { findSyntaxError, lineAt } from '../../../data/documents/yaml-errors.js'
-import { findSpecialSpaces } from '../../../data/documents/yaml-spaces.js'
+import { findSpaceProblem, findSyntaxError, lineAt } from '../../../data/documents/yaml-errors.js'
 import { UsageError } from '../../framework/command.js'
 import { allSettings, type FlagLookup, type SettingDescription } from './setting.js'
 
@@ -55,8 +53,6 @@ const isSection = (key: string): boolean =>
 export interface ConfigFile {
   readonly flagLookup: FlagLookup
   readonly unknownKeys: readonly string[]
-  /** One sentence for each line that has a special space in the place of an ordinary one. */
-  readonly spaceWarnings: readonly string[]
   /** One sentence for each text that YAML has changed by reading it as a number or a boolean. */
   readonly typeWarnings: readonly string[]
 }
@@ -68,97 +64,33 @@ export interface ConfigFile {
 export function parseConfigFile(content: string): ConfigFile {
   const text = normalizeLineEnds(content)
   const document = parseYaml(text)
-  const spaces = findSpecialSpaces(text).filter((it, at, all) => it.line !== all[at - 1]?.line)
-  const spaceWarnings = spaces.map(({ line, message }) => `${describeLine(line)}: ${message}`)
-  const lines = text.split('\n')
-  /** Returns the warning for the line of `key`, if a special space has changed that key. */
-  const findDamage = (key: string): string | undefined =>
-    hasSpecialSpace(key)
-      ? spaceWarnings[spaces.findIndex(({ line }) => lines[line - 1]?.includes(key))]
-      : undefined
-  const findZeroWidth = (key: string): string | undefined =>
-    withoutZeroWidth(key) === key
-      ? undefined
-      : `${describeLine(lineAt(text, text.indexOf(key)))}: ${describeInvisible(key)}`
   const valuesByFlag = new Map<string, string>()
   const unknownKeys: string[] = []
-  const lostSettings: { flag: string; damage: string }[] = []
-  /** A line that has lost its indentation has left the security section above it. */
-  let lastSection = ''
   const readSection = (section: unknown, path: readonly string[]): void => {
     for (const [key, value] of Object.entries(
-      expectMapping(section, path.join('.') || 'configuration file', spaceWarnings[0]),
+      expectMapping(section, path.join('.') || 'configuration file'),
     )) {
       const keyPath = [...path, key]
       const dottedKey = keyPath.join('.').toLowerCase()
       const setting = settingsByKey.get(dottedKey)
-      const damage = findDamage(key)
-      const cause = damage ?? findZeroWidth(key)
-      if (path.length === 0 && cause === undefined) lastSection = dottedKey
-      if (cause !== undefined) {
-        const flags = findSecurityFlags(key, value, lastSection)
-        lostSettings.push(...flags.map((flag) => ({ flag, damage: cause })))
-        if (flags.length > 0) continue
+      if (hasZeroWidth(key)) {
+        const line = describeLine(lineAt(text, text.indexOf(key)))
+        throw new UsageError(`${line}: ${describeInvisible(key)}`, 'failure')
       }
       if (isSection(dottedKey)) readSection(value, keyPath)
       else if (isEmptyValue(value)) continue
       else if (setting !== undefined) valuesByFlag.set(setting.flag, toFlagValue(setting, value))
-      else if (damage !== undefined && securityNames.has(key.trim().toLowerCase())) continue
       else if (securitySections.includes(path[0]?.toLowerCase() ?? ''))
-        throw unknownSecurityKeyError(keyPath, damage)
-      else if (damage === undefined) unknownKeys.push(escapeInvisible(keyPath.join('.')))
+        throw unknownSecurityKeyError(keyPath)
+      else unknownKeys.push(escapeInvisible(keyPath.join('.')))
     }
   }
   readSection(resolveContent(document), [])
-  // A port that has a CA requires client certificates even without its `client-cert-auth`.
-  const isImplied = (flag: string): boolean =>
-    flag.endsWith('client-cert-auth') &&
-    valuesByFlag.has(flag.replace('client-cert-auth', 'trusted-ca-file'))
-  const lost = lostSettings.find(({ flag }) => !isImplied(flag))
-  if (lost !== undefined)
-    throw new UsageError(`a TLS setting would not be enforced: ${lost.damage}`, 'failure')
-  for (const { damage } of lostSettings)
-    if (!spaceWarnings.includes(damage)) spaceWarnings.push(damage)
   const typeWarnings = describeChangedTexts(document, text)
-  return { flagLookup: (name) => valuesByFlag.get(name), unknownKeys, spaceWarnings, typeWarnings }
+  return { flagLookup: (name) => valuesByFlag.get(name), unknownKeys, typeWarnings }
 }
 
 const describeLine = (line: number): string => `configuration file, line ${line}`
-
-/** The names of the settings in `securitySections`, as flags and as keys within their section. */
-const securityNames: ReadonlySet<string> = new Set(
-  [...settingsByKey].flatMap(([key, { flag }]) => {
-    const [section = '', name = ''] = key.split('.')
-    return securitySections.includes(section) ? [section, name, flag] : []
-  }),
-)
-
-/**
- * Returns the flags by which a damaged key of `section` would have enabled TLS or authentication.
- * The key may have absorbed its own value, and the lines below it may have become its fields.
- */
-function findSecurityFlags(key: string, value: unknown, section: string): string[] {
-  const [, name = '', rest = ''] =
-    /^[\s"']*([\w.-]*)["'\s:]*(.*)/s.exec(withoutZeroWidth(key).toLowerCase()) ?? []
-  const isMapping = typeof value === 'object' && value !== null && !Array.isArray(value)
-  const flags = Object.entries(isMapping ? value : {}).flatMap(([field, fieldValue]) =>
-    findSecurityFlags(field, fieldValue, isSection(name) ? name : section),
-  )
-  const text = `${rest}${isMapping ? '' : (value ?? '')}`.trim()
-  const setting = settingsByKey.get(`${section}.${name}`) ?? settingsByKey.get(name)
-  const shortName = name.slice(name.lastIndexOf('.') + 1)
-  const isOff = text === '' || (/^(false|no|off)$/i.test(text) && !takesText(shortName))
-  const isEnabling = /^listen-.*-urls$/.test(name)
-    ? /(https|unixs):/i.test(text)
-    : !isOff && securityNames.has(shortName)
-  return isEnabling ? [...flags, setting?.flag ?? name] : flags
-}
-
-/** `name` is a flag, or a key within a section. */
-const takesText = (name: string): boolean =>
-  [...settingsByKey].some(
-    ([key, setting]) => (key === name || key.endsWith(`.${name}`)) && isTextSetting(setting),
-  )
 
 /** The kinds of settings whose values are names or paths. */
 const textKinds: readonly string[] = ['text', 'directory', 'file', 'names', 'commonNames']
@@ -195,11 +127,10 @@ function describeChangedTexts(document: Document, text: string): string[] {
 const isEmptyValue = (value: unknown): boolean =>
   value === null || value === undefined || value === '' || (Array.isArray(value) && !value.length)
 
-function unknownSecurityKeyError(path: readonly string[], cause: string | undefined): UsageError {
+function unknownSecurityKeyError(path: readonly string[]): UsageError {
   const key = escapeInvisible(path.join('.'))
-  const suffix = cause === undefined ? '' : `; ${cause}`
   const problem = 'is not a known TLS setting and would not be enforced'
-  return new UsageError(`${key} in the configuration file ${problem}${suffix}`, 'failure')
+  return new UsageError(`${key} in the configuration file ${problem}`, 'failure')
 }
 
 const invalid = (problem: string): UsageError =>
@@ -209,7 +140,8 @@ const invalid = (problem: string): UsageError =>
 function parseYaml(content: string): Document {
   // etcd parses YAML 1.1, in which `yes` and `off` are booleans.
   const document = parseDocument(content, { version: '1.1', uniqueKeys: true, intAsBigInt: true })
-  const problem = findSyntaxError(document, content) ?? findHiddenText(content)
+  const problem =
+    findSyntaxError(document, content) ?? findSpaceProblem(content) ?? findHiddenText(content)
   if (problem !== undefined) throw invalid(`line ${problem.line}: ${problem.message}`)
   return document
 }
@@ -222,16 +154,10 @@ function resolveContent(document: Document): unknown {
   }
 }
 
-/** `cause` describes a special space, which may have turned the mapping into text. */
-function expectMapping(
-  value: unknown,
-  description: string,
-  cause: string | undefined,
-): Record<string, unknown> {
+function expectMapping(value: unknown, description: string): Record<string, unknown> {
   if (value === null || value === undefined) return {}
   if (typeof value === 'object' && !Array.isArray(value)) return { ...value }
-  const problem = `invalid ${description}: not a mapping`
-  throw new UsageError(cause === undefined ? problem : `${problem}; ${cause}`, 'failure')
+  throw new UsageError(`invalid ${description}: not a mapping`, 'failure')
 }
 
 function toFlagValue(setting: SettingDescription, value: unknown): string {

@@ -70,10 +70,10 @@ export async function openSessions(
 
 /** Reads the encryption keys at once, so that a wrong file is reported before the UI starts. */
 async function prepareDecoder(
-  { files, warning }: CommandContext,
+  { files }: CommandContext,
   options: SessionOptions,
 ): Promise<() => Promise<ValueDecoder>> {
-  const loadDecoder = once(() => loadValueDecoder({ files, warning, isTerminal: true }, options))
+  const loadDecoder = once(() => loadValueDecoder({ files, isTerminal: true }, options))
   if (options.encryptionProviderConfig !== undefined) await loadDecoder()
   return loadDecoder
 }

@@ -37,8 +37,7 @@ export async function contextConnectOptions(
   settings: Settings,
   deps: ContextDeps & { env: Environment },
 ): Promise<ConnectOptions> {
-  const { options, guardContext } = settings
-  if (guardContext?.spaceWarning !== undefined) deps.warning?.(guardContext.spaceWarning)
+  const { options } = settings
   const authJwtToken = options.authJwtToken.isEmpty
     ? await findIssuedToken(settings, deps.env)
     : options.authJwtToken

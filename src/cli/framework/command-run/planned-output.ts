@@ -159,11 +159,10 @@ export class PlannedOutput {
 
   /** Returns the decoder for --decode, or undefined. Its keys are read once, so a pipe works. */
   readonly loadDecoder = once(async (): Promise<ValueDecoder | undefined> => {
-    const { flags, output } = this.deps
+    const { flags } = this.deps
     if (flags.values.decode !== true) return undefined
     const { loadValueDecoder } = await import('../flags/decode-flags.js')
-    const warning = (text: string): void => output.notify({ kind: 'warning', text })
-    const deps = { files: this.io.files, warning, isTerminal: this.isTerminal }
+    const deps = { files: this.io.files, isTerminal: this.isTerminal }
     return loadValueDecoder(deps, flags.values as DecodeFlags)
   })
 

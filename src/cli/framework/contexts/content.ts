@@ -9,16 +9,8 @@ export interface ContextsContent {
    * Returns the one-based line of the key at the path `keys`, or of its deepest existing ancestor.
    */
   lineOf(keys: readonly string[]): number
-  /** Returns the special spaces that concern a context. It is absent if the file has none. */
-  spacesOf?(name: string): readonly PastedSpace[]
-}
-
-/** A special space, such as a no-break space, where an ordinary one was probably meant. */
-export interface PastedSpace {
-  readonly line: number
-  readonly message: string
-  /** Whether it stands in `readOnly` or `protect`, which may therefore have lost its effect. */
-  readonly isInGuard: boolean
+  /** The error of each context that has a misplaced special space in one of its values. */
+  readonly spaceErrors?: ReadonlyMap<string, UsageError>
 }
 
 /** Normalizes a field name by removing `-` and `_` and converting it to lower case. */

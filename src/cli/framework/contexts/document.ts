@@ -6,7 +6,9 @@
 import {
   type Document,
   isMap,
+  isNode,
   isScalar,
+  isSeq,
   LineCounter,
   parseDocument,
   visit,
@@ -14,6 +16,7 @@ import {
 } from 'yaml'
 import { findHiddenText } from '../../../data/documents/text-mistakes.js'
 import { describeYamlError, unknownAliasMessage } from '../../../data/documents/yaml-errors.js'
+import { findMisplacedSpaces, misplacedSpaceMessage } from '../../../data/documents/yaml-spaces.js'
 import { UsageError } from '../command.js'
 import { type ContextsContent, createConfigError } from './content.js'
 
@@ -50,7 +53,40 @@ export function parseContextsDocument(text: string, file: string): ContextsDocum
     }
     return lineAt(offset)
   }
-  return { file, yaml, content: resolveContent(yaml, lineAt, file), lineOf }
+  const spaceErrors = new Map<string, UsageError>()
+  for (const offset of findMisplacedSpaces(text)) {
+    const error = createConfigError(file, lineAt(offset), misplacedSpaceMessage)
+    const name = findContextOfValue(yaml, { text, offset })
+    if (name === undefined) throw error
+    if (!spaceErrors.has(name)) spaceErrors.set(name, error)
+  }
+  return { file, yaml, content: resolveContent(yaml, lineAt, file), lineOf, spaceErrors }
+}
+
+/**
+ * Returns the name of a context if `offset` is in a value or a list item that no other context
+ * shares. Earlier versions saved special spaces there without quotes, so such a context must still
+ * read. Outside brackets, text of several lines does not count, because it may have absorbed a
+ * guard, and an edit would join its lines.
+ */
+function findContextOfValue(
+  yaml: Document,
+  { text, offset }: { text: string; offset: number },
+): string | undefined {
+  const hasOffset = (node: unknown): boolean =>
+    isNode(node) &&
+    !node.anchor &&
+    !!node.range &&
+    node.range[0] <= offset &&
+    offset < node.range[1]
+  const findEntry = (map: unknown) =>
+    isMap(map) ? map.items.find(({ value }) => hasOffset(value)) : undefined
+  const context = findEntry(yaml.get('contexts', true))
+  const value = findEntry(context?.value)?.value
+  const item = isSeq(value) ? value.items.find(hasOffset) : value
+  if (!isScalar(item)) return undefined
+  const isOneLine = !text.slice(item.range?.[0], item.range?.[1]).includes('\n')
+  return isOneLine || (isSeq(value) && value.flow) ? String(context?.key) : undefined
 }
 
 function resolveContent(

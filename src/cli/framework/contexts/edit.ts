@@ -16,7 +16,6 @@ import { createConfigError, normalizeFieldName } from './content.js'
 import { type ContextsDocument, findMapEntry } from './document.js'
 import { readContextsText } from './file.js'
 import { locateContextsFile } from './location.js'
-import { findMovedSpace } from './pasted-spaces.js'
 
 /** The fields of a context to set, by name. An undefined value removes the field. */
 export type ContextFields = Readonly<Record<string, string | readonly string[] | undefined>>
@@ -47,11 +46,6 @@ export function applyContextEdit(
     if (isCurrent(yaml, edit.name)) setCurrent(yaml, undefined)
   } else setContext(document, edit)
   const editedText = yaml.toString({ lineWidth: 0, flowCollectionPadding: false })
-  const moved =
-    text !== undefined &&
-    hasSpecialSpace(text) &&
-    findMovedSpace({ before: text.replaceAll('\r\n', '\n'), after: editedText }, edit, file)
-  if (moved) throw createConfigError(file, moved.line, `${moved.message}, and then try again`)
   return usesCrlf ? editedText.replaceAll('\n', '\r\n') : editedText
 }
 

@@ -19,7 +19,6 @@ import path from 'node:path'
 import type { GuardRules } from '../../../connection/contracts/guard.js'
 import { decodeTextFile, InputError, normalizeLineEnds } from '../../../data/documents/file-text.js'
 import { escapeInvisible } from '../../../data/documents/invisible-characters.js'
-import { hasSpecialSpace } from '../../../data/documents/special-spaces.js'
 import { directoryRanges } from '../../../data/keyspace/key-directory.js'
 import { formatServerQuery, parseS3Location } from '../../../data/s3/location.js'
 import { absolutePath } from '../../../platform/files/absolute-path.js'
@@ -39,12 +38,7 @@ import {
 } from '../flags/global-flags.js'
 import { UserArg } from '../flags/user-arg.js'
 import { formatSuggestedCommand } from '../hints/suggested-command.js'
-import {
-  type ContextsContent,
-  createConfigError,
-  normalizeFieldName,
-  type PastedSpace,
-} from './content.js'
+import { type ContextsContent, createConfigError, normalizeFieldName } from './content.js'
 import type { ContextsLocation } from './location.js'
 import { listsAnyEndpoint, mentionsAnyEndpoint, overridesForEndpoints } from './own-endpoints.js'
 import { parsePlainYaml } from './plain-yaml.js'
@@ -62,8 +56,6 @@ export interface Contexts {
    * @throws UsageError if the context does not exist or is invalid
    */
   getContext(name: string, isExplicit: boolean): ClusterContext
-  /** Returns `ClusterContext.spaceWarning`, even for a context that is invalid. */
-  spaceWarningOf(name: string): string | undefined
   /**
    * Returns the protected prefixes, even of a context that is otherwise invalid or does not exist.
    * @throws UsageError if they may have been misread
@@ -158,30 +150,12 @@ async function parseContexts(
   if (text === undefined) {
     return emptyContexts({ file, reason: `the configuration file ${file} does not exist` })
   }
-  const document = await parseContent(text, file)
-  const contexts = toContexts(document, { file, home })
-  return {
-    ...contexts,
-    getContext(name, isExplicit) {
-      try {
-        return contexts.getContext(name, isExplicit)
-      } catch (error) {
-        const [space] = document.spacesOf?.(name) ?? []
-        if (space === undefined || !(error instanceof UsageError)) throw error
-        throw new UsageError(`${error.message}; line ${space.line}: ${space.message}`, 'failure')
-      }
-    },
-  }
+  return toContexts(await parseContent(text, file), { file, home })
 }
 
 /** Parses the text of the contexts file with the fastest parser that can read it. */
 async function parseContent(text: string, file: string): Promise<ContextsContent> {
-  return (
-    parsePlainYaml(text) ??
-    (hasSpecialSpace(text)
-      ? (await import('./pasted-spaces.js')).parseWithPastedSpaces(text, file)
-      : (await import('./document.js')).parseContextsDocument(text, file))
-  )
+  return parsePlainYaml(text) ?? (await import('./document.js')).parseContextsDocument(text, file)
 }
 
 function toContexts(
@@ -222,10 +196,9 @@ function toContexts(
     file,
     currentName: isBlank(current) ? undefined : current,
     names,
-    spaceWarningOf: (name) => describeSpaces(document.spacesOf?.(name) ?? [], file),
     prefixesOf(name) {
-      const space = document.spacesOf?.(name).find(({ isInGuard }) => isInGuard)
-      if (space !== undefined) throw createConfigError(file, space.line, space.message)
+      const spaceError = document.spaceErrors?.get(name)
+      if (spaceError !== undefined) throw spaceError
       if (!names.includes(name)) return []
       const fields = mappingAt(contextsByName[name], ['contexts', name])
       return new ContextParser({ document, file, name, home }).parsePrefixes(fields).prefixes
@@ -250,12 +223,6 @@ function toContexts(
       }
     },
   }
-}
-
-/** Describes the first space that stands in a guard, or else the first of all. */
-function describeSpaces(spaces: readonly PastedSpace[], file: string): string | undefined {
-  const space = spaces.find(({ isInGuard }) => isInGuard) ?? spaces[0]
-  return space && `${file}:${space.line}: ${space.message}`
 }
 
 /** A context may be named `protect`, but then its value is a mapping. */
@@ -285,7 +252,6 @@ const emptyContexts = ({ file, reason }: { file: string; reason: string }): Cont
   file,
   currentName: undefined,
   names: [],
-  spaceWarningOf: () => undefined,
   prefixesOf: () => [],
   getContext(name) {
     throw new UsageError(`no context ${name}: ${reason}`, 'failure')
@@ -298,6 +264,7 @@ class ContextParser {
   readonly #file: string
   readonly #name: string
   readonly #home: string | undefined
+  readonly #spaceError: UsageError | undefined
 
   constructor(options: {
     document: ContextsContent
@@ -309,6 +276,7 @@ class ContextParser {
     this.#file = options.file
     this.#name = options.name
     this.#home = options.home
+    this.#spaceError = options.document.spaceErrors?.get(options.name)
   }
 
   parse(fields: Readonly<Record<string, unknown>>): Omit<ClusterContext, 'name' | 'isExplicit'> {
@@ -331,19 +299,10 @@ class ContextParser {
         return value === undefined ? [] : [[flag.key, value]]
       }),
     )
-    const spaces = this.#document.spacesOf?.(this.#name) ?? []
     const lineOf = (field: string): number => this.#document.lineOf(['contexts', this.#name, field])
-    const isSpaceInGuard = spaces.some(({ isInGuard }) => isInGuard)
-    const spaceWarning = describeSpaces(spaces, this.#file)
     const isKnown = (field: string): boolean => knownFields.has(normalizeFieldName(field))
-    // `spaceWarning` says all there is to say about such a field.
-    const isExplained = (field: string): boolean =>
-      hasSpecialSpace(field) &&
-      (isSpaceInGuard ||
-        (isKnown(field.trim().replace(/\s*:.*/s, '')) &&
-          spaces.some(({ line }) => line === lineOf(field))))
     const unknownFields = Object.keys(fields)
-      .filter((field) => !isKnown(field) && !isExplained(field))
+      .filter((field) => !isKnown(field))
       .map((field) => ({ name: formatUnknownField(field, fields[field]), line: lineOf(field) }))
     if (values.endpoints === undefined && values.discoverySrv === undefined) {
       const list = unknownFields.map(({ name, line }) => `${name} (line ${line})`).join(', ')
@@ -363,11 +322,10 @@ class ContextParser {
       readOnlyField !== undefined && isBlank(readOnly)
         ? this.#fieldError(readOnlyField, `${readOnlyField} is empty; write true or false`).message
         : undefined
-    const damage = isSpaceInGuard ? spaceWarning : (unknownField ?? problem ?? blankReadOnly)
+    const damage = this.#spaceError?.message ?? unknownField ?? problem ?? blankReadOnly
     return {
       values: withSplitUser(values),
       overridesFor: (selected) => overridesForEndpoints(values, selected),
-      spaceWarning,
       passwordCommand: read('passwordCommand', parseString),
       backupLocation: read('backup', (value) => {
         const location = this.#resolvePath(parseString(value))
@@ -400,7 +358,7 @@ class ContextParser {
       return parseValue(value)
     } catch (error) {
       if (!(error instanceof ValueError)) throw error
-      throw this.#fieldError(field, `${field}: ${error.message}`)
+      throw this.#spaceError ?? this.#fieldError(field, `${field}: ${error.message}`)
     }
   }
 

@@ -48,7 +48,7 @@ export function parseDecodeOptions({
  * @throws UsageError if the encryption configuration is invalid
  */
 export async function loadValueDecoder(
-  { isTerminal, ...deps }: { files: Files; isTerminal: boolean; warning(text: string): void },
+  { isTerminal, ...deps }: { files: Files; isTerminal: boolean },
   { encryptionProviderConfig: file, showManagedFields }: Omit<DecodeFlags, 'decode'>,
 ): Promise<ValueDecoder> {
   const { createValueDecoder } = await import('../../output/text/decode.js')

@@ -444,8 +444,6 @@ export interface ClusterContext {
   readonly backupLocation: string | undefined
   /** The restrictions on writes and deletions, or undefined if there are none. */
   readonly guard: GuardRules | undefined
-  /** Names a line of the context that has a special space in the place of an ordinary one. */
-  readonly spaceWarning?: string | undefined
 }
 
 export type SelectedEndpoints = Pick<GlobalOptions, 'endpoints' | 'discoverySrv'>

@@ -14,13 +14,13 @@ import { UsageError } from '../errors.js'
  * @throws UsageError if the file is invalid
  */
 export async function readEncryptionKeys(
-  { files, warning }: { files: Files; warning(text: string): void },
+  { files }: { files: Files },
   file: string,
 ): Promise<EncryptionKeys> {
   const { parseYamlSettings } = await import('../yaml-settings.js')
   try {
     const text = decodeTextFile(await files.readFile(file), file)
-    return parseEncryptionKeys(parseYamlSettings(text, { file, warning }))
+    return parseEncryptionKeys(parseYamlSettings(text, file))
   } catch (error) {
     if (error instanceof UsageError) throw error
     if (!isInvalidData(error) && (error as Error).name !== 'YAMLParseError') throw error

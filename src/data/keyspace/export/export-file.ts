@@ -14,7 +14,6 @@ import { countWhile } from '../../../platform/count-while.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import { conflictMessage, isConflictMarker } from '../../documents/conflict-markers.js'
-import { type LineFinding, summarizeSpaces } from '../../documents/special-spaces.js'
 import { isInDirectory, type KeyDirectory } from '../key-directory.js'
 import { createKeyValue } from '../key-values.js'
 import { type ReadDetail, SourceError } from '../sources/source.js'
@@ -76,8 +75,6 @@ export interface Row {
 export interface RowBatch {
   readonly position: LinePosition
   readonly rows: readonly Row[]
-  /** The special spaces that YAML has read as part of a value. */
-  readonly spaces?: readonly LineFinding[]
 }
 
 /**
@@ -109,8 +106,8 @@ export async function openExportFile(
 ): Promise<ExportSource> {
   const { name } = text
   const indexer = new ExportIndexer(name)
-  const { contents, keyIndex, notices } = await indexer.read(readRows(text, startOfText))
-  const source = createExportSource({
+  const { contents, keyIndex } = await indexer.read(readRows(text, startOfText))
+  return createExportSource({
     name,
     ...contents,
     close: () => text.close(),
@@ -130,7 +127,6 @@ export async function openExportFile(
       }
     },
   })
-  return { ...source, notices }
 }
 
 /**
@@ -166,18 +162,8 @@ class ExportIndexer {
   }
 
   async read(batches: AsyncIterable<RowBatch>) {
-    let firstSpace: LineFinding | undefined
-    let spaceLineCount = 0
-    for await (const batch of batches) {
-      firstSpace ??= batch.spaces?.[0]
-      spaceLineCount += new Set(batch.spaces?.map(({ line }) => line)).size
-      this.#add(batch)
-    }
-    const warning = firstSpace && summarizeSpaces(firstSpace, spaceLineCount)
-    const notices = warning
-      ? [`Warning: ${this.#name}, line ${warning.line}: ${warning.message}`]
-      : []
-    return { ...this.#finish(), notices }
+    for await (const batch of batches) this.#add(batch)
+    return this.#finish()
   }
 
   #add({ position, rows }: RowBatch): void {

@@ -28,17 +28,15 @@ export async function openRewrittenExport(
   if (hasOriginalLayout(content)) return undefined
   const fields = toRowFields(await parseDocument(content), text.name)
   if (fields === undefined) return undefined
-  const spaces = looksLikeJson(content)
-    ? []
-    : (await import('./yaml-rows.js')).checkExportSpaces(content, { name: text.name, firstLine: 1 })
+  if (!looksLikeJson(content))
+    (await import('./yaml-rows.js')).checkExportSpaces(content, { name: text.name, firstLine: 1 })
   const rows = fields.map((it) => ({ line: 1, fields: it }))
   return openExportFile(text, async function* (_text, from) {
     for (let offset = from.offset; offset < rows.length; offset += batchKeysMax) {
-      const batch = {
+      yield {
         position: { offset, line: 1 },
         rows: rows.slice(offset, offset + batchKeysMax),
       }
-      yield offset === 0 ? { ...batch, spaces } : batch
     }
   })
 }

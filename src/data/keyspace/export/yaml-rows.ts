@@ -11,10 +11,14 @@
 import type { Document } from 'yaml'
 import { conflictMessage, isConflictMarker } from '../../documents/conflict-markers.js'
 import { WrittenProblem } from '../../documents/document.js'
-import { hasSpecialSpace, type LineFinding } from '../../documents/special-spaces.js'
-import { findSyntaxError, lineAt, tagMessage } from '../../documents/yaml-errors.js'
+import { hasSpecialSpace } from '../../documents/special-spaces.js'
+import {
+  findSpaceProblem,
+  findSyntaxError,
+  lineAt,
+  tagMessage,
+} from '../../documents/yaml-errors.js'
 import { parseYamlDocument } from '../../documents/yaml-parser.js'
-import { findSpecialSpaces } from '../../documents/yaml-spaces.js'
 import {
   carriageReturnMessage,
   lineError,
@@ -76,25 +80,23 @@ export const readYamlRows: ReadRows = async function* (text, from) {
 const quotedFieldPattern = /^[ -] \w+: "[^"\\\n]*(?:\\.[^"\\\n]*)*"$/gm
 
 /**
- * Returns the special spaces at the edges of unquoted values, which tsctl never writes. `firstLine`
- * is the line of the file at which `text` starts.
- * @throws SourceError for any other kind, because the names in an export are fixed
+ * Refuses a misplaced special space, which tsctl never writes. `firstLine` is the line of the file
+ * at which `text` starts.
+ * @throws SourceError
  */
 export function checkExportSpaces(
   text: string,
   { name, firstLine }: { name: string; firstLine: number },
-): LineFinding[] {
+): void {
   // Reading the tokens of every chunk would make an export of French text a third slower to import.
-  if (!hasSpecialSpace(text) || !hasSpecialSpace(text.replace(quotedFieldPattern, ''))) return []
-  return findSpecialSpaces(text).map(({ kind, line, message }) => {
-    if (kind !== 'text') throw lineError(name, firstLine - 1 + line, message)
-    return { line: firstLine - 1 + line, message }
-  })
+  if (!hasSpecialSpace(text) || !hasSpecialSpace(text.replace(quotedFieldPattern, ''))) return
+  const problem = findSpaceProblem(text)
+  if (problem !== undefined) throw lineError(name, firstLine - 1 + problem.line, problem.message)
 }
 
 function parseChunk({ position, lines, itemLines }: YamlChunk, name: string): RowBatch {
   const text = `${lines.join('\n')}\n`
-  const spaces = checkExportSpaces(text, { name, firstLine: position.line })
+  checkExportSpaces(text, { name, firstLine: position.line })
   const document = parseValidDocument(text, { name, firstLine: position.line })
   const value: unknown = document.toJS()
   const items: unknown[] = Array.isArray(value) ? value : value == null ? [] : [value]
@@ -104,7 +106,7 @@ function parseChunk({ position, lines, itemLines }: YamlChunk, name: string): Ro
       throw lineError(name, line, 'it has no fields')
     return { line, fields: fields as RowFields }
   })
-  return { position, rows, spaces }
+  return { position, rows }
 }
 
 function parseValidDocument(

@@ -14,7 +14,7 @@ import {
 } from '../../documents/document.js'
 import { looksLikeEnv, parseEnv } from '../../documents/env.js'
 import { formatOfFileName, type InputFormat } from '../../documents/input-format.js'
-import { looksLikeJson, rejectPastedJson, tryParseJson } from '../../documents/json.js'
+import { looksLikeJson, tryParseJson } from '../../documents/json.js'
 import {
   nestedCharactersMax,
   parseFileText,
@@ -96,7 +96,6 @@ async function parseAsYaml(text: string, options: ParseOptions): Promise<ParsedE
 async function parseAsJson(text: string, options: ParseOptions): Promise<ParsedEntries> {
   const root = tryParseJson(text)
   if (!(root instanceof SyntaxProblem)) return fromDocument(root, text, options)
-  rejectPastedJson(text, root)
   await parseEnvOrYaml(text, { ...options, onMistake: () => undefined }).catch((error: unknown) => {
     // The error of another format would only confuse the author.
     throw error instanceof WrittenProblem ? root : error

@@ -174,7 +174,7 @@ async function openAnyInput(
   }
   if (source !== undefined) {
     warnOfUnusedOptions(`${name} is an export`, options, findings)
-    return { source: { ...source, notices: [] }, kind: 'export', warnings: source.notices ?? [] }
+    return { source, kind: 'export' }
   }
   const text = decodeTextFile(await (pipe?.readAll() ?? files.readFile(file)), name)
   if (pipe !== undefined && text.trim() === '')

@@ -236,9 +236,9 @@ test('whatever a YAML library writes is imported unchanged, also with --prune', 
     const flags = isPruned ? prune('/app') : ['--to-prefix', '/app']
     const args = ['import', write('a.yaml', file.text), ...flags]
     let output = await tsctl(...args)
-    if (file.mayWarn && output.includes('quote the name (--force'))
+    if (file.mayBeRefused && output.includes('quote the text (--force'))
       output = await tsctl(...args, '--force')
-    if (file.mayWarn) output = output.replace(/ \| Warning: .*no-break.*$/, '')
+    if (file.mayBeRefused) output = output.replace(/ \| Warning: .*no-break.*$/, '')
     expect(output).toMatch(/^0 \| \d+ written, \d deleted$/)
     const values: Record<string, string> = {}
     for await (const { key, valueBytes } of etcd.list(''))

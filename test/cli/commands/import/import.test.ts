@@ -218,15 +218,14 @@ describe('a YAML name that looks like the name of a key', () => {
   }
 
   test.each([
-    ['a no-break space', 'db:\n  port\u00a0: 81\n', 'db/port', 2],
-    ['a narrow space and an ordinary one', 'port \u202f : 81\n', 'port', 1],
+    ['a zero-width space and an ordinary one', 'port \u200b : 81\n', 'port', 1],
     ['a zero-width space', 'port\u200b: 81\n', 'port', 1],
     ['a leading word joiner', 'a: 1\n\u2060port: 81\n', 'port', 2],
-    ['a section', 'db\u00a0:\n  host: a\n  port: 81\n', 'db/port', 1],
-    ['a section and its field', 'db\u00a0:\n  port\u00a0: 81\n', 'db/port', 1],
-    ['a numbered list', 'ports\u00a0: [81]\n', 'ports/0', 1],
-    ['an empty section', 'a: 1\ntls\u00a0: {}\n', 'tls', 2],
-    ['a merged field', 'a: &a\n  port\u00a0: 81\ndb:\n  <<: *a\n', 'db/port', 2],
+    ['a section', 'db\u200b:\n  host: a\n  port: 81\n', 'db/port', 1],
+    ['a section and its field', 'db\u200b:\n  port\u200b: 81\n', 'db/port', 1],
+    ['a numbered list', 'ports\u200b: [81]\n', 'ports/0', 1],
+    ['an empty section', 'a: 1\ntls\u200b: {}\n', 'tls', 2],
+    ['a merged field', 'a: &a\n  port\u200b: 81\ndb:\n  <<: *a\n', 'db/port', 2],
   ])('--prune keeps the real key unless it is forced: %s', async (_, text, name, line) => {
     await etcd.put(`/app/${name}`, '80')
     expect(await prune(text, '--lists=index')).toMatch(
@@ -239,17 +238,17 @@ describe('a YAML name that looks like the name of a key', () => {
 
   test('--prune keeps the real key if an earlier import has written the lookalike', async () => {
     await etcd.put('/app/port', '80')
-    const file = await writeTempFile('lookalike.yaml', 'port\u00a0: 81\n')
+    const file = await writeTempFile('lookalike.yaml', 'port\u200b: 81\n')
     await tsctl('import', file, '--to-prefix', '/app', '--strict=all')
-    expect(await prune('port\u00a0: 81\n')).toMatch(/^1 .*would replace/s)
-    expect(await readKeys()).toEqual(['/app/port=80', '/app/port\u00a0=81'])
+    expect(await prune('port\u200b: 81\n')).toMatch(/^1 .*would replace/s)
+    expect(await readKeys()).toEqual(['/app/port=80', '/app/port\u200b=81'])
   })
 
   test.each([
-    ['another key is deleted', 'host\u00a0: a\n', ['host\u00a0=a']],
-    ['the file has both names', 'port: 80\nport\u00a0: 81\n', ['port=80', 'port\u00a0=81']],
-    ['the name is quoted', '"port\u00a0": 81\n', ['port\u00a0=81']],
-    ['the name is only a section', 'port\u00a0:\n  tcp: 81\n', ['port\u00a0/tcp=81']],
+    ['another key is deleted', 'host\u200b: a\n', ['host\u200b=a']],
+    ['the file has both names', 'port: 80\nport\u200b: 81\n', ['port=80', 'port\u200b=81']],
+    ['the name is quoted', '"port\u200b": 81\n', ['port\u200b=81']],
+    ['the name is only a section', 'port\u200b:\n  tcp: 81\n', ['port\u200b/tcp=81']],
   ])('--prune accepts it if %s', async (_, text, keys) => {
     await etcd.put('/app/port', '80')
     await prune(text, '--strict=all')
