@@ -3,9 +3,9 @@
 
 import type { Connection } from '../../../connection/connection.js'
 import { readWholeRange } from '../../../connection/range/whole-range.js'
+import type { DeepPartial, RangeRequest } from '../../../protocol/etcd/gen/rpc.js'
 import { summarizeRange } from '../../../protocol/etcd/range-summary.js'
 import type { CommandContext } from '../../framework/command.js'
-import type { Request } from './read.js'
 
 /** Most ranges have fewer keys, and so take one request. */
 const firstPageMaxKeys = 1000
@@ -13,7 +13,7 @@ const firstPageMaxKeys = 1000
 export async function* readInBatches(
   ctx: CommandContext,
   connection: Connection,
-  request: Request,
+  request: DeepPartial<RangeRequest>,
 ): AsyncGenerator<Buffer> {
   const { key = Buffer.alloc(0), range_end = Buffer.alloc(0), serializable = false } = request
   let { revision = '0' } = request
