@@ -14,13 +14,7 @@ import {
   checkEmptyValues,
 } from './framework/arguments/declaration.js'
 import { type ParsedArgs, parseCommandLine, parseServerArgs } from './framework/arguments/parse.js'
-import {
-  endsWithChildCommand,
-  type Program,
-  type ResolvedCommand,
-  resolveCommand,
-  UnknownCommandError,
-} from './framework/arguments/resolve-command.js'
+import type { ProgramName } from './framework/arguments/program.js'
 import { hideSecretArguments } from './framework/arguments/secret-arguments.js'
 import {
   type CommandContext,
@@ -29,22 +23,24 @@ import {
   type Environment,
   UsageError,
 } from './framework/command.js'
-import { terminalWidth } from './framework/command-run/appearance.js'
-import type { OutputState } from './framework/command-run/io.js'
 import { createCommandRun } from './framework/command-run.js'
 import { loadCurrentContext } from './framework/contexts/current.js'
 import { exitCodeOf } from './framework/errors.js'
+import { terminalWidth } from './framework/io/appearance.js'
+import type { OutputState } from './framework/io/io.js'
+import { createOutputWriter, OutputClosed, OutputError } from './framework/io/output-writer.js'
 import type { DeclaredLine } from './framework/mistakes/declared-line.js'
 import { isLineOfOriginal } from './framework/mistakes/etcdctl-lines.js'
 import { findExtraArgs } from './framework/mistakes/extra-arguments.js'
 import { checkLine, findFlagAfterChild } from './framework/mistakes/line-checks.js'
 import { findStrictOrigin } from './framework/mistakes/strict-mode.js'
-import type { ProgramName } from './framework/process/program.js'
 import {
-  createOutputWriter,
-  OutputClosed,
-  OutputError,
-} from './framework/terminal/output-writer.js'
+  endsWithChildCommand,
+  type Program,
+  type ResolvedCommand,
+  resolveCommand,
+  UnknownCommandError,
+} from './framework/resolve-command.js'
 import { createOutput, flushOutput, pageOutput } from './host/output.js'
 import {
   type EntryPointIo,
@@ -57,7 +53,7 @@ import { interruptSignal } from './host/signals.js'
 import { planAudience } from './output/audience.js'
 import { hasCheckFlag } from './output/plan.js'
 
-export type { Io } from './framework/command-run/io.js'
+export type { Io } from './framework/io/io.js'
 // The golden tests of the formats also run on the build, where only this module's names are kept.
 export { loadFormat } from './output/format.js'
 // The build runs commands with these to fill the code cache.

@@ -2,13 +2,10 @@
 // output of their examples.
 import { Command, type Option } from 'commander'
 import { registry } from '../../src/cli/commands/registry.js'
-import {
-  type CommandEntry,
-  helpSections,
-} from '../../src/cli/framework/arguments/resolve-command.js'
 import type { CommandNode } from '../../src/cli/framework/command.js'
 import type { Example, ManualPage } from '../../src/cli/framework/manual/page.js'
 import { pages } from '../../src/cli/framework/manual/pages.js'
+import { type CommandEntry, helpSections } from '../../src/cli/framework/resolve-command.js'
 import {
   describeFlags,
   findSharedRows,

@@ -4,8 +4,8 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { registry } from '../../src/cli/commands/registry.js'
-import { resolveCommand } from '../../src/cli/framework/arguments/resolve-command.js'
 import { pages as helpPages } from '../../src/cli/framework/manual/pages.js'
+import { resolveCommand } from '../../src/cli/framework/resolve-command.js'
 import { pages } from './pages.js'
 
 const root = path.join(import.meta.dirname, '../..')

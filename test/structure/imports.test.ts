@@ -69,7 +69,7 @@ const finerRules: readonly FinerRule[] = [
   {
     from: /^cli\/ui\/web\/(?!assets\.ts)/,
     forbidden:
-      /^(?!cli\/ui\/(web|model)\/|cli\/framework\/hints\/shell-quote|cli\/output\/(tables\/fitting|text\/numbers)|data\/values\/(json-|invisible)|platform\/(plural|time\/durations|operating-error))/,
+      /^(?!cli\/ui\/(web|model)\/|cli\/framework\/suggested\/shell-quote|cli\/output\/(tables\/fitting|text\/numbers)|data\/values\/(json-|invisible)|platform\/(plural|time\/durations|operating-error))/,
     reason: 'the web UI runs in a browser',
   },
   {
@@ -136,27 +136,46 @@ function violatedConnectionOrder(...files: [string, string]): string | undefined
   return isAllowed ? undefined : 'the imported file has a higher level in connection/'
 }
 
-/** The folders of src/data/, from the lowest level to the highest. */
-const dataLevels = [
-  ['claim', 's3', 'kubernetes'],
-  ['snapshot', 'values'],
-  ['documents', 'salvage'],
-  ['access', 'examination'],
-  ['backup'],
-  ['keyspace', 'recovery'],
-  ['mirror'],
-]
+/** The parts of two folders, from the lowest level to the highest. A file may be a part too. */
+const levelsByFolder: Readonly<Record<string, readonly string[]>> = {
+  'data/': [
+    'claim s3 kubernetes',
+    'snapshot values',
+    'documents salvage',
+    'access examination',
+    'backup',
+    'keyspace recovery',
+    'mirror',
+  ],
+  'cli/framework/': [
+    'errors yaml-library',
+    'arguments',
+    'flags',
+    'io',
+    'command',
+    'cluster process resolve-command terminal',
+    'manual suggested',
+    'completion contexts sources',
+    'mistakes',
+    'command-run plans',
+    'hints',
+    'log',
+  ],
+}
 
-/** Two folders of one level may not import each other either, so no folders can form a cycle. */
-function violatedDataOrder(...files: [string, string]): string | undefined {
-  if (!files.every((file) => file.startsWith('data/'))) return undefined
-  const folders = files.map((file) => file.split('/')[1] ?? '')
-  const [from = -1, to = -1] = folders.map((it) =>
-    dataLevels.findIndex((level) => level.includes(it)),
+/** Two parts of one level may not import each other either, so no parts can form a cycle. */
+function violatedPartOrder(...files: [string, string]): string | undefined {
+  const folder = Object.keys(levelsByFolder).find((it) =>
+    files.every((file) => file.startsWith(it)),
   )
-  if (from < 0 || to < 0) return 'one of the folders has no level in this test'
-  const isAllowed = to < from || folders[0] === folders[1]
-  return isAllowed ? undefined : 'the imported folder has no lower level in data/'
+  if (folder === undefined) return undefined
+  const parts = files.map((file) => file.slice(folder.length).replace(/[/.].*/, ''))
+  const [from = -1, to = -1] = parts.map((part) =>
+    levelsByFolder[folder].findIndex((level) => level.split(' ').includes(part)),
+  )
+  if (from < 0 || to < 0) return 'one of the parts has no level in this test'
+  const isAllowed = to < from || parts[0] === parts[1]
+  return isAllowed ? undefined : `the imported part has no lower level in ${folder}`
 }
 
 /** Each package, with the folders of src/ that may import it. */
@@ -207,7 +226,7 @@ function violatedRule(from: string, to: string): string | undefined {
     return `${layerOf(from)} may not import ${layerOf(target)}`
   }
   const rule = finerRules.find((it) => it.from.test(from) && it.forbidden.test(target))
-  return rule?.reason ?? violatedConnectionOrder(from, target) ?? violatedDataOrder(from, target)
+  return rule?.reason ?? violatedConnectionOrder(from, target) ?? violatedPartOrder(from, target)
 }
 
 function importViolations(file: SourceFile): string[] {
@@ -256,6 +275,10 @@ describe('the checks', () => {
     ['src/data/access/a.ts', "import type { X } from '../keyspace/a.js'"],
     ['src/data/values/a.ts', "const x = await import('../snapshot/a.js')"],
     ['src/data/new/a.ts', "import { x } from '../claim/a.js'"],
+    ['src/cli/framework/flags/a.ts', "import { x } from '../command.js'"],
+    ['src/cli/framework/sources/a.ts', "import type { X } from '../contexts/a.js'"],
+    ['src/cli/framework/mistakes/a.ts', "const x = await import('../hints/a.js')"],
+    ['src/cli/framework/a.ts', "import { x } from './errors.js'"],
     ['src/health/a.ts', "import { x } from '../data/backup/a.js'"],
     ['src/storage/a.ts', "export { x } from '../server/node.js'"],
     ['src/server/raft/a.ts', "import type { Clock } from '../../platform/clock.js'"],
@@ -276,6 +299,8 @@ describe('the checks', () => {
     ['src/server/raft/a.ts', "// import fs from 'node:fs'"],
     ['src/data/salvage/a.ts', "import { x } from '../snapshot/a.js'"],
     ['src/data/snapshot/file/a.ts', "import { x } from '../keys/a.js'"],
+    ['src/cli/framework/command-run.ts', "import { x } from './command-run/a.js'"],
+    ['src/cli/framework/log/a.ts', "import { x } from '../hints/a.js'"],
     ['src/cli/commands/server.ts', "import '../../server/server.js'"],
   ])('accept in %s: %s', (name, text) => {
     expect(importViolations({ name, text })).toEqual([])

@@ -4,14 +4,9 @@
 import type { Connection } from '../../connection/connect.js'
 import type { CallOptions } from '../../connection/contracts/calls.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { requireOneArg } from '../framework/arguments/text-argument.js'
 import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
-import {
-  defineGroup,
-  refuseArgs,
-  requireOneArg,
-  subcommand,
-  UsageError,
-} from '../framework/command.js'
+import { defineGroup, refuseArgs, subcommand, UsageError } from '../framework/command.js'
 import { forceFlag } from '../framework/flags/input-flags.js'
 import { parseSourceFlag } from '../framework/flags/source-flag.js'
 import { canICommand } from './auth/can-i.js'

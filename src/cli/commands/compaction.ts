@@ -1,7 +1,8 @@
 // `compaction <revision>` discards the history of all keys before a revision.
 
 import { parseDecimalInt64, ValueError } from '../framework/arguments/flag-values.js'
-import { defineCommand, requireOneArg, UsageError } from '../framework/command.js'
+import { requireOneArg } from '../framework/arguments/text-argument.js'
+import { defineCommand, UsageError } from '../framework/command.js'
 import { type CompactionOptions, compact } from './compaction/compact.js'
 import { checkKeep, parseKeep } from './compaction/keep.js'
 

@@ -2,10 +2,10 @@
 // the script calls the hidden subcommand `completion offers`; see `completion-scripts.ts`.
 
 import { ParseError } from '../framework/arguments/parse.js'
-import type { CommandEntry } from '../framework/arguments/resolve-command.js'
 import { defineCommand, goQuote } from '../framework/command.js'
 import { bash, fish, powershell, zsh } from '../framework/completion/completion-scripts.js'
 import { shellNames } from '../framework/completion/typed-line.js'
+import type { CommandEntry } from '../framework/resolve-command.js'
 
 const scripts = { bash, zsh, fish, powershell }
 

@@ -7,22 +7,22 @@ import { absolutePath } from '../../platform/files/absolute-path.js'
 import { listWithoutUserInfo } from '../../platform/user-info.js'
 import type { ArgsDeclaration } from '../framework/arguments/declaration.js'
 import { emptyMeans, textOf } from '../framework/arguments/flag-values.js'
+import { requireOneArg } from '../framework/arguments/text-argument.js'
 import {
   type CommandContext,
   defineGroup,
   type Environment,
   refuseArgs,
-  requireOneArg,
   subcommand,
   UsageError,
 } from '../framework/command.js'
 import { type ContextFields, updateContextsFile } from '../framework/contexts/edit.js'
 import { type Contexts, readContexts } from '../framework/contexts/file.js'
 import { findGuards } from '../framework/contexts/guards.js'
-import { locateContextsFile } from '../framework/contexts/location.js'
+import { locateContextsFile } from '../framework/flags/contexts-location.js'
 import type { ClusterContext, Settings } from '../framework/flags/global-flags.js'
 import { describeOrigin, formatSetting } from '../framework/flags/settings.js'
-import { formatSuggestedCommand } from '../framework/hints/suggested-command.js'
+import { formatSuggestedCommand } from '../framework/suggested/suggested-command.js'
 import { booleanKind, type Column, listKind } from '../output/columns/column.js'
 import type { SimpleRowWriter } from '../output/row-list.js'
 import { textWidth } from '../output/text/text-width.js'

@@ -112,7 +112,7 @@ async function explainNoDeletion(
   // `find` lists the keys below its argument, so scripts expect the same of these selectors.
   const isDecisive = selectors !== undefined
   if (!needsExplanation(ctx, { ...keyArgs, isDecisive })) return
-  const { explainNoKeys } = await import('../framework/hints/no-keys.js')
+  const { explainNoKeys } = await import('../framework/mistakes/no-keys.js')
   // The hint for a plain `del` has a command that deletes the whole prefix.
   const command = isDryRun || selectors ? 'del with flags' : 'del'
   await explainNoKeys(ctx, {

@@ -6,17 +6,17 @@ import { indentForEditing } from '../../data/values/json-layout.js'
 import { textOf } from '../../data/values/value-kind.js'
 import { startChild } from '../../platform/process/child-process.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
+import { requireOneArg } from '../framework/arguments/text-argument.js'
 import {
   argToBytes,
   type CommandContext,
   CommandError,
   defineCommand,
-  requireOneArg,
 } from '../framework/command.js'
-import { shellQuote } from '../framework/hints/shell-quote.js'
 import { executePlan } from '../framework/plans/execute-plan.js'
 import { describeChildFailure } from '../framework/process/child-process.js'
 import { openDestination } from '../framework/sources/destination.js'
+import { shellQuote } from '../framework/suggested/shell-quote.js'
 import { kubectlEditHint } from '../output/text/decode.js'
 import { displayText } from '../output/text/display-text.js'
 import { createDraft, type Draft } from './edit/draft.js'

@@ -1,6 +1,6 @@
 // This module lists the commands that are available when the CLI is invoked as etcdutl. None of
 // them needs a server.
-import type { CommandEntry } from '../framework/arguments/resolve-command.js'
+import type { CommandEntry } from '../framework/resolve-command.js'
 
 const maintenance = 'Cluster maintenance commands'
 const utility = 'Utility commands'

@@ -14,10 +14,10 @@ import {
   managedFieldsFlag,
   parseDecodeOptions,
 } from '../framework/flags/decode-flags.js'
-import { checkDeletedFlags, sinceFlag } from '../framework/flags/deleted-flags.js'
 import { parseSizeBytes } from '../framework/flags/size-flag.js'
 import { sortByFlag } from '../framework/flags/sort-flags.js'
 import { separatorFlag } from '../framework/flags/source-flag.js'
+import { checkDeletedFlags, sinceFlag } from '../framework/sources/deleted-flags.js'
 import { RemainingTtls } from '../framework/sources/remaining-ttls.js'
 import { currentClusterOf, fromFlag, withSource } from '../framework/sources/sources.js'
 import type { KeyValueRow } from '../output/columns/key-value-columns.js'

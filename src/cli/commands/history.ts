@@ -17,22 +17,20 @@ import {
   managedFieldsFlag,
   parseDecodeOptions,
 } from '../framework/flags/decode-flags.js'
+import { separatorFlag } from '../framework/flags/source-flag.js'
+import {
+  describeKeysBelow,
+  refuseKeysBelow,
+  reportNoKeys,
+} from '../framework/mistakes/keys-below.js'
 import {
   parsePeriodBound,
   refuseCheckAcrossGap,
   requireCompletePeriod,
-} from '../framework/flags/deleted-flags.js'
-import { separatorFlag } from '../framework/flags/source-flag.js'
-import { describeKeysBelow, refuseKeysBelow } from '../framework/hints/keys-below.js'
-import { suggestSeparator } from '../framework/hints/suggested-command.js'
+} from '../framework/sources/deleted-flags.js'
 import { resolveLocation } from '../framework/sources/location.js'
-import {
-  fromFlag,
-  parseSeparator,
-  printNotices,
-  reportNoKeys,
-  withSource,
-} from '../framework/sources/sources.js'
+import { fromFlag, parseSeparator, printNotices, withSource } from '../framework/sources/sources.js'
+import { suggestSeparator } from '../framework/suggested/suggested-command.js'
 import {
   createHistoryWriter,
   formatHistoryHeader,

@@ -19,13 +19,8 @@ import {
   requirePrunableInput,
 } from '../../data/keyspace/import/prune-guards.js'
 import { anyText } from '../framework/arguments/flag-values.js'
-import {
-  argToBytes,
-  type CommandContext,
-  defineCommand,
-  requireOneArg,
-  UsageError,
-} from '../framework/command.js'
+import { requireOneArg } from '../framework/arguments/text-argument.js'
+import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
 import { forceFlag, inputFormatFlag, listsFlag } from '../framework/flags/input-flags.js'
 import { checkPrunedDestination } from '../framework/mistakes/pruned-destination.js'
 import {

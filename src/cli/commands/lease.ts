@@ -4,13 +4,13 @@
 import type { Connection } from '../../connection/connect.js'
 import { errorMessage } from '../../platform/error-message.js'
 import { parseDecimalInt64, ValueError } from '../framework/arguments/flag-values.js'
+import { requireOneArg } from '../framework/arguments/text-argument.js'
 import { durationToSeconds } from '../framework/arguments/ttl-argument.js'
 import {
   type CommandContext,
   CommandError,
   defineGroup,
   parseLeaseId,
-  requireOneArg,
   subcommand,
   UsageError,
 } from '../framework/command.js'

@@ -25,13 +25,13 @@ import {
   parseUint64,
   textOf,
 } from '../framework/arguments/flag-values.js'
+import { requireOneArg } from '../framework/arguments/text-argument.js'
 import { resolveCredentials } from '../framework/cluster/connect-options.js'
 import {
   argToBytes,
   type CommandContext,
   CommandError,
   defineCommand,
-  requireOneArg,
   UsageError,
 } from '../framework/command.js'
 import { parseSourceFlag } from '../framework/flags/source-flag.js'

@@ -7,13 +7,13 @@ import { isLeaderStatus } from '../../protocol/etcd/leader-status.js'
 import { MemberUrlError, memberUrlForm, parseMemberUrl } from '../../protocol/etcd/member-url.js'
 import { describeEmpty } from '../framework/arguments/declaration.js'
 import { anyText, textOf } from '../framework/arguments/flag-values.js'
+import { requireOneArg } from '../framework/arguments/text-argument.js'
 import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
 import {
   type CommandContext,
   CommandError,
   type CommandLine,
   defineGroup,
-  requireOneArg,
   subcommand,
   UsageError,
 } from '../framework/command.js'

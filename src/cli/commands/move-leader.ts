@@ -11,15 +11,11 @@ import {
 } from '../../connection/reach-member.js'
 import { isLeaderStatus } from '../../protocol/etcd/leader-status.js'
 import { EtcdError, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
+import { requireOneArg } from '../framework/arguments/text-argument.js'
 import { withEndpoint } from '../framework/cluster/endpoints.js'
 import { connectToMember, listMemberEndpoints } from '../framework/cluster/member-endpoints.js'
 import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
-import {
-  type CommandContext,
-  CommandError,
-  defineCommand,
-  requireOneArg,
-} from '../framework/command.js'
+import { type CommandContext, CommandError, defineCommand } from '../framework/command.js'
 import { parseMemberRef, resolveMember } from './member/member-ref.js'
 import { connectToLeader } from './move-leader/cluster-leader.js'
 

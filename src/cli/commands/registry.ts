@@ -1,7 +1,7 @@
 // This module lists every command with its name, summary, help group and loader. Only the module of
 // the requested command is loaded, so the other commands add nothing to the startup time. The
 // commands are in the order in which etcdctl suggests them for a mistyped name.
-import { type CommandEntry, helpSections } from '../framework/arguments/resolve-command.js'
+import { type CommandEntry, helpSections } from '../framework/resolve-command.js'
 
 const [kv, browsing, dataTransfer, maintenance, concurrency, authentication, utility, server] =
   helpSections

@@ -26,9 +26,8 @@ import { hexId } from '../../protocol/etcd/ids.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
-import { onceForEach } from '../framework/command-run/once.js'
-import { checkDeletedFlags, sinceFlag } from '../framework/flags/deleted-flags.js'
 import { separatorFlag } from '../framework/flags/source-flag.js'
+import { onceForEach } from '../framework/io/once.js'
 import { checkPrunedDestination } from '../framework/mistakes/pruned-destination.js'
 import {
   declarePlanFlags,
@@ -38,6 +37,7 @@ import {
   planRows,
 } from '../framework/plans/execute-plan.js'
 import { parseRevisionRanges, undoLocation } from '../framework/plans/undo.js'
+import { checkDeletedFlags, sinceFlag } from '../framework/sources/deleted-flags.js'
 import { type Destination, openDestination } from '../framework/sources/destination.js'
 import { resolveLocation } from '../framework/sources/location.js'
 import {

@@ -4,11 +4,11 @@
 import { snapshotHashKv } from '../../data/snapshot/checks/hashkv.js'
 import { withUnpackedSnapshot } from '../../data/snapshot/file/compressed.js'
 import { parseInt64 } from '../framework/arguments/flag-values.js'
+import { requireOneArg } from '../framework/arguments/text-argument.js'
 import {
   type CommandLine,
   defineCommand,
   defineGroup,
-  requireOneArg,
   subcommand,
   UsageError,
 } from '../framework/command.js'

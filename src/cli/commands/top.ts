@@ -9,10 +9,10 @@ import {
   ValueError,
 } from '../framework/arguments/flag-values.js'
 import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
-import { parsePeriodBound } from '../framework/flags/deleted-flags.js'
 import { metricsEndpointsFlag } from '../framework/flags/metrics-flag.js'
 import { sortByFlag } from '../framework/flags/sort-flags.js'
 import { separatorFlag } from '../framework/flags/source-flag.js'
+import { parsePeriodBound } from '../framework/sources/deleted-flags.js'
 import { parseSeparator, parseSourceFlag } from '../framework/sources/sources.js'
 import { findWord } from '../output/plan.js'
 import { describeCluster } from './top/cluster-name.js'

@@ -13,12 +13,12 @@ import {
   parseShortDurationMs,
   parseWholeNumber,
 } from '../framework/arguments/flag-values.js'
+import { requireOneArg } from '../framework/arguments/text-argument.js'
 import {
   argToBytes,
   type CommandContext,
   CommandError,
   defineCommand,
-  requireOneArg,
   UsageError,
 } from '../framework/command.js'
 import { type KeyArgs, toKeyArgs } from '../framework/flags/range-flags.js'
@@ -97,7 +97,7 @@ export const waitCommand = defineCommand({
         if (options.until === 'deleted') addUnjudged(ctx, tally)
         if (tally.hadKeys) return
         // With --deleted, a mistaken key would succeed at once.
-        const { explainNoKeys } = await import('../framework/hints/no-keys.js')
+        const { explainNoKeys } = await import('../framework/mistakes/no-keys.js')
         return await explainNoKeys(ctx, { ...hintOptions, isDecisive: true })
       }
     } catch (error) {

@@ -11,11 +11,11 @@
 
 import { isRegularFile } from '../../platform/files/small-file.js'
 import type { Address } from '../../protocol/grpc/address.js'
+import type { ProgramName } from '../framework/arguments/program.js'
 import type { Environment } from '../framework/command.js'
 import { loadSelectedContext, selectContext } from '../framework/contexts/current.js'
 import { findDefaultGuard } from '../framework/contexts/guards.js'
-import { locateContextsFile } from '../framework/contexts/location.js'
-import type { ProgramName } from '../framework/process/program.js'
+import { locateContextsFile } from '../framework/flags/contexts-location.js'
 import type { FlagName, SimpleArguments } from './arguments.js'
 
 export interface FastPathEnvironment {

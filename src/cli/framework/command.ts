@@ -11,9 +11,8 @@ import type { Notice } from '../output/notice.js'
 import type { CountFlag, OutputFlags, SortDeclaration } from '../output/plan.js'
 import { goQuote } from './arguments/argument.js'
 import { type ArgsDeclaration, type ArgsDeclarer, toArgsDeclarer } from './arguments/declaration.js'
-import type { Environment, HostDeps } from './command-run/io.js'
-import type { CommandOutput } from './command-run/printer.js'
-import type { CommandInput } from './command-run/standard-input.js'
+import { describeIdForm } from './arguments/id-form.js'
+import type { Environment, ProgramName } from './arguments/program.js'
 import { UsageError } from './errors.js'
 import {
   allCountFlags,
@@ -25,12 +24,14 @@ import type { GlobalOptions, Settings } from './flags/global-flags.js'
 import type { DeclaredRows } from './flags/row-flags.js'
 import { declareSortFlags } from './flags/sort-flags.js'
 import type { SupportedFormats } from './flags/supported-formats.js'
-import { describeIdForm } from './hints/id-form.js'
-import type { ProgramName } from './process/program.js'
+import type { HostDeps } from './io/io.js'
+import type { CommandOutput } from './io/printer.js'
+import type { CommandInput } from './io/standard-input.js'
 
 export { argToBytes, bytesToArg, goQuote } from './arguments/argument.js'
-export type { Environment, HostDeps } from './command-run/io.js'
+export type { Environment } from './arguments/program.js'
 export { CommandError, CommandExit, UsageError } from './errors.js'
+export type { HostDeps } from './io/io.js'
 
 export type ConnectOverrides = Partial<ConnectOptions> & Pick<ConnectDeps, 'logsInLazily'>
 
@@ -354,13 +355,6 @@ export function defineGroup(
   declareArgs?: (command: ArgsDeclaration) => ArgsDeclaration,
 ): DefinedGroup {
   return { kind: 'group', declareArgs: toArgsDeclarer(declareArgs), commands }
-}
-
-/** Returns the only positional argument. Throws `usageMessage` unless there is exactly one. */
-export function requireOneArg(args: readonly string[], usageMessage: string): string {
-  const [arg, ...rest] = args
-  if (arg === undefined || rest.length > 0) throw new UsageError(usageMessage)
-  return arg
 }
 
 /** Returns the `options` function of a command that has no options, and refuses arguments. */

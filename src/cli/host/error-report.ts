@@ -5,11 +5,11 @@ import { causeChain, OperatingError } from '../../platform/operating-error.js'
 import { terminalColumns } from '../../platform/streams/terminal-size.js'
 import { formatFileError } from '../../platform/system-error.js'
 import { ParseError } from '../framework/arguments/parse.js'
-import { type Program, UnknownCommandError } from '../framework/arguments/resolve-command.js'
 import { hideSecretArguments, shortenArguments } from '../framework/arguments/secret-arguments.js'
-import { colorizeError, isTsctl } from '../framework/command-run/appearance.js'
-import type { Io, OutputState } from '../framework/command-run/io.js'
 import { explainEmptyFlag } from '../framework/hints/empty-flag.js'
+import { colorizeError, isTsctl } from '../framework/io/appearance.js'
+import type { Io, OutputState } from '../framework/io/io.js'
+import { type Program, UnknownCommandError } from '../framework/resolve-command.js'
 import { noticeLabels, wrapLine } from '../output/notice.js'
 import { NoRowsError, UnknownColumnError } from '../output/result.js'
 import { escapeForTerminal } from '../output/text/display-text.js'
@@ -42,7 +42,7 @@ async function formatError(
   { isDebug, explanation = '', isInteractive }: OutputState & { isInteractive: boolean },
 ): Promise<string> {
   if (error instanceof UnknownCommandError || error instanceof ParseError) {
-    const { formatCommandLineError } = await import('../framework/arguments/suggestions.js')
+    const { formatCommandLineError } = await import('../framework/hints/suggestions.js')
     // The secrets are hidden first, because they are not recognized in a shortened argument.
     const text = hideSecretArguments(await formatCommandLineError(error, argv, program), argv)
     return shortenArguments(text, argv)

@@ -2,9 +2,9 @@
 
 import { terminalColumns } from '../../platform/streams/terminal-size.js'
 import { argToBytes } from '../framework/command.js'
-import { isTsctl } from '../framework/command-run/appearance.js'
-import type { Io, OutputState } from '../framework/command-run/io.js'
-import { createOutputWriter, type OutputWriter } from '../framework/terminal/output-writer.js'
+import { isTsctl } from '../framework/io/appearance.js'
+import type { Io, OutputState } from '../framework/io/io.js'
+import { createOutputWriter, type OutputWriter } from '../framework/io/output-writer.js'
 import { formatPlainNotice, formatTerminalNotice, type Notice } from '../output/notice.js'
 import { noPaint, type Paint, renderSpans, type StyledText } from '../output/text/colors.js'
 import { escapeForTerminal } from '../output/text/display-text.js'

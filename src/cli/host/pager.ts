@@ -8,8 +8,8 @@ import { isDumbTerminal } from '../../platform/process/environment.js'
 import { spawn } from '../../platform/process/spawn.js'
 import type { OutputStream } from '../../platform/streams/descriptor-output.js'
 import type { Environment } from '../framework/command.js'
-import type { Io, OutputState } from '../framework/command-run/io.js'
-import { createOutputWriter, type OutputWriter } from '../framework/terminal/output-writer.js'
+import type { Io, OutputState } from '../framework/io/io.js'
+import { createOutputWriter, type OutputWriter } from '../framework/io/output-writer.js'
 
 /** Returns the pager command, or undefined if output should go directly to the terminal. */
 export function pagerCommand(env: Environment): string | undefined {

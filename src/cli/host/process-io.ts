@@ -16,9 +16,9 @@ import {
 } from '../../platform/streams/standard-streams.js'
 import { systemClock } from '../../platform/time/clock.js'
 import { recoverRawArgs } from '../framework/arguments/argument.js'
+import { programName } from '../framework/arguments/program.js'
 import { titleWithoutSecrets } from '../framework/arguments/secret-arguments.js'
-import type { Io } from '../framework/command-run/io.js'
-import { programName } from '../framework/process/program.js'
+import type { Io } from '../framework/io/io.js'
 import { flushTimeoutMs } from './output.js'
 import { exitOnSignals, interruptSignal, onInterrupt } from './signals.js'
 

@@ -1,7 +1,7 @@
 // Tests the diagnosis table, and where a command prints the explanation of a failure.
 import { describe, expect, test } from 'vitest'
 import { metricSteps } from '../../../src/cli/commands/doctor/metrics.js'
-import { quoteForLocalShell } from '../../../src/cli/framework/hints/suggested-command.js'
+import { quoteForLocalShell } from '../../../src/cli/framework/suggested/suggested-command.js'
 import {
   diagnose,
   diagnosisTable,

@@ -1,8 +1,8 @@
 // This helper runs one command line in this process, on in-memory streams. Unless a `connection` is
 // given, a command that tries to connect fails.
 import { PassThrough, Readable, Writable } from 'node:stream'
-import type { Io } from '../../../src/cli/framework/command-run/io.js'
-import type { ProgramName } from '../../../src/cli/framework/process/program.js'
+import type { ProgramName } from '../../../src/cli/framework/arguments/program.js'
+import type { Io } from '../../../src/cli/framework/io/io.js'
 import type { ProcessIo } from '../../../src/cli/host/process-io.js'
 import { main } from '../../../src/cli/main.js'
 import {

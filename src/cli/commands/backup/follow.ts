@@ -23,7 +23,7 @@ import {
   runWithLog,
 } from '../../framework/log/agent-log.js'
 import type { LogConfig } from '../../framework/log/log-settings.js'
-import { parseMetricsAddress, serveMetrics } from '../../framework/metrics-server.js'
+import { parseMetricsAddress, serveMetrics } from '../../framework/process/metrics-server.js'
 import { requireFolderArg } from './folder.js'
 import { formatMetrics } from './metrics.js'
 

@@ -1,7 +1,6 @@
 // This module implements the hidden subcommand `completion offers`, which prints the candidates for
 // a completion script. `completion-scripts.ts` describes the output.
 
-import type { CommandEntry } from '../../framework/arguments/resolve-command.js'
 import type { CommandContext } from '../../framework/command.js'
 import {
   type Candidate,
@@ -14,6 +13,7 @@ import {
   type ShellName,
   splitTypedLine,
 } from '../../framework/completion/typed-line.js'
+import type { CommandEntry } from '../../framework/resolve-command.js'
 
 type Registry = readonly CommandEntry[]
 

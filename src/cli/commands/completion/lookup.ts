@@ -14,15 +14,14 @@ import { prefixEnd } from '../../../protocol/etcd/key-order.js'
 import { type KeyRange, prefixRange } from '../../../protocol/etcd/key-range.js'
 import { parseGoDurationMs } from '../../framework/arguments/flag-values.js'
 import { parseCommandLine } from '../../framework/arguments/parse.js'
-import type { ResolvedCommand } from '../../framework/arguments/resolve-command.js'
 import { resolveConnectOptions } from '../../framework/cluster/connect-options.js'
-import { contextConnectOptions } from '../../framework/cluster/other-cluster.js'
 import {
   argToBytes,
   bytesToArg,
   type CommandContext,
   type Environment,
 } from '../../framework/command.js'
+import { contextConnectOptions } from '../../framework/command-run/other-cluster.js'
 import {
   type Candidate,
   type CandidateLookup,
@@ -30,8 +29,9 @@ import {
 } from '../../framework/completion/completion-candidates.js'
 import { loadCurrentContext } from '../../framework/contexts/current.js'
 import { readContexts } from '../../framework/contexts/file.js'
-import { locateContextsFile } from '../../framework/contexts/location.js'
+import { locateContextsFile } from '../../framework/flags/contexts-location.js'
 import { resolveSettings } from '../../framework/flags/settings.js'
+import type { ResolvedCommand } from '../../framework/resolve-command.js'
 import { zeroPaddedId } from '../../output/text/numbers.js'
 
 /** The default timeout of the login and of each request. A distant cluster needs most of it. */

@@ -19,7 +19,7 @@ import { systemErrorText } from '../../../platform/system-error.js'
 import { parseCsvList, parseLocalPath } from '../../framework/arguments/flag-values.js'
 import { type CommandContext, UsageError } from '../../framework/command.js'
 import type { ContextFields } from '../../framework/contexts/edit.js'
-import { parseYamlSettings } from '../../framework/yaml-settings.js'
+import { parseYamlSettings } from '../../framework/flags/yaml-settings.js'
 
 type KubeadmDeps = Pick<CommandContext, 'files'>
 

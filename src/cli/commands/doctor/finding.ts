@@ -20,7 +20,7 @@ import {
   withLoginCause,
 } from '../../framework/hints/explain-error.js'
 import { withRouteNotes } from '../../framework/hints/route-notes.js'
-import { quoteForLocalShell } from '../../framework/hints/suggested-command.js'
+import { quoteForLocalShell } from '../../framework/suggested/suggested-command.js'
 import type { FileProblem } from './problems.js'
 
 export interface Finding {

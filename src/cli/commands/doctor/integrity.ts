@@ -4,7 +4,7 @@
 import path from 'node:path'
 import { errorMessage } from '../../../platform/error-message.js'
 import type { CommandContext } from '../../framework/command.js'
-import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
+import { formatSuggestedCommand } from '../../framework/suggested/suggested-command.js'
 import { asksForRecovery, type CheckedPaths } from './checked-paths.js'
 import { checkForDamage, type Inspection, replaysOntoOlderDatabase } from './damage.js'
 import type { FileFinding } from './finding.js'

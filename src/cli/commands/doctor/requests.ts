@@ -22,7 +22,7 @@ import { readCertificateUser } from '../../framework/cluster/caller.js'
 import type { CommandContext } from '../../framework/command.js'
 import { hasCode, timeoutCodes } from '../../framework/hints/explain-error.js'
 import { grantThroughOwnRole } from '../../framework/hints/grant-commands.js'
-import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
+import { formatSuggestedCommand } from '../../framework/suggested/suggested-command.js'
 import { humanSize } from '../../output/text/numbers.js'
 import { type Finding, okFinding, problemFinding, runCheck, unmeasuredFinding } from './finding.js'
 

@@ -13,7 +13,7 @@ import {
   reportSearch,
   requireCompletePeriod,
   type Since,
-} from '../../framework/flags/deleted-flags.js'
+} from '../../framework/sources/deleted-flags.js'
 import {
   type Column,
   columnOfFlag,

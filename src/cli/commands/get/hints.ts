@@ -42,7 +42,7 @@ async function explainEmptyResult(
 ): Promise<void> {
   const isDecisive = expectedCount === 0
   if (!needsExplanation(ctx, { ...keyArgs, isDecisive })) return
-  const { explainNoKeys } = await import('../../framework/hints/no-keys.js')
+  const { explainNoKeys } = await import('../../framework/mistakes/no-keys.js')
   const moment = request.revision === '0' ? undefined : { revision: Number(request.revision) }
   const source: SourceSpec | undefined =
     snapshot === undefined

@@ -6,9 +6,9 @@ import { formatCount } from '../../../platform/plural.js'
 import { type KeyRange, prefixRange } from '../../../protocol/etcd/key-range.js'
 import { argToBytes, type CommandContext, goQuote } from '../../framework/command.js'
 import type { KeyArgs } from '../../framework/flags/range-flags.js'
-import { commandArgs } from '../../framework/hints/command-args.js'
-import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
 import { withSource } from '../../framework/sources/sources.js'
+import { commandArgs } from '../../framework/suggested/command-args.js'
+import { formatSuggestedCommand } from '../../framework/suggested/suggested-command.js'
 import type { Request } from './read.js'
 
 interface MissingKey {

@@ -7,7 +7,7 @@ import {
 import { type Source, SourceError } from '../../../data/keyspace/sources/source.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { CommandContext } from '../../framework/command.js'
-import type { Since } from '../../framework/flags/deleted-flags.js'
+import type { Since } from '../../framework/sources/deleted-flags.js'
 
 /** Returns the last revision whose changes are missing after the start of the history, or 0. */
 export async function findLastGapEnd(source: Source, range: KeyRange): Promise<number> {

@@ -11,9 +11,9 @@ import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { quorumSize } from '../../../protocol/etcd/quorum-size.js'
 import { surveyHealth } from '../../framework/cluster/member-survey.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
-import { commandArgs } from '../../framework/hints/command-args.js'
 import { describeListedMember } from '../../framework/hints/remedies/member-remedies.js'
-import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
+import { commandArgs } from '../../framework/suggested/command-args.js'
+import { formatSuggestedCommand } from '../../framework/suggested/suggested-command.js'
 
 /**
  * The addition of a member, where `add` is its name, or the removal of the member with the decimal

@@ -22,7 +22,7 @@ import { type CommandContext, CommandError } from '../../framework/command.js'
 import {
   formatCommandLine,
   formatSuggestedCommand,
-} from '../../framework/hints/suggested-command.js'
+} from '../../framework/suggested/suggested-command.js'
 import { dirArgs } from '../snapshot/restore-steps.js'
 import { refuseProxyList } from './grpc-proxy.js'
 import { isNamedBy, isUrl } from './member-ref.js'

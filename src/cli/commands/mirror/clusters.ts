@@ -9,7 +9,7 @@ import type { ClusterPair } from '../../../data/mirror/state.js'
 import { clusterName, contextForCluster } from '../../framework/cluster/cluster-context.js'
 import { requireSingleKeyspace } from '../../framework/cluster/single-keyspace.js'
 import type { CommandContext, ConnectOverrides } from '../../framework/command.js'
-import { onceForEach } from '../../framework/command-run/once.js'
+import { onceForEach } from '../../framework/io/once.js'
 import type { Destination } from '../../framework/sources/destination.js'
 
 /** A mirror in the cluster that --to names. */

@@ -6,12 +6,12 @@ import type { Position } from '../../../data/mirror/position.js'
 import { clusterName, contextForCluster } from '../../framework/cluster/cluster-context.js'
 import type { CommandContext } from '../../framework/command.js'
 import { resolveSettings } from '../../framework/flags/settings.js'
-import type { ClusterSettings } from '../../framework/hints/cluster-args.js'
+import type { ClusterSettings } from '../../framework/suggested/cluster-args.js'
 import {
   formatSuggestedCommand,
   type SuggestedArg,
   settingsForBoth,
-} from '../../framework/hints/suggested-command.js'
+} from '../../framework/suggested/suggested-command.js'
 
 export interface NamedCluster {
   readonly name: string

@@ -26,7 +26,7 @@ import {
   type Gauge,
   parseMetricsAddress,
   serveMetrics,
-} from '../../framework/metrics-server.js'
+} from '../../framework/process/metrics-server.js'
 import { type Destination, openDestination } from '../../framework/sources/destination.js'
 import { explainDenial, explainFailure } from './advice.js'
 import {

@@ -6,13 +6,13 @@ import { requireNoOverlap } from '../../../data/mirror/overlap.js'
 import { planReset } from '../../../data/mirror/reset.js'
 import { MirrorStateError } from '../../../data/mirror/state.js'
 import { defineCommand } from '../../framework/command.js'
-import { markOutcomeReported } from '../../framework/hints/unknown-outcome.js'
 import {
   executePlan,
   type Plan,
   planFormats,
   planRows,
 } from '../../framework/plans/execute-plan.js'
+import { markOutcomeReported } from '../../framework/plans/unknown-outcome.js'
 import { openDestination } from '../../framework/sources/destination.js'
 import { explainDenial, explainFailure } from './advice.js'
 import { declareLeasesFlag, declareMirrorArgs, parseMirrorOptions } from './arguments.js'

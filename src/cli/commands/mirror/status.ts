@@ -25,7 +25,7 @@ import {
   defineCommand,
   UsageError,
 } from '../../framework/command.js'
-import { onceForEach } from '../../framework/command-run/once.js'
+import { onceForEach } from '../../framework/io/once.js'
 import { type Destination, openDestination } from '../../framework/sources/destination.js'
 import { type Column, secondsKind } from '../../output/columns/column.js'
 import { alignColumns } from '../../output/tables/aligned-columns.js'

@@ -12,12 +12,12 @@ import { LiveLeases } from '../../../data/keyspace/plans/kept-leases.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
 import { formatCount } from '../../../platform/plural.js'
 import type { CommandContext } from '../../framework/command.js'
+import { confirmAction, executePlan, type PlanFlags } from '../../framework/plans/execute-plan.js'
 import {
   formatDeletionTime,
   openDeletedKeys,
   reportSearch,
-} from '../../framework/flags/deleted-flags.js'
-import { confirmAction, executePlan, type PlanFlags } from '../../framework/plans/execute-plan.js'
+} from '../../framework/sources/deleted-flags.js'
 import type { Destination } from '../../framework/sources/destination.js'
 import { displayText } from '../../output/text/display-text.js'
 

@@ -13,10 +13,10 @@ import { involvesLease } from '../../../data/keyspace/plans/plan.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
 import { bytesToArg } from '../../framework/arguments/argument.js'
 import type { CommandContext } from '../../framework/command.js'
-import { commandArgs } from '../../framework/hints/command-args.js'
-import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
 import { keepLeasesArgs } from '../../framework/plans/undo.js'
 import { withSource } from '../../framework/sources/sources.js'
+import { commandArgs } from '../../framework/suggested/command-args.js'
+import { formatSuggestedCommand } from '../../framework/suggested/suggested-command.js'
 import { displayText } from '../../output/text/display-text.js'
 
 /** Prints one hint about the previous value of `key`, or none if `key` is only a prefix. */

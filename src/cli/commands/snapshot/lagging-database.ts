@@ -6,7 +6,7 @@ import { findFolderWithWal, hasWal } from '../../../data/snapshot/member/member-
 import { dataDirOf, type RestoreOptions } from '../../../data/snapshot/member/restore.js'
 import { isBucketPath } from '../../../platform/files/url-scheme.js'
 import type { CommandContext } from '../../framework/command.js'
-import { formatSuggestedCommand } from '../../framework/hints/suggested-command.js'
+import { formatSuggestedCommand } from '../../framework/suggested/suggested-command.js'
 
 /**
  * Prints a warning if --skip-hash-check accepts such a file. Without that flag, it returns the hint

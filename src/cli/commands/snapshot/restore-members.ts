@@ -11,7 +11,7 @@ import {
 } from '../../../data/snapshot/member/restore.js'
 import { adviseStartRevision } from '../../../data/snapshot/member/start-revision.js'
 import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
-import { quoteForLocalShell } from '../../framework/hints/suggested-command.js'
+import { quoteForLocalShell } from '../../framework/suggested/suggested-command.js'
 import { memberArgs } from './restore-steps.js'
 
 export function completeOptions(

@@ -27,18 +27,18 @@ import {
   parseUint64,
   ValueError,
 } from '../../framework/arguments/flag-values.js'
+import { requireOneArg } from '../../framework/arguments/text-argument.js'
 import {
   type CommandContext,
   CommandError,
   type CommandLine,
   defineCommand,
-  requireOneArg,
   UsageError,
 } from '../../framework/command.js'
 import {
   formatSuggestedCommand,
   quoteForLocalShell,
-} from '../../framework/hints/suggested-command.js'
+} from '../../framework/suggested/suggested-command.js'
 import { withSpinner } from '../../framework/terminal/progress-line.js'
 import { yesFlag } from './confirm-users.js'
 import { checkLaggingDatabase } from './lagging-database.js'

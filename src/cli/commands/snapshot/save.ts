@@ -18,11 +18,11 @@ import { cancelableFiles } from '../../../platform/files/cancelable-files.js'
 import { isBucketPath } from '../../../platform/files/url-scheme.js'
 import type { ArgsDeclaration, FlagsOf } from '../../framework/arguments/declaration.js'
 import { parseWholeNumber, textOf } from '../../framework/arguments/flag-values.js'
+import { requireOneArg } from '../../framework/arguments/text-argument.js'
 import {
   type CommandContext,
   CommandError,
   defineCommand,
-  requireOneArg,
   UsageError,
 } from '../../framework/command.js'
 import { originOf } from '../../framework/flags/settings.js'

@@ -17,7 +17,7 @@ import {
   formatSuggestedCommand,
   quoteForLocalShell,
   settingsAsUser,
-} from '../../framework/hints/suggested-command.js'
+} from '../../framework/suggested/suggested-command.js'
 import type { Alarms } from './alarms.js'
 import { type TopFinding, warning } from './findings/finding.js'
 import { gapFindings } from './findings/gaps.js'

@@ -12,6 +12,7 @@ import {
   Compare_CompareTarget as Target,
 } from '../../../protocol/etcd/gen/rpc_kv.js'
 import { parseDecimalInt64, ValueError } from '../../framework/arguments/flag-values.js'
+import { describeIdForm } from '../../framework/arguments/id-form.js'
 import { SyntaxProblem, unquoteGoString } from '../../framework/arguments/input-lines.js'
 import {
   argToBytes,
@@ -20,7 +21,6 @@ import {
   goQuote,
   parseHex,
 } from '../../framework/command.js'
-import { describeIdForm } from '../../framework/hints/id-form.js'
 
 /**
  * Parses one comparison.

@@ -5,7 +5,6 @@ import type { DeepPartial, RequestOp } from '../../../protocol/etcd/gen/rpc.js'
 import { defaultFlagValues } from '../../framework/arguments/declaration.js'
 import { SyntaxProblem, tokenize } from '../../framework/arguments/input-lines.js'
 import { ParseError, parseCommandLine } from '../../framework/arguments/parse.js'
-import { collectFlags } from '../../framework/arguments/resolve-command.js'
 import {
   argToBytes,
   type CommandContext,
@@ -14,6 +13,7 @@ import {
   UsageError,
 } from '../../framework/command.js'
 import { checkRequest } from '../../framework/mistakes/request-checks.js'
+import { collectFlags } from '../../framework/resolve-command.js'
 import { checkUnconfirmed, type DelFlags, delCommand, parseDelOptions } from '../del.js'
 import { type GetFlags, getCommand, parseGetOptions } from '../get.js'
 import {

@@ -8,7 +8,10 @@ import { withoutPeerUrls } from '../../../connection/reach-member.js'
 import { setPassword } from '../../../data/snapshot/member/set-password.js'
 import type { Secret } from '../../../platform/secret.js'
 import type { CommandContext } from '../../framework/command.js'
-import { formatSuggestedCommand, settingsAsUser } from '../../framework/hints/suggested-command.js'
+import {
+  formatSuggestedCommand,
+  settingsAsUser,
+} from '../../framework/suggested/suggested-command.js'
 import { withStoppedMember } from '../defrag/offline.js'
 
 export interface OfflinePasswordChange {

@@ -13,10 +13,10 @@ import {
   ParseError,
   parseCommandLine,
 } from '../../framework/arguments/parse.js'
-import { collectFlags } from '../../framework/arguments/resolve-command.js'
 import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
 import { reportOutages } from '../../framework/hints/waiting-notice.js'
 import { checkRequest } from '../../framework/mistakes/request-checks.js'
+import { collectFlags } from '../../framework/resolve-command.js'
 import { explainSilentWatch } from './hints.js'
 import type { EventFilter } from './rows.js'
 import {

@@ -11,7 +11,8 @@
 import { errorMessage } from '../../../platform/error-message.js'
 import { OperatingError } from '../../../platform/operating-error.js'
 import { lineBytesMax, readWholeLines } from '../../../platform/streams/whole-lines.js'
-import { argToBytes, bytesToArg, CommandError } from '../command.js'
+import { CommandError } from '../errors.js'
+import { argToBytes, bytesToArg } from './argument.js'
 
 /** The error for a line that cannot be tokenized. Its message is that of Go's strconv.Unquote. */
 export class SyntaxProblem extends OperatingError {

@@ -3,7 +3,7 @@
 
 import { isPemText } from '../../../platform/pem-text.js'
 import { findUrlLogins } from '../../../platform/user-info.js'
-import { goQuote } from '../command.js'
+import { goQuote } from './argument.js'
 
 /** The flags whose value may contain a password or a token. */
 const secretFlags = [

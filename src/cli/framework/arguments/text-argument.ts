@@ -2,7 +2,7 @@
 // user names, role names and passwords must be valid UTF-8. An invalid argument is rejected here,
 // because encoding it would silently send a different name.
 
-import { requireOneArg, UsageError } from '../command.js'
+import { UsageError } from '../errors.js'
 
 /** Returns `arg`, or throws etcdctl's marshaling error if it is not valid UTF-8. */
 export function requireUtf8(arg: string): string {
@@ -17,3 +17,10 @@ export function requireUtf8(arg: string): string {
  */
 export const requireNameArg = (args: readonly string[], usageMessage: string): string =>
   requireUtf8(requireOneArg(args, usageMessage))
+
+/** Returns the only positional argument. Throws `usageMessage` unless there is exactly one. */
+export function requireOneArg(args: readonly string[], usageMessage: string): string {
+  const [arg, ...rest] = args
+  if (arg === undefined || rest.length > 0) throw new UsageError(usageMessage)
+  return arg
+}

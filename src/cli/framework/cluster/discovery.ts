@@ -10,13 +10,7 @@
 import { errorMessage } from '../../../platform/error-message.js'
 import { CommandError } from '../errors.js'
 import type { GlobalOptions } from '../flags/global-flags.js'
-
-export interface SrvRecord {
-  readonly name: string
-  readonly port: number
-  /** Records with a lower number are tried first. */
-  readonly priority: number
-}
+import type { SrvRecord } from '../io/io.js'
 
 export interface DiscoveryDeps {
   resolveSrv(name: string): Promise<readonly SrvRecord[]>

@@ -4,7 +4,7 @@
 import { resolveSrv } from 'node:dns/promises'
 import { hostname } from 'node:os'
 import type { Files } from '../../../platform/files/files.js'
-import type { SrvRecord } from './discovery.js'
+import type { SrvRecord } from '../io/io.js'
 
 /** Returns the records of the first name that has any, or throws the error for `name` itself. */
 export async function searchSrv(

@@ -10,13 +10,12 @@ import {
   tlsSettingsFromFlags,
   transportFromFlags,
 } from '../cluster/connect-options.js'
-import type { SrvRecord } from '../cluster/discovery.js'
 import type { CommandContext, SecondCluster } from '../command.js'
 import { findGuards } from '../contexts/guards.js'
 import { findUnknownVariables, resolveSettings } from '../flags/settings.js'
+import type { Io, SrvRecord } from '../io/io.js'
+import { once, onceForEach } from '../io/once.js'
 import { refuseEmptySelector } from '../mistakes/empty-selectors.js'
-import type { Io } from './io.js'
-import { once, onceForEach } from './once.js'
 
 interface ClusterOptionsDeps extends Pick<CommandContext, 'warning' | 'mistake' | 'isDropIn'> {
   promptPassword(prompt: string): Promise<string>
@@ -36,7 +35,7 @@ export function createClusterOptions(
 ): ClusterOptions {
   const { parsed, settings, promptPassword, warning, mistake } = deps
   const connectDeps = { password: promptPassword, resolveSrv, warning, mistake }
-  const loadContextSupport = () => import('../cluster/other-cluster.js')
+  const loadContextSupport = () => import('./other-cluster.js')
   const loginOf = onceForEach((_cluster: SecondCluster | undefined) => ({ lacksPassword: false }))
 
   // Only a command that uses its cluster calls this.

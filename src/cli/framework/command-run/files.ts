@@ -7,8 +7,8 @@ import type { Files } from '../../../platform/files/files.js'
 import type { ParsedArgs } from '../arguments/parse.js'
 import type { CommandContext } from '../command.js'
 import type { GlobalOptions } from '../flags/global-flags.js'
-import type { Io } from './io.js'
-import { once } from './once.js'
+import type { Io } from '../io/io.js'
+import { once } from '../io/once.js'
 
 interface RunFilesDeps {
   readonly parsed: ParsedArgs

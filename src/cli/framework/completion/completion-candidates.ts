@@ -6,15 +6,15 @@ import { withoutTitle } from '../../output/selection/column-titles.js'
 import { defaultFlagValues, kindOf } from '../arguments/declaration.js'
 import type { ValueKind } from '../arguments/flag-values.js'
 import { type Flag, type ParsedArgs, parseCommandLine } from '../arguments/parse.js'
+import type { ProgramName } from '../arguments/program.js'
+import { loadDeclaredColumns } from '../flags/row-flags.js'
+import { helpTopics } from '../manual/topics.js'
 import {
   type CommandEntry,
   endsWithChildCommand,
   type ResolvedCommand,
   resolveCommand,
-} from '../arguments/resolve-command.js'
-import { loadDeclaredColumns } from '../flags/row-flags.js'
-import { helpTopics } from '../manual/topics.js'
-import type { ProgramName } from '../process/program.js'
+} from '../resolve-command.js'
 
 export interface Candidate {
   readonly value: string

@@ -5,7 +5,7 @@
 // The first line of the output has the words `files` if file names are valid too, and `nospace` if
 // the argument may continue after a candidate. Each further line has one candidate, optionally
 // followed by a tab and a description.
-import type { ProgramName } from '../process/program.js'
+import type { ProgramName } from '../arguments/program.js'
 
 /** Returns the bash script. It also passes the text that bash will replace. */
 export const bash = (name: ProgramName): string =>

@@ -2,7 +2,7 @@
 // quotes the text that completes the last of them.
 
 import type { Environment } from '../command.js'
-import { shellQuote } from '../hints/shell-quote.js'
+import { shellQuote } from '../suggested/shell-quote.js'
 
 export const shellNames = ['bash', 'zsh', 'fish', 'powershell'] as const
 

@@ -14,10 +14,14 @@
 // Whichever row applies, `guards.ts` may add the guard of the default context.
 
 import type { ParsedArgs } from '../arguments/parse.js'
+import type { ProgramName } from '../arguments/program.js'
 import type { Environment } from '../command.js'
+import {
+  envSelectsCluster,
+  hasContextsFile,
+  locateContextsFile,
+} from '../flags/contexts-location.js'
 import type { ClusterContext } from '../flags/global-flags.js'
-import type { ProgramName } from '../process/program.js'
-import { envSelectsCluster, hasContextsFile, locateContextsFile } from './location.js'
 
 /**
  * Returns the context in effect. An error from loading it is deferred until this function is

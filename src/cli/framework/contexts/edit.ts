@@ -11,11 +11,11 @@ import type { Files } from '../../../platform/files/files.js'
 import { OperatingError } from '../../../platform/operating-error.js'
 import { systemErrorText } from '../../../platform/system-error.js'
 import { type CommandContext, UsageError } from '../command.js'
+import { locateContextsFile } from '../flags/contexts-location.js'
 import { parseWithOwnComments, removeEntry } from './comments.js'
 import { createConfigError, normalizeFieldName } from './content.js'
 import { type ContextsDocument, findMapEntry } from './document.js'
 import { readContextsText } from './file.js'
-import { locateContextsFile } from './location.js'
 
 /** The fields of a context to set, by name. An undefined value removes the field. */
 export type ContextFields = Readonly<Record<string, string | readonly string[] | undefined>>

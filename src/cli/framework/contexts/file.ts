@@ -30,6 +30,7 @@ import { listWithoutUserInfo } from '../../../platform/user-info.js'
 import { argToBytes } from '../arguments/argument.js'
 import { parseBool, ValueError } from '../arguments/flag-values.js'
 import { UsageError } from '../errors.js'
+import type { ContextsLocation } from '../flags/contexts-location.js'
 import {
   type ClusterContext,
   fileKeys,
@@ -37,9 +38,8 @@ import {
   globalFlags,
 } from '../flags/global-flags.js'
 import { UserArg } from '../flags/user-arg.js'
-import { formatSuggestedCommand } from '../hints/suggested-command.js'
+import { formatSuggestedCommand } from '../suggested/suggested-command.js'
 import { type ContextsContent, createConfigError, normalizeFieldName } from './content.js'
-import type { ContextsLocation } from './location.js'
 import { listsAnyEndpoint, mentionsAnyEndpoint, overridesForEndpoints } from './own-endpoints.js'
 import { parsePlainYaml } from './plain-yaml.js'
 import { describeBadPrefix } from './protected-prefix.js'

@@ -6,8 +6,8 @@
 import type { GuardRules } from '../../../connection/contracts/guard.js'
 import { isRegularFile } from '../../../platform/files/small-file.js'
 import type { Environment } from '../command.js'
+import { locateContextsFile } from '../flags/contexts-location.js'
 import type { ClusterContext, Settings } from '../flags/global-flags.js'
-import { locateContextsFile } from './location.js'
 
 interface GuardQuery {
   readonly endpoints: readonly string[]

@@ -14,8 +14,8 @@ import { GeneralError } from '../../../platform/operating-error.js'
 import type { Secret } from '../../../platform/secret.js'
 import { loginNameOf } from '../cluster/connect-options.js'
 import type { Environment } from '../command.js'
+import { stateDirectory } from '../flags/contexts-location.js'
 import type { GlobalOptions } from '../flags/global-flags.js'
-import { stateDirectory } from './location.js'
 
 interface IssuedToken {
   readonly token: Secret

@@ -2,7 +2,7 @@
 // an order and with messages that depend on the command.
 import { ownValue } from '../../../platform/own-value.js'
 import { emptyMeans, textOf } from '../arguments/flag-values.js'
-import { UsageError } from '../command.js'
+import { UsageError } from '../errors.js'
 
 /** Returns a parser for any text. Its `resolve` returns the value of a choice, or throws. */
 export function etcdctlChoice<const Value>(spec: {

@@ -2,7 +2,7 @@
 
 import type { ArgsDeclarer } from '../arguments/declaration.js'
 import { parseGoDurationMs } from '../arguments/flag-values.js'
-import type { ProgramName } from '../process/program.js'
+import type { ProgramName } from '../arguments/program.js'
 
 /**
  * Returns a function that declares the flags that all commands of a program accept in addition to

@@ -1,8 +1,9 @@
 // This module derives a key range from the positional arguments, --prefix and --from-key, as `get`
 // and `del` accept them.
 import { fromKeyRange, type KeyRange, prefixRange } from '../../../protocol/etcd/key-range.js'
+import { argToBytes } from '../arguments/argument.js'
 import type { ArgsDeclaration } from '../arguments/declaration.js'
-import { argToBytes, UsageError } from '../command.js'
+import { UsageError } from '../errors.js'
 
 export interface RangeFlags {
   readonly prefix?: boolean | undefined

@@ -24,10 +24,12 @@
 import { ProxyUrl, parseProxyUrl } from '../../../connection/proxy/proxy-url.js'
 import { isPemText } from '../../../platform/pem-text.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
+import { goQuote } from '../arguments/argument.js'
 import { ValueError } from '../arguments/flag-values.js'
 import type { Flag, ParsedArgs } from '../arguments/parse.js'
-import { type Environment, goQuote, UsageError } from '../command.js'
-import { envSelectsCluster } from '../contexts/location.js'
+import type { Environment } from '../arguments/program.js'
+import { UsageError } from '../errors.js'
+import { envSelectsCluster } from './contexts-location.js'
 import {
   type ClusterContext,
   envVariableName,

@@ -4,8 +4,8 @@ import { type Column, columnTitle } from '../../output/columns/column.js'
 import { NoRowsError, UnknownColumnError } from '../../output/result.js'
 import { suggestField } from '../../output/selection/foreign-paths.js'
 import { isPathOf, isSameName } from '../../output/selection/select-rows.js'
-import { type Program, resolveCommand } from '../arguments/resolve-command.js'
 import { type FieldList, listFields } from '../manual/fields.js'
+import { type Program, resolveCommand } from '../resolve-command.js'
 
 /** Returns the message of `error`, with the flags or the path that lead to the missing column. */
 export async function describeColumnError(

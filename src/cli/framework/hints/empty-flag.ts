@@ -3,8 +3,8 @@ import { ExitCode } from '../../../platform/process/exit-codes.js'
 import { describeDetachedValue, findDetachedValues } from '../arguments/detached-value.js'
 import { ValueError } from '../arguments/flag-values.js'
 import { ParseError } from '../arguments/parse.js'
-import { type Program, resolveCommand } from '../arguments/resolve-command.js'
 import { exitCodeOf } from '../errors.js'
+import { type Program, resolveCommand } from '../resolve-command.js'
 
 /** Returns a line to print before `error`, or '' if no such flag can be its cause. */
 export async function explainEmptyFlag(

@@ -34,20 +34,20 @@ import { readMemberMetrics } from '../cluster/member-metrics.js'
 import { memberAccessOf, memberTimeoutMs } from '../cluster/member-timeout.js'
 import { type CommandContext, CommandExit } from '../command.js'
 import { describeOrigin, originOf } from '../flags/settings.js'
-import type { ClusterSettings } from './cluster-args.js'
+import { describeOutcome } from '../plans/unknown-outcome.js'
+import type { ClusterSettings } from '../suggested/cluster-args.js'
+import {
+  formatCommandAtEndpoint,
+  formatSuggestedCommand,
+  quoteForLocalShell,
+  settingsAsUser,
+} from '../suggested/suggested-command.js'
 import { rootCommand, withGrantCommands } from './grant-commands.js'
 import { readOnlyPrecondition } from './maintenance-commands.js'
 import type { FailedCommand } from './remedies/remedy.js'
 import { withRouteNotes } from './route-notes.js'
 import { explainForSecondCluster } from './second-cluster.js'
 import { withStreamNote } from './stream-note.js'
-import {
-  formatCommandAtEndpoint,
-  formatSuggestedCommand,
-  quoteForLocalShell,
-  settingsAsUser,
-} from './suggested-command.js'
-import { describeOutcome } from './unknown-outcome.js'
 
 /**
  * The timeout of each probe. It is short because the user has already waited for the command to

@@ -11,9 +11,13 @@ import { type KeyRange, prefixRange } from '../../../protocol/etcd/key-range.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { findCaller, readCertificateUser } from '../cluster/caller.js'
 import type { CommandContext } from '../command.js'
-import type { ClusterSettings } from './cluster-args.js'
+import type { ClusterSettings } from '../suggested/cluster-args.js'
+import {
+  formatSuggestedCommand,
+  type SuggestedArg,
+  settingsAsUser,
+} from '../suggested/suggested-command.js'
 import { describeRange, rangeArgs } from './range-notation.js'
-import { formatSuggestedCommand, type SuggestedArg, settingsAsUser } from './suggested-command.js'
 
 export const rootCommand = (ctx: ClusterSettings, args: readonly SuggestedArg[] = []): string =>
   formatSuggestedCommand(args, settingsAsUser('root', ctx))

@@ -13,8 +13,8 @@ import { memberLabel } from '../../../health/member-status.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { readCertificateUser } from '../cluster/caller.js'
 import type { CommandContext } from '../command.js'
-import type { ClusterSettings } from './cluster-args.js'
-import { formatSuggestedCommand, settingsAsUser } from './suggested-command.js'
+import type { ClusterSettings } from '../suggested/cluster-args.js'
+import { formatSuggestedCommand, settingsAsUser } from '../suggested/suggested-command.js'
 
 export interface RemedyDeps {
   readonly ctx: CommandContext

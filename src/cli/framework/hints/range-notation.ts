@@ -4,8 +4,8 @@ import { isOpenEnd, keyAfter } from '../../../protocol/etcd/key-order.js'
 import { type KeyRange, prefixRange } from '../../../protocol/etcd/key-range.js'
 import { bytesToArg } from '../arguments/argument.js'
 import { looksLikePrefix } from '../mistakes/key-checks.js'
-import { commandArgs } from './command-args.js'
-import { quoteForLocalShell } from './suggested-command.js'
+import { commandArgs } from '../suggested/command-args.js'
+import { quoteForLocalShell } from '../suggested/suggested-command.js'
 
 /** Returns the arguments of a command in which `range` follows the other operands. */
 export function rangeArgs(

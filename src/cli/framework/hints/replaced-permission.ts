@@ -5,9 +5,9 @@ import { root } from '../../../data/access/access-state.js'
 import type { Permission } from '../../../protocol/etcd/gen/auth.js'
 import { buildPermittedKeys } from '../../../storage/auth/permission-range.js'
 import type { CommandContext } from '../command.js'
+import { formatSuggestedCommand, quoteForLocalShell } from '../suggested/suggested-command.js'
 import { grantArgs, lookupOptions } from './grant-commands.js'
 import { describeRange } from './range-notation.js'
-import { formatSuggestedCommand, quoteForLocalShell } from './suggested-command.js'
 
 /** Returns the warning for a grant that has yet to be sent, or undefined if it removes nothing. */
 export async function describeLoss(ctx: CommandContext, role: string, granted: Permission) {

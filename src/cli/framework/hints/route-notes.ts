@@ -10,7 +10,7 @@ import { userNameOf } from '../cluster/connect-options.js'
 import type { CommandContext } from '../command.js'
 import type { Settings } from '../flags/global-flags.js'
 import { describeOrigin, loginKeys, tlsKeys } from '../flags/settings.js'
-import type { ClusterSettings } from './cluster-args.js'
+import type { ClusterSettings } from '../suggested/cluster-args.js'
 
 export function withRouteNotes(
   observation: Observation,

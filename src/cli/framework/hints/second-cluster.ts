@@ -5,7 +5,7 @@ import {
   suggestsConnectionFlag,
 } from '../../../connection/diagnosis/diagnosis.js'
 import type { SecondCluster } from '../command.js'
-import { formatSuggestedCommand } from './suggested-command.js'
+import { formatSuggestedCommand } from '../suggested/suggested-command.js'
 
 const destinationFlags = {
   userFlag: '--dest-user=',

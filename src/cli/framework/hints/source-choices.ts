@@ -4,8 +4,8 @@ import {
   UnknownElapsedTimeError,
 } from '../../../data/keyspace/sources/source.js'
 import { isBucketPath } from '../../../platform/files/url-scheme.js'
-import type { ClusterSettings } from './cluster-args.js'
-import { formatSuggestedCommand, withoutClusterFlags } from './suggested-command.js'
+import type { ClusterSettings } from '../suggested/cluster-args.js'
+import { formatSuggestedCommand, withoutClusterFlags } from '../suggested/suggested-command.js'
 
 /** Returns a description and a command for each choice, or '' if `error` has none. */
 export function formatSourceChoices(

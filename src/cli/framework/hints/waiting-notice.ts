@@ -6,7 +6,7 @@ import { isTransientFailure } from '../../../connection/failure-rules.js'
 import type { Log } from '../../../platform/log.js'
 import type { CommandContext } from '../command.js'
 import { needsExplanation } from '../mistakes/key-checks.js'
-import type { NoKeysOptions } from './no-keys.js'
+import type { NoKeysOptions } from '../mistakes/no-keys.js'
 
 const noticeDelayMs = 400
 
@@ -49,7 +49,7 @@ export function scheduleNoKeysHint(
   function explain(): Promise<void> | undefined {
     if (!isSilent() || !mayExplain || ctx.signal.aborted) return explanation
     // Under --strict, a mistake ends the command through `ctx.signal`.
-    explanation ??= import('./no-keys.js')
+    explanation ??= import('../mistakes/no-keys.js')
       .then(({ explainNoKeys }) => explainNoKeys(ctx, { ...options, expectsKeysBelow }))
       .catch(() => undefined)
     return explanation

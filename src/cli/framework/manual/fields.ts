@@ -3,8 +3,8 @@
 import type { Column } from '../../output/columns/column.js'
 import { validNames } from '../../output/selection/select-rows.js'
 import { type DeclaredFlag, defaultFlagValues } from '../arguments/declaration.js'
-import type { ResolvedCommand } from '../arguments/resolve-command.js'
 import { loadDeclaredColumns } from '../flags/row-flags.js'
+import type { ResolvedCommand } from '../resolve-command.js'
 
 type Columns = readonly Column<never>[]
 

@@ -2,8 +2,8 @@
 // are listed together, and the few global flags that most users need are added to a command's own.
 import type { Option } from 'commander'
 import { formatNames, formatsWith } from '../../output/format-traits.js'
-import type { ResolvedCommand } from '../arguments/resolve-command.js'
 import { type GlobalFlag, globalFlags } from '../flags/global-flags.js'
+import type { ResolvedCommand } from '../resolve-command.js'
 import { listFields } from './fields.js'
 
 export interface FlagSection {

@@ -9,17 +9,17 @@ import { Command, type Option } from 'commander'
 import { Secret } from '../../../platform/secret.js'
 import { validNames } from '../../output/selection/select-rows.js'
 import { kindOf, shorthandOf } from '../arguments/declaration.js'
+import type { ProgramName } from '../arguments/program.js'
+import { defineCommand, goQuote } from '../command.js'
+import { type GlobalFlag, globalFlags } from '../flags/global-flags.js'
+import { declareProgramFlags } from '../flags/program-flags.js'
 import {
   type CommandEntry,
   helpSections,
   type ResolvedCommand,
   resolveCommand,
   UnknownCommandError,
-} from '../arguments/resolve-command.js'
-import { defineCommand, goQuote } from '../command.js'
-import { type GlobalFlag, globalFlags } from '../flags/global-flags.js'
-import { declareProgramFlags } from '../flags/program-flags.js'
-import type { ProgramName } from '../process/program.js'
+} from '../resolve-command.js'
 import type { FlagSection } from './flag-sections.js'
 import { formatDefinitions, formatLines, lineColumnsMax } from './layout.js'
 import type { Example } from './page.js'

@@ -3,8 +3,8 @@
 
 import { kindOf } from '../arguments/declaration.js'
 import type { ParsedArgs } from '../arguments/parse.js'
-import type { ResolvedCommand } from '../arguments/resolve-command.js'
 import type { DefinedCommand } from '../command.js'
+import type { ResolvedCommand } from '../resolve-command.js'
 
 export interface DeclaredLine
   extends ParsedArgs,

@@ -8,7 +8,7 @@ import { prefixRange } from '../../../protocol/etcd/key-range.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { displayText } from '../../output/text/display-text.js'
 import { type CommandContext, CommandError } from '../command.js'
-import { suggestSeparator } from '../hints/suggested-command.js'
+import { suggestSeparator } from '../suggested/suggested-command.js'
 
 interface SelectedKeys {
   readonly source: Source

@@ -2,8 +2,8 @@
 // as in etcdctl, so they are not checked. A line with a command or a flag of tsctl is checked.
 
 import { ownValue } from '../../../platform/own-value.js'
+import type { ProgramName } from '../arguments/program.js'
 import { explicitFormat } from '../command.js'
-import type { ProgramName } from '../process/program.js'
 import type { DeclaredLine } from './declared-line.js'
 
 export const etcdctlGlobalFlags =

@@ -4,7 +4,7 @@
 import { ownValue } from '../../../platform/own-value.js'
 import { formatCount } from '../../../platform/plural.js'
 import { describeDetachedValue, findDetachedValues } from '../arguments/detached-value.js'
-import { endsWithChildCommand } from '../arguments/resolve-command.js'
+import { endsWithChildCommand } from '../resolve-command.js'
 import { childIndex, type DeclaredLine, hasRangeBeforeChild, ownArgs } from './declared-line.js'
 
 /** The flag whose value users tend to write as a further argument, by command. */

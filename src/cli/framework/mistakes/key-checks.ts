@@ -11,7 +11,7 @@ import { argToBytes } from '../arguments/argument.js'
 import { camelCase, describeEmpty, kindOf } from '../arguments/declaration.js'
 import type { CommandContext } from '../command.js'
 import { type KeyArgs, toKeyArgs } from '../flags/range-flags.js'
-import { shellQuote } from '../hints/shell-quote.js'
+import { shellQuote } from '../suggested/shell-quote.js'
 import {
   argsBeforeSeparator,
   childIndex,

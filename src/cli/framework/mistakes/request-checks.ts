@@ -21,6 +21,6 @@ export async function checkRequest(
   const keyArgs = keyArgsOf(line)
   if (keyArgs.end !== undefined || !looksLikePrefix(keyArgs.key)) return
   if (!needsExplanation(ctx, keyArgs)) return
-  const { explainNoKeys } = await import('../hints/no-keys.js')
+  const { explainNoKeys } = await import('./no-keys.js')
   await explainNoKeys(ctx, { ...keyArgs, command: 'request', isUnchecked: true })
 }

@@ -3,12 +3,12 @@
 
 import type { Notice } from '../../output/notice.js'
 import type { ParsedArgs } from '../arguments/parse.js'
-import type { ResolvedCommand } from '../arguments/resolve-command.js'
 import type { CommandContext, Environment } from '../command.js'
-import type { OutputState } from '../command-run/io.js'
 import { CommandError } from '../errors.js'
 import { strictFlag } from '../flags/global-flags.js'
 import { parseEnvVariable } from '../flags/settings.js'
+import type { OutputState } from '../io/io.js'
+import type { ResolvedCommand } from '../resolve-command.js'
 
 /** The flag or the variable that has turned strict mode on. */
 export type StrictOrigin = '--strict' | 'TSCTL_STRICT'

@@ -34,7 +34,6 @@ import { parseChoice } from '../arguments/flag-values.js'
 import { type CommandContext, CommandError, UsageError } from '../command.js'
 import { checkDryRunRefusal } from '../contexts/dry-run-refusal.js'
 import type { SupportedFormats } from '../flags/supported-formats.js'
-import { markOutcomeReported } from '../hints/unknown-outcome.js'
 import { checkHasKeys } from '../mistakes/empty-sources.js'
 import type { Destination } from '../sources/destination.js'
 import { startProgressBar, startProgressLine, withoutProgress } from '../terminal/progress-line.js'
@@ -48,6 +47,7 @@ import {
   reportLostLeases,
   reportSkipped,
 } from './plan-notices.js'
+import { markOutcomeReported } from './unknown-outcome.js'
 
 /** The flags that are shared by the commands that execute a plan. */
 export interface PlanFlags {

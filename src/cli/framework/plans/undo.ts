@@ -19,9 +19,9 @@ import { displayText } from '../../output/text/display-text.js'
 import { bytesToArg } from '../arguments/argument.js'
 import { ValueError } from '../arguments/flag-values.js'
 import type { CommandContext } from '../command.js'
-import { stateDirectory } from '../contexts/location.js'
-import { commandArgs } from '../hints/command-args.js'
-import { formatSuggestedCommand } from '../hints/suggested-command.js'
+import { stateDirectory } from '../flags/contexts-location.js'
+import { commandArgs } from '../suggested/command-args.js'
+import { formatSuggestedCommand } from '../suggested/suggested-command.js'
 
 /** Collects the old values of the keys that a command changes. */
 export interface UndoRecorder {

@@ -9,8 +9,8 @@ import {
   loadBucketSettings,
 } from '../../../data/s3/settings.js'
 import { type CommandContext, UsageError } from '../command.js'
-import { onceForEach } from '../command-run/once.js'
 import type { GlobalOptions } from '../flags/global-flags.js'
+import { onceForEach } from '../io/once.js'
 
 type S3Globals = Pick<GlobalOptions, 's3Endpoint' | 's3VirtualHosted' | 's3Sse' | 's3KmsKey'>
 

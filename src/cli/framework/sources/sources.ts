@@ -2,15 +2,9 @@
 // from: a cluster, a backup, an export or a data directory. Without --from, the source is the
 // current state of the cluster that the global flags describe.
 
-import {
-  childPrefix,
-  coveredDirectory,
-  type KeyDirectory,
-} from '../../../data/keyspace/key-directory.js'
 import { openClusterSource, openPathSource } from '../../../data/keyspace/sources/open-source.js'
 import { type Source, SourceError } from '../../../data/keyspace/sources/source.js'
 import { formatMoment, type SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
-import { displayText } from '../../output/text/display-text.js'
 import { clusterName } from '../cluster/cluster-context.js'
 import { argToBytes, type CommandContext, UsageError } from '../command.js'
 import { contextBackupSpec } from './context-backup.js'
@@ -100,27 +94,3 @@ export async function withSource<T>(
 /** Returns the connection of a source that has the current keys of a running cluster. */
 export const currentClusterOf = (source: Source, spec: SourceSpec | undefined) =>
   spec && formatMoment(spec) !== undefined ? undefined : source.liveCluster?.connection
-
-/**
- * Reports on a terminal that a prefix has no keys. That is an error only for a check that would
- * pass because it has missed the keys of another separator.
- * @throws SourceError if the source is an export that does not cover the prefix
- */
-export async function reportNoKeys(
-  ctx: CommandContext,
-  source: Source,
-  directory: KeyDirectory,
-): Promise<void> {
-  const { prefix } = directory
-  coveredDirectory(source, directory)
-  const below = childPrefix(directory)
-  if (ctx.out.plan.expectedCount === 0 && below !== prefix) {
-    const { refuseKeysBelow } = await import('../hints/keys-below.js')
-    const { suggestSeparator } = await import('../hints/suggested-command.js')
-    const advice = `${suggestSeparator(prefix)}, or write ${displayText(below)} if that is meant`
-    await refuseKeysBelow(source, directory, () => advice)
-  }
-  if (!ctx.stderr.isTTY) return
-  const location = prefix.length === 0 ? '' : ` below ${displayText(prefix)}`
-  ctx.hint(`no keys${location} in ${source.name} at revision ${await source.revision()}`)
-}

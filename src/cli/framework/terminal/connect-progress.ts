@@ -12,7 +12,7 @@
 import { replaceCalls } from '../../../connection/channel/replace-calls.js'
 import type { Timer } from '../../../platform/time/clock.js'
 import type { Channel, DialingChannel } from '../../../protocol/grpc/client/channel.js'
-import type { Io, OutputState } from '../command-run/io.js'
+import type { Io, OutputState } from '../io/io.js'
 
 /** With the `showDelayMs` of every progress line, a failure appears within about a second. */
 const checkIntervalMs = 500

@@ -6,7 +6,10 @@ import { tmpdir } from 'node:os'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { parseFollowOptions } from '../../../../src/cli/commands/backup/follow.js'
 import { formatMetrics } from '../../../../src/cli/commands/backup/metrics.js'
-import { parseMetricsAddress, serveMetrics } from '../../../../src/cli/framework/metrics-server.js'
+import {
+  parseMetricsAddress,
+  serveMetrics,
+} from '../../../../src/cli/framework/process/metrics-server.js'
 import type { Connection } from '../../../../src/connection/connect.js'
 import { readChain } from '../../../../src/data/backup/chain/chain.js'
 import {

@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest'
 import { delCommand } from '../../../../src/cli/commands/del.js'
 import { getCommand } from '../../../../src/cli/commands/get.js'
 import { putCommand } from '../../../../src/cli/commands/put.js'
-import { collectFlags } from '../../../../src/cli/framework/arguments/resolve-command.js'
+import { collectFlags } from '../../../../src/cli/framework/resolve-command.js'
 import { TxnResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { run } from '../../../support/cli/run.js'
 

@@ -3,8 +3,8 @@
 import { expect, test } from 'vitest'
 import { watchCommand } from '../../../../src/cli/commands/watch.js'
 import type { Flag } from '../../../../src/cli/framework/arguments/parse.js'
-import { collectFlags } from '../../../../src/cli/framework/arguments/resolve-command.js'
-import type { ProgramName } from '../../../../src/cli/framework/process/program.js'
+import type { ProgramName } from '../../../../src/cli/framework/arguments/program.js'
+import { collectFlags } from '../../../../src/cli/framework/resolve-command.js'
 import type { WatchCreate } from '../../../../src/connection/connect.js'
 import { run } from '../../../support/cli/run.js'
 

@@ -3,8 +3,8 @@
 import { describe, expect, test } from 'vitest'
 import { parseBool, parseInt64 } from '../../../../src/cli/framework/arguments/flag-values.js'
 import { type Flag, parseCommandLine } from '../../../../src/cli/framework/arguments/parse.js'
-import { collectFlags } from '../../../../src/cli/framework/arguments/resolve-command.js'
 import { globalFlags } from '../../../../src/cli/framework/flags/global-flags.js'
+import { collectFlags } from '../../../../src/cli/framework/resolve-command.js'
 
 const declared = collectFlags((command) =>
   command

@@ -9,7 +9,7 @@ import { withRouteNotes } from '../../../../src/cli/framework/hints/route-notes.
 import {
   formatCommandAtEndpoint,
   formatSuggestedCommand,
-} from '../../../../src/cli/framework/hints/suggested-command.js'
+} from '../../../../src/cli/framework/suggested/suggested-command.js'
 import { run } from '../../../support/cli/run.js'
 import { withContexts } from '../../../support/cli/with-contexts.js'
 import { tlsFixture } from '../../../support/network/tls-fixture.js'

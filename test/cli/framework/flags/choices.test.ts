@@ -4,10 +4,10 @@ import { Command } from 'commander'
 import { describe, expect, test } from 'vitest'
 import { registry } from '../../../../src/cli/commands/registry.js'
 import { parseChoice } from '../../../../src/cli/framework/arguments/flag-values.js'
-import { collectFlags } from '../../../../src/cli/framework/arguments/resolve-command.js'
 import { findCompletions } from '../../../../src/cli/framework/completion/completion-candidates.js'
 import { globalFlags } from '../../../../src/cli/framework/flags/global-flags.js'
 import { describeOption } from '../../../../src/cli/framework/manual/help.js'
+import { collectFlags } from '../../../../src/cli/framework/resolve-command.js'
 import { lastLine, run } from '../../../support/cli/run.js'
 
 const commands = []

@@ -8,8 +8,8 @@ import {
   type ArgsDeclarer,
   defaultFlagValues,
 } from '../../../../src/cli/framework/arguments/declaration.js'
-import { collectFlags } from '../../../../src/cli/framework/arguments/resolve-command.js'
 import { declareProgramFlags } from '../../../../src/cli/framework/flags/program-flags.js'
+import { collectFlags } from '../../../../src/cli/framework/resolve-command.js'
 
 function expectDistinctKeys(declareFlags: ArgsDeclarer): void {
   const keys = collectFlags(declareFlags).map(({ key }) => key)

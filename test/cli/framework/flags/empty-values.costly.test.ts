@@ -3,8 +3,8 @@
 import { readdirSync } from 'node:fs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { registry } from '../../../../src/cli/commands/registry.js'
-import { resolveCommand } from '../../../../src/cli/framework/arguments/resolve-command.js'
 import { globalFlags } from '../../../../src/cli/framework/flags/global-flags.js'
+import { resolveCommand } from '../../../../src/cli/framework/resolve-command.js'
 import {
   type ContextsFixture,
   connectOptionsFor,

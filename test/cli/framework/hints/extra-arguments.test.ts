@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest'
 import { registry } from '../../../../src/cli/commands/registry.js'
 import { kindOf } from '../../../../src/cli/framework/arguments/declaration.js'
-import { resolveCommand } from '../../../../src/cli/framework/arguments/resolve-command.js'
 import { flagsForExtraArg } from '../../../../src/cli/framework/mistakes/extra-arguments.js'
+import { resolveCommand } from '../../../../src/cli/framework/resolve-command.js'
 import { lastLine, run } from '../../../support/cli/run.js'
 
 const terminal = { columns: 300 }

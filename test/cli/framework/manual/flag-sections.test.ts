@@ -1,8 +1,8 @@
 // These tests check under which heading the help lists each flag.
 import { expect, test } from 'vitest'
 import { registry } from '../../../../src/cli/commands/registry.js'
-import { resolveCommand } from '../../../../src/cli/framework/arguments/resolve-command.js'
 import { pages } from '../../../../src/cli/framework/manual/pages.js'
+import { resolveCommand } from '../../../../src/cli/framework/resolve-command.js'
 import { type RunOptions, run } from '../../../support/cli/run.js'
 
 async function helpOf(name: string, options: RunOptions = {}): Promise<string> {

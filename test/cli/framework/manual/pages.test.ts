@@ -3,9 +3,9 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { registry } from '../../../../src/cli/commands/registry.js'
-import { resolveCommand } from '../../../../src/cli/framework/arguments/resolve-command.js'
 import { formatHelp } from '../../../../src/cli/framework/manual/help.js'
 import { pages } from '../../../../src/cli/framework/manual/pages.js'
+import { resolveCommand } from '../../../../src/cli/framework/resolve-command.js'
 
 test('every command has a manual page, and every page has a command', async () => {
   const names: string[] = []

@@ -1,7 +1,7 @@
 // These tests check when the progress line of a failed connection appears, and when it is removed.
 import { Writable } from 'node:stream'
 import { beforeAll, expect, test, vi } from 'vitest'
-import type { Io } from '../../../../src/cli/framework/command-run/io.js'
+import type { Io } from '../../../../src/cli/framework/io/io.js'
 import { ConnectProgress } from '../../../../src/cli/framework/terminal/connect-progress.js'
 import { startProgressLine } from '../../../../src/cli/framework/terminal/progress-line.js'
 import { createOutput } from '../../../../src/cli/host/output.js'

@@ -3,10 +3,10 @@
 import { Readable, Writable } from 'node:stream'
 import { registry } from '../../../../src/cli/commands/registry.js'
 import { parseCommandLine } from '../../../../src/cli/framework/arguments/parse.js'
-import { resolveCommand } from '../../../../src/cli/framework/arguments/resolve-command.js'
-import type { Io } from '../../../../src/cli/framework/command-run/io.js'
 import { createCommandRun } from '../../../../src/cli/framework/command-run.js'
-import { createOutputWriter } from '../../../../src/cli/framework/terminal/output-writer.js'
+import type { Io } from '../../../../src/cli/framework/io/io.js'
+import { createOutputWriter } from '../../../../src/cli/framework/io/output-writer.js'
+import { resolveCommand } from '../../../../src/cli/framework/resolve-command.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
 
 type ProcessParts = Pick<Io, 'clock' | 'random' | 'onInterrupt'> &

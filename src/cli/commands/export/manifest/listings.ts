@@ -4,7 +4,7 @@ import { toManagersPatch } from '../../../../data/kubernetes/manifest/field-owne
 import { type Selection, summarizeObject } from '../../../../data/kubernetes/manifest/selection.js'
 import { parseStoredObject } from '../../../../data/kubernetes/stored-object.js'
 import type { CommandContext } from '../../../framework/command.js'
-import { localShell, quoteForLocalShell } from '../../../framework/hints/suggested-command.js'
+import { localShell, quoteForLocalShell } from '../../../framework/suggested/suggested-command.js'
 import { formatKubectl, patchArgs } from './advice/kubectl-commands.js'
 import { formatObjectName } from './advice/notes.js'
 import type { Candidate, ManifestDeps } from './read/candidates.js'

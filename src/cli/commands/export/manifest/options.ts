@@ -1,7 +1,7 @@
 // This module defines the options of `export --manifest`.
 
 import type { KeyDirectory } from '../../../../data/keyspace/sources/source.js'
-import type { Since } from '../../../framework/flags/deleted-flags.js'
+import type { Since } from '../../../framework/sources/deleted-flags.js'
 import type { Location } from '../../../framework/sources/location.js'
 
 export interface ManifestExportOptions {

@@ -9,7 +9,7 @@ import { type CommandContext, CommandError } from '../../../framework/command.js
 import {
   formatSuggestedCommand,
   withoutClusterFlags,
-} from '../../../framework/hints/suggested-command.js'
+} from '../../../framework/suggested/suggested-command.js'
 import { openSnapshotFolder } from './folder.js'
 
 /** Returns the paths of the snapshots, the oldest first. There are none if `location` is a file. */

@@ -3,7 +3,7 @@
 import type { FailedCall } from '../../../../connection/errors.js'
 import type { Notice } from '../../../output/notice.js'
 import type { CommandContext } from '../../command.js'
-import type { commandArgs } from '../command-args.js'
+import type { commandArgs } from '../../suggested/command-args.js'
 
 /** One sentence, which may introduce a command. */
 export type Remedy = Pick<Notice, 'text' | 'command'>

@@ -5,7 +5,7 @@ import { planRestoration, planUndelete } from '../../../../data/keyspace/deleted
 import { isSkipped, type PlannedChange } from '../../../../data/keyspace/plans/plan.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import { bytesToArg } from '../../../framework/arguments/argument.js'
-import { commandArgs } from '../../../framework/hints/command-args.js'
+import { commandArgs } from '../../../framework/suggested/command-args.js'
 import { openDeletedKeys } from '../history/deleted-rows.js'
 import type { ChangeIntent } from '../protocol.js'
 

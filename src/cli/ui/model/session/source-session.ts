@@ -13,9 +13,12 @@ import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
 import { EtcdError } from '../../../../protocol/etcd/rpc-errors.js'
 import { argToBytes } from '../../../framework/arguments/argument.js'
 import type { CommandContext } from '../../../framework/command.js'
-import { formatSuggestedCommand, localShell } from '../../../framework/hints/suggested-command.js'
 import { openDestination } from '../../../framework/sources/destination.js'
 import { currentClusterOf } from '../../../framework/sources/sources.js'
+import {
+  formatSuggestedCommand,
+  localShell,
+} from '../../../framework/suggested/suggested-command.js'
 import type { ValueDecoder } from '../../../output/text/decode.js'
 import { loadAccessOverview } from '../cluster/access.js'
 import { createBackupMonitor } from '../cluster/backup-monitor.js'

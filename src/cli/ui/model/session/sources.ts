@@ -5,7 +5,7 @@ import { withoutScheme } from '../../../../connection/reach-member.js'
 import { errorMessage } from '../../../../platform/error-message.js'
 import type { CommandContext } from '../../../framework/command.js'
 import { readContexts } from '../../../framework/contexts/file.js'
-import { locateContextsFile } from '../../../framework/contexts/location.js'
+import { locateContextsFile } from '../../../framework/flags/contexts-location.js'
 import type { Interval } from '../history/revision-times.js'
 import type { SourceList } from '../protocol.js'
 

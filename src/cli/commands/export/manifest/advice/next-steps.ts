@@ -9,7 +9,10 @@ import {
   applyArgs,
   restoreManager,
 } from '../../../../../data/kubernetes/manifest/field-ownership.js'
-import { localShell, quoteForLocalShell } from '../../../../framework/hints/suggested-command.js'
+import {
+  localShell,
+  quoteForLocalShell,
+} from '../../../../framework/suggested/suggested-command.js'
 import type { Notice } from '../../../../output/notice.js'
 import type { ManifestExportOptions } from '../options.js'
 import type { Candidate } from '../read/candidates.js'

@@ -29,7 +29,7 @@ import type { CommandContext } from '../../../../framework/command.js'
 import {
   openDeletedKeys,
   requireCompletePeriod,
-} from '../../../../framework/flags/deleted-flags.js'
+} from '../../../../framework/sources/deleted-flags.js'
 import type { ManifestExportOptions } from '../options.js'
 import { deletedVolumeLookup, type VolumeLookup } from './claimed-volumes.js'
 

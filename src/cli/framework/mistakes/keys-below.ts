@@ -1,12 +1,13 @@
 // This module tells a user who named a single key that there are keys below it, because a prefix is
 // easily mistaken for a key.
 
-import { childPrefix } from '../../../data/keyspace/key-directory.js'
+import { childPrefix, coveredDirectory } from '../../../data/keyspace/key-directory.js'
 import type { KeyDirectory, Source } from '../../../data/keyspace/sources/source.js'
 import { formatCount } from '../../../platform/plural.js'
 import { prefixRange } from '../../../protocol/etcd/key-range.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { displayText } from '../../output/text/display-text.js'
+import type { CommandContext } from '../command.js'
 import { CommandError } from '../errors.js'
 
 /** Returns a text such as `3 keys are below /app/`, or undefined if there are none to read. */
@@ -52,3 +53,26 @@ export async function countKeysBelow(
 
 export const formatKeysBelow = (count: number, directory: KeyDirectory): string =>
   `${formatCount(count, 'key is', 'keys are')} below ${displayText(childPrefix(directory))}`
+
+/**
+ * Reports on a terminal that a prefix has no keys. That is an error only for a check that would
+ * pass because it has missed the keys of another separator.
+ * @throws SourceError if the source is an export that does not cover the prefix
+ */
+export async function reportNoKeys(
+  ctx: CommandContext,
+  source: Source,
+  directory: KeyDirectory,
+): Promise<void> {
+  const { prefix } = directory
+  coveredDirectory(source, directory)
+  const below = childPrefix(directory)
+  if (ctx.out.plan.expectedCount === 0 && below !== prefix) {
+    const { suggestSeparator } = await import('../suggested/suggested-command.js')
+    const advice = `${suggestSeparator(prefix)}, or write ${displayText(below)} if that is meant`
+    await refuseKeysBelow(source, directory, () => advice)
+  }
+  if (!ctx.stderr.isTTY) return
+  const location = prefix.length === 0 ? '' : ` below ${displayText(prefix)}`
+  ctx.hint(`no keys${location} in ${source.name} at revision ${await source.revision()}`)
+}

@@ -5,8 +5,8 @@ import {
   EventWriter,
   quietAfterMs,
   splitResponsesMax,
-} from '../../../../src/cli/framework/command-run/event-writer.js'
-import { createOutputWriter } from '../../../../src/cli/framework/terminal/output-writer.js'
+} from '../../../../src/cli/framework/io/event-writer.js'
+import { createOutputWriter } from '../../../../src/cli/framework/io/output-writer.js'
 import type { ResultOf } from '../../../../src/cli/output/result.js'
 import { WatchResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 

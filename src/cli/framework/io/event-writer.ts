@@ -12,7 +12,7 @@
 import type { Clock } from '../../../platform/time/clock.js'
 import { OutputBuffer } from '../../output/output-buffer.js'
 import type { EventPrinter, ResultOf } from '../../output/result.js'
-import type { OutputWriter } from '../terminal/output-writer.js'
+import type { OutputWriter } from './output-writer.js'
 
 /** These count the responses since the last pause of `quietAfterMs`. */
 export const splitResponsesMax = 100

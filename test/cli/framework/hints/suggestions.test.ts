@@ -1,8 +1,8 @@
 // Tests what is suggested for an unknown flag.
 import { expect, test } from 'vitest'
 import { registry } from '../../../../src/cli/commands/registry.js'
-import { resolveCommand } from '../../../../src/cli/framework/arguments/resolve-command.js'
-import { counterparts } from '../../../../src/cli/framework/arguments/suggestions.js'
+import { counterparts } from '../../../../src/cli/framework/hints/suggestions.js'
+import { resolveCommand } from '../../../../src/cli/framework/resolve-command.js'
 import { run } from '../../../support/cli/run.js'
 
 const stderrOf = async (line: string): Promise<string> => (await run(line.split(' '))).stderr

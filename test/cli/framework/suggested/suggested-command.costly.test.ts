@@ -8,18 +8,18 @@ import path from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import { registry } from '../../../../src/cli/commands/registry.js'
 import { parseCommandLine } from '../../../../src/cli/framework/arguments/parse.js'
-import { resolveCommand } from '../../../../src/cli/framework/arguments/resolve-command.js'
-import { secondClusterSettings } from '../../../../src/cli/framework/cluster/other-cluster.js'
 import type { SecondCluster } from '../../../../src/cli/framework/command.js'
+import { secondClusterSettings } from '../../../../src/cli/framework/command-run/other-cluster.js'
 import { loadCurrentContext } from '../../../../src/cli/framework/contexts/current.js'
 import { resolveSettings } from '../../../../src/cli/framework/flags/settings.js'
-import { shellQuote } from '../../../../src/cli/framework/hints/shell-quote.js'
+import { resolveCommand } from '../../../../src/cli/framework/resolve-command.js'
+import { shellQuote } from '../../../../src/cli/framework/suggested/shell-quote.js'
 import {
   formatCommandAtEndpoint,
   formatSuggestedCommand,
   quoteForLocalShell,
   settingsAsUser,
-} from '../../../../src/cli/framework/hints/suggested-command.js'
+} from '../../../../src/cli/framework/suggested/suggested-command.js'
 import type { ConnectOptions } from '../../../../src/connection/connect.js'
 import { withContexts } from '../../../support/cli/with-contexts.js'
 import { splitWithShell } from '../../../support/programs/split-with-shell.js'

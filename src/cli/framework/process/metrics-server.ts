@@ -1,7 +1,7 @@
 // This module implements --metrics for an agent: it serves gauges in the Prometheus text format.
 
 import { createServer, type Server } from 'node:http'
-import { CommandError, UsageError } from './command.js'
+import { CommandError, UsageError } from '../command.js'
 
 export interface Gauge<Status> {
   name: string

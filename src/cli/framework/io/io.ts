@@ -10,13 +10,10 @@ import type { InputStream } from '../../../platform/streams/standard-input.js'
 import type { Clock } from '../../../platform/time/clock.js'
 import type { Notice } from '../../output/notice.js'
 import type { Paint, StyledText } from '../../output/text/colors.js'
-import type { SrvRecord } from '../cluster/discovery.js'
-import type { FastPathResult } from '../fast-path-result.js'
+import type { Environment, ProgramName } from '../arguments/program.js'
 import type { GlobalOptions } from '../flags/global-flags.js'
-import type { ProgramName } from '../process/program.js'
-import type { OutputWriter } from '../terminal/output-writer.js'
-
-export type Environment = Readonly<Record<string, string | undefined>>
+import type { FastPathResult } from './fast-path-result.js'
+import type { OutputWriter } from './output-writer.js'
 
 /** The operating system facilities that are passed through to commands unchanged. */
 export interface HostDeps {
@@ -105,4 +102,11 @@ export interface OutputState {
   outcome?: string | undefined
   /** The error of a mistake under --strict. It replaces any other result of the command. */
   strictError?: Error
+}
+
+export interface SrvRecord {
+  readonly name: string
+  readonly port: number
+  /** Records with a lower number are tried first. */
+  readonly priority: number
 }

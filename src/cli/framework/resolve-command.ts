@@ -2,14 +2,19 @@
 // positional arguments. Flags may appear between them, so the search must know which flags take a
 // value. The name of a command that etcdctl also has may be abbreviated to an unambiguous prefix.
 import { type Argument, Command } from 'commander'
-import { OperatingError } from '../../../platform/operating-error.js'
-import type { CommandNode, DefinedCommand, DefinedGroup, Subcommand } from '../command.js'
-import { globalFlags } from '../flags/global-flags.js'
-import { declareProgramFlags } from '../flags/program-flags.js'
-import type { ProgramName } from '../process/program.js'
-import { type ArgsDeclarer, type DeclaredFlag, kindOf, toDeclaredFlag } from './declaration.js'
-import { parseBool } from './flag-values.js'
-import type { Flag, ParsedArgs } from './parse.js'
+import { OperatingError } from '../../platform/operating-error.js'
+import {
+  type ArgsDeclarer,
+  type DeclaredFlag,
+  kindOf,
+  toDeclaredFlag,
+} from './arguments/declaration.js'
+import { parseBool } from './arguments/flag-values.js'
+import type { Flag, ParsedArgs } from './arguments/parse.js'
+import type { ProgramName } from './arguments/program.js'
+import type { CommandNode, DefinedCommand, DefinedGroup, Subcommand } from './command.js'
+import { globalFlags } from './flags/global-flags.js'
+import { declareProgramFlags } from './flags/program-flags.js'
 
 /** The command that a command line refers to, with its flags and remaining arguments. */
 export interface ResolvedCommand {

@@ -9,9 +9,15 @@ import type { User } from '../../../connection/auth/login.js'
 import type { ConnectOptions } from '../../../connection/connect.js'
 import { convertMarkedText, findPasswordWarning } from '../../../data/documents/file-text.js'
 import { noSecret, Secret } from '../../../platform/secret.js'
+import {
+  type ConnectOptionsDeps,
+  resolveConnectOptions,
+  resolveCredentials,
+} from '../cluster/connect-options.js'
+import { flagsOfFirstCluster } from '../cluster/first-cluster-flags.js'
 import type { CommandContext, Environment, SecondCluster } from '../command.js'
-import { hasContextsFile, locateContextsFile } from '../contexts/location.js'
 import { PasswordCommandError } from '../errors.js'
+import { hasContextsFile, locateContextsFile } from '../flags/contexts-location.js'
 import type { Setting, Settings } from '../flags/global-flags.js'
 import {
   parseEnvVariable,
@@ -20,12 +26,6 @@ import {
   type SettingsInput,
 } from '../flags/settings.js'
 import { UserArg } from '../flags/user-arg.js'
-import {
-  type ConnectOptionsDeps,
-  resolveConnectOptions,
-  resolveCredentials,
-} from './connect-options.js'
-import { flagsOfFirstCluster } from './first-cluster-flags.js'
 
 type ContextDeps = ConnectOptionsDeps & Pick<CommandContext, 'mistake'>
 

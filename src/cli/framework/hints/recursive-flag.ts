@@ -1,11 +1,12 @@
 // This module gives the advice for --recursive and similar flags of a command that deletes or
 // grants. In other tools they select a directory, but `/db --prefix` also selects `/db2`.
-import { quoteForLocalShell } from '../hints/suggested-command.js'
-import { describeEmpty } from './declaration.js'
-import { parseBool } from './flag-values.js'
-import { ParseError, parseCommandLine, type UnknownFlag } from './parse.js'
-import type { ResolvedCommand } from './resolve-command.js'
-import { equivalentFlag } from './similar-names.js'
+
+import { describeEmpty } from '../arguments/declaration.js'
+import { parseBool } from '../arguments/flag-values.js'
+import { ParseError, parseCommandLine, type UnknownFlag } from '../arguments/parse.js'
+import { equivalentFlag } from '../arguments/similar-names.js'
+import type { ResolvedCommand } from '../resolve-command.js'
+import { quoteForLocalShell } from '../suggested/suggested-command.js'
 
 export interface FlagAdvice {
   /** The line that precedes the error. */

@@ -16,8 +16,8 @@ import { formatCount } from '../../../platform/plural.js'
 import { displayText } from '../../output/text/display-text.js'
 import { ValueError } from '../arguments/flag-values.js'
 import { type CommandContext, CommandError, UsageError } from '../command.js'
-import { suggestSeparator } from '../hints/suggested-command.js'
-import { printNotices } from '../sources/sources.js'
+import { suggestSeparator } from '../suggested/suggested-command.js'
+import { printNotices } from './sources.js'
 
 export type Since = NonNullable<DeletedKeysQuery['since']>
 

@@ -6,13 +6,13 @@
 import { ownValue } from '../../../platform/own-value.js'
 import { formatNames } from '../../output/format-traits.js'
 import { explainQuotes } from '../../output/selection/foreign-paths.js'
+import { kindOf } from '../arguments/declaration.js'
+import { describeDetachedValue, findDetachedValues } from '../arguments/detached-value.js'
+import type { ParseError, UnknownFlag } from '../arguments/parse.js'
+import { equivalentFlag, similarCommands, similarFlags } from '../arguments/similar-names.js'
 import { goQuote } from '../command.js'
 import { ColumnListError, globalFlags } from '../flags/global-flags.js'
 import { formatUsage } from '../manual/help.js'
-import { kindOf } from './declaration.js'
-import { describeDetachedValue, findDetachedValues } from './detached-value.js'
-import type { ParseError, UnknownFlag } from './parse.js'
-import { adviseOnRecursiveFlag } from './recursive-flag.js'
 import {
   collectFlags,
   findCommandIndex,
@@ -20,8 +20,8 @@ import {
   type ResolvedCommand,
   resolveCommand,
   UnknownCommandError,
-} from './resolve-command.js'
-import { equivalentFlag, similarCommands, similarFlags } from './similar-names.js'
+} from '../resolve-command.js'
+import { adviseOnRecursiveFlag } from './recursive-flag.js'
 
 /** Maps command names from other tools and from etcd 2 to the equivalent tsctl commands. */
 const foreignCommands: Readonly<Record<string, readonly string[]>> = {

@@ -3,7 +3,7 @@
 // case the current context is not used.
 import path from 'node:path'
 import { isMissingOrEmpty } from '../../../platform/files/small-file.js'
-import type { Environment } from '../command.js'
+import type { Environment } from '../arguments/program.js'
 
 export const envSelectsCluster = (env: Environment): boolean =>
   !!env.ETCDCTL_ENDPOINTS || !!env.ETCDCTL_DISCOVERY_SRV

@@ -26,3 +26,5 @@ function executableName(path = ''): string {
   if (name.endsWith('.js')) return name.slice(0, -3)
   return name.endsWith('.exe') ? name.slice(0, -4) : name
 }
+
+export type Environment = Readonly<Record<string, string | undefined>>

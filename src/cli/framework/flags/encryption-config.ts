@@ -17,7 +17,7 @@ export async function readEncryptionKeys(
   { files }: { files: Files },
   file: string,
 ): Promise<EncryptionKeys> {
-  const { parseYamlSettings } = await import('../yaml-settings.js')
+  const { parseYamlSettings } = await import('./yaml-settings.js')
   try {
     const text = decodeTextFile(await files.readFile(file), file)
     return parseEncryptionKeys(parseYamlSettings(text, file))

@@ -55,7 +55,7 @@ export class StandardInput {
   /** Reads one line without echo and trims it. Without `prompt`, nothing is written. */
   readonly promptPassword = (prompt?: string): Promise<string> =>
     this.withTerminalReleased(async () => {
-      const { promptPassword } = await import('../terminal/prompt.js')
+      const { promptPassword } = await import('./prompt.js')
       const { onInterrupt } = this.#io
       const { output, isTsctlOnly } = this.#deps
       // Only etcdctl's commands prompt on standard output, where the prompt mixes with the data. A
@@ -67,7 +67,7 @@ export class StandardInput {
 
   /** Prompts for yes or no on standard error. */
   async confirm(question: string): Promise<boolean> {
-    const { promptYesNo } = await import('../terminal/prompt.js')
+    const { promptYesNo } = await import('./prompt.js')
     const { onInterrupt } = this.#io
     return promptYesNo(question, { stdin: this.stream(), write: this.#writeToStderr, onInterrupt })
   }

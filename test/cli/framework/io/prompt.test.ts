@@ -3,7 +3,7 @@
 import { PassThrough } from 'node:stream'
 import { describe, expect, test } from 'vitest'
 import { argToBytes } from '../../../../src/cli/framework/command.js'
-import { promptPassword, promptYesNo } from '../../../../src/cli/framework/terminal/prompt.js'
+import { promptPassword, promptYesNo } from '../../../../src/cli/framework/io/prompt.js'
 
 const neverInterrupt = () => () => undefined
 

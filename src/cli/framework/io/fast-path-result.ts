@@ -3,9 +3,9 @@
 // cannot finish the command, usually because the server returned an error. The full CLI then runs
 // the command, but receives the fast path's result instead of sending the request again. Retries,
 // error messages and exit codes therefore have one implementation, and no write is sent twice.
-import { replaceCalls } from '../../connection/channel/replace-calls.js'
-import type { Channel } from '../../protocol/grpc/client/channel.js'
-import { type ErrorOrigin, RpcError, type StatusCode } from '../../protocol/grpc/status.js'
+import { replaceCalls } from '../../../connection/channel/replace-calls.js'
+import type { Channel } from '../../../protocol/grpc/client/channel.js'
+import { type ErrorOrigin, RpcError, type StatusCode } from '../../../protocol/grpc/status.js'
 
 /**
  * A gRPC status. It is plain data instead of an `RpcError`, because the fast path is a separate
