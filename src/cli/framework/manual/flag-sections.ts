@@ -54,7 +54,7 @@ export async function findReportSection(
   const [fields] = await listFields(resolved, 'printable')
   if (node.kind === 'group' || fields === undefined) return undefined
   // The --where of `del` selects the keys to delete, so it must not look like a filter of output.
-  const names = node.filtersRows ? rowFlagNames : []
+  const names = node.filtersRows ? rowFlagNames : ['exit-code']
   const options = names.flatMap((name) =>
     declaredFlags.filter((flag) => flag.name === name).map(({ option }) => option),
   )

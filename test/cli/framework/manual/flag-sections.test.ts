@@ -16,15 +16,16 @@ function flagsBelow(title: string, help: string): string[] {
   return sections.join('').match(/(?<=^ {2}(?:-\w,| {3}) --)[\w-]+/gm) ?? []
 }
 
-const sortedList = 'write-out columns where sort-by order limit count-only exit-code expect-count'
+const sortedList = 'sort-by order limit count-only exit-code'
+const waysOut = 'literal allow-unjudged'
 
 test.each([
   ['', 'write-out columns'],
-  ['get', sortedList],
-  ['member list', sortedList],
+  ['get', `write-out columns where count-by ${sortedList} expect-count require ${waysOut}`],
+  ['member list', `write-out columns where ${sortedList} expect-count require ${waysOut}`],
   ['put', 'write-out columns'],
-  ['watch', 'write-out columns where'],
-  ['diff', 'write-out columns where sort-by order limit count-only exit-code'],
+  ['watch', `write-out columns where ${waysOut}`],
+  ['diff', `write-out columns where ${sortedList} ${waysOut}`],
   ['import', 'write-out columns exit-code'],
   // In these two, --where decides what the command does, and not what it prints.
   ['del', 'write-out columns'],
