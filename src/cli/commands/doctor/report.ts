@@ -100,21 +100,26 @@ async function printRows(
       .flatMap((line) => wrapLine(line, width))
       .join(`\n${margin}`)
   const rows = await ctx.out.filterRows(findingColumns, findings)
-  await ctx.out.printRows(findingColumns, [rows], (out, row) => {
-    const { step, endpoint = '', seen, remedy } = row
-    // Scripts depend on the labels in a pipe.
-    const result = isForReader && row.isIncomplete ? 'unknown' : row.result
-    const mentionsEndpoint = seen.includes(withoutScheme(endpoint))
-    const finding = mentionsEndpoint ? seen : `${endpoint}: ${seen}`
-    out
-      .styled([[resultStyles[result], resultLabels[result].padEnd(8)]])
-      .text(` ${step.padEnd(14)} ${isForReader ? wrap(finding) : finding}\n`)
-    // Several members or files often have one remedy, which then follows the last of them.
-    const isRepeated =
-      (isForReader || !isOfCluster) && rows[rows.indexOf(row) + 1]?.remedy === remedy
-    if (remedy === undefined || isRepeated) return
-    out.text(`${margin}${wrap(remedy)}\n`)
-  })
+  await ctx.out.printRows(
+    findingColumns,
+    [rows],
+    (out, row) => {
+      const { step, endpoint = '', seen, remedy } = row
+      // Scripts depend on the labels in a pipe.
+      const result = isForReader && row.isIncomplete ? 'unknown' : row.result
+      const mentionsEndpoint = seen.includes(withoutScheme(endpoint))
+      const finding = mentionsEndpoint ? seen : `${endpoint}: ${seen}`
+      out
+        .styled([[resultStyles[result], resultLabels[result].padEnd(8)]])
+        .text(` ${step.padEnd(14)} ${isForReader ? wrap(finding) : finding}\n`)
+      // Several members or files often have one remedy, which then follows the last of them.
+      const isRepeated =
+        (isForReader || !isOfCluster) && rows[rows.indexOf(row) + 1]?.remedy === remedy
+      if (remedy === undefined || isRepeated) return
+      out.text(`${margin}${wrap(remedy)}\n`)
+    },
+    { isFiltered: true },
+  )
 }
 
 /** Prints the verdict of a run without failures, with what it covers and what it does not. */

@@ -66,10 +66,15 @@ export const mirrorStatusCommand = defineCommand({
     const rows = await createRows(destination, list, nowMs)
     const terminal = await loadTerminal(ctx.out.tableWidth)
     const shown = await ctx.out.filterRows(columns, rows)
-    await ctx.out.printRows(columns, [shown], (out, row) => {
-      // The widths of the columns depend on all rows.
-      if (row === shown[0]) out.text(formatSimple(shown, terminal))
-    })
+    await ctx.out.printRows(
+      columns,
+      [shown],
+      (out, row) => {
+        // The widths of the columns depend on all rows.
+        if (row === shown[0]) out.text(formatSimple(shown, terminal))
+      },
+      { isFiltered: true },
+    )
     const lagLimit = maxLagMs === undefined ? undefined : { nowMs, maxLagMs }
     const problems = list.unreadable.map(({ reason }) => reason)
     const warn = onceForEach((message: string) => ctx.warning(message))

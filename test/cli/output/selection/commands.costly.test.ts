@@ -277,6 +277,42 @@ test.each([...plainReads, 'auth status'].filter((line) => !/^(top|diff)/.test(li
   },
 )
 
+test.each([...plainReads, 'auth status'].filter((line) => !/^(top|diff)/.test(line)))(
+  '`%s` passes --require only if it has rows, and all of them meet it',
+  async (line) => {
+    const names = (await columnsOf(line)).map(({ name }) => name)
+    const stableNames = names.filter((name) => !varyingPattern.test(name))
+    const rows = linesOf(await outputOf(line, '--columns', stableNames.join()))
+    const cells = rows.map((row) => row.split('\t'))
+    // The column with the most different cells shows best which rows fail.
+    const [{ name, texts }] = stableNames
+      .map((name, index) => ({ name, texts: cells.map((row) => row[index]) }))
+      .filter(({ texts }) => texts.every((text) => /^[^\\,]+$/.test(text)))
+      .sort((a, b) => new Set(b.texts).size - new Set(a.texts).size)
+    const [text] = texts
+    const failing = rows.filter((_, index) => texts[index] === text)
+    const verb = failing.length === 1 ? 'does' : 'do'
+    const unmet = `${failing.length} of ${rows.length} row${rows.length === 1 ? '' : 's'} ${verb}`
+    for (const format of [['-w', 'simple'], ['-w', 'table'], ['-w', 'yaml'], ['--count-only']]) {
+      const check = async (...flags: string[]) => {
+        const result = await tsctl(line, ...format, ...flags)
+        return `${format.join(' ')}: ${result.code} ${result.code === 0 ? '' : lastLine(result)}`
+      }
+      const start = `${format.join(' ')}:`
+      expect(await check(`--require=${name}!=`)).toBe(`${start} 0 `)
+      expect(await check(`--require=${name}!=${text}`)).toBe(
+        `${start} 7 Error: ${unmet} not meet --require`,
+      )
+      expect(await check(`--require=${name}!=`, `--where=${name}=`)).toBe(
+        `${start} 7 Error: --require needs at least one row, but there is none`,
+      )
+    }
+    const print = async (condition: string) =>
+      linesOf((await tsctl(line, '--columns', stableNames.join(), `--require=${condition}`)).text)
+    expect([await print(`${name}!=`), await print(`${name}!=${text}`)]).toEqual([[], failing])
+  },
+)
+
 const singleRowPattern = /^(lease timetolive|auth can-i|snapshot hashkv|backup verify)/
 const lists = plainReads.filter((line) => !singleRowPattern.test(line))
 
@@ -322,7 +358,7 @@ test.each([...previews, 'watch k', 'wait k'])('`%s` does not sort or limit', asy
 })
 
 test.each(['watch k', 'wait k', 'top', 'status --watch'])('`%s` counts no rows', async (line) => {
-  for (const flag of ['--exit-code', '--count-only', '--expect-count=1']) {
+  for (const flag of ['--exit-code', '--count-only', '--expect-count=1', '--require=key=a']) {
     const { code, dialled } = await tsctl(line, flag)
     expect([code, dialled]).toEqual([line === 'status --watch' ? 128 : 1, []])
   }
