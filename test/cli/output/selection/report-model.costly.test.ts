@@ -1,5 +1,5 @@
-// Compares the rows of `get` and `find` with a plain model of --where, --sort-by, --order and
-// --limit, on values of mixed and missing types, in every format with rows and from every source.
+// Compares the rows and the exit code of a report with a plain model of its flags, on values of
+// mixed and missing types, in every format with rows and from every source.
 import { mkdirSync } from 'node:fs'
 import path from 'node:path'
 import fc from 'fast-check'
@@ -13,7 +13,7 @@ import { writtenTimeMs, writtenTimes } from '../../../support/values/written-tim
 /** A field as JSON, and what it is to the model. `rank` is in tenths, milliseconds or bytes. */
 interface Field {
   readonly json: string | undefined
-  readonly kind: 'number' | 'time' | 'duration' | 'size' | 'decimal' | 'text' | 'missing'
+  readonly kind: 'number' | 'time' | 'duration' | 'size' | 'decimal' | 'text' | 'missing' | 'broken'
   readonly text?: string
   readonly rank?: bigint
 }
@@ -59,13 +59,15 @@ const textOf = (...texts: string[]) =>
     return { json, kind: 'text', text, rank: BigInt(sortedTexts.indexOf(text)) }
   })
 
-const common = fc.oneof(
+const number = fc.oneof(
   numberText.map(({ text, rank }): Field => ({ json: text, kind: 'number', rank })),
   integer.map((n): Field => ({ json: `"${n}"`, kind: 'number', rank: n * 10n })),
-  quoted('time', timeText),
-  textOf(...sortedTexts),
-  fc.constantFrom(undefined, 'null', '""').map((json): Field => ({ json, kind: 'missing' })),
 )
+const zero = fc.constant<Field>({ json: '0', kind: 'number', rank: 0n })
+const missing = fc
+  .constantFrom(undefined, 'null', '""')
+  .map((json): Field => ({ json, kind: 'missing' }))
+const common = fc.oneof(number, quoted('time', timeText), textOf(...sortedTexts), missing)
 const duration = quoted('duration', durationText)
 const size = quoted('size', sizeText)
 const decimal = quoted(
@@ -73,25 +75,48 @@ const decimal = quoted(
   fc.constantFrom({ text: '1.10', rank: 11n }, { text: '1.9', rank: 19n }),
 )
 
-const fieldsByName = {
-  mixed: fc.oneof(common, common, duration, size, decimal, textOf(...sortedTexts)),
+const team = textOf('a', 'b')
+const zone = fc.oneof(textOf('9%', '10%', '[1]', 'é'), missing)
+const uniform = { load: number, took: duration, memory: size, team, zone }
+const sparse = {
+  load: fc.oneof(number, number, missing),
+  took: fc.oneof(duration, duration, zero, missing),
+  memory: fc.oneof(size, size, zero, missing),
+  team: fc.oneof(team, team, missing),
+  zone,
+}
+const mixed = {
+  ...sparse,
+  load: fc.oneof(common, common, duration, size, decimal, textOf(...sortedTexts)),
   took: fc.oneof(common, duration, duration),
   memory: fc.oneof(common, size, size),
-  team: textOf('a', 'b'),
 }
-const names = Object.keys(fieldsByName)
-const keyCount = 80
+const names = Object.keys(uniform)
 
-const keys = fc.sample(fc.record(fieldsByName), keyCount).map((fields, index) => {
-  const key = `/r/k${String(index).padStart(2, '0')}`
-  const missing: Field = { json: undefined, kind: 'missing' }
-  if (index % 20 === 7)
-    return { key, value: 'no JSON', ...Object.fromEntries(names.map((it) => [it, missing])) }
-  const members = Object.entries(fields).flatMap(([name, { json }]) =>
-    json === undefined ? [] : `"${name}":${json}`,
-  )
-  return { key, value: `{${members.join()}}`, ...fields }
-})
+type Row = { readonly key: string; readonly value: string } & Record<string, Field>
+
+const plainText = { value: 'no JSON', kind: 'missing' }
+const brokenJson = { value: '{"load":1', kind: 'broken' }
+
+/** `others` replaces the values at some indexes. */
+const drawRows = (folder: string, fields: typeof uniform, count: number, others = {}): Row[] =>
+  fc.sample(fc.record(fields), count).map((drawn, index) => {
+    const key = `/r/${folder}/k${String(index).padStart(2, '0')}`
+    const { value, kind } = others[index] ?? {}
+    if (value) return { key, value, ...Object.fromEntries(names.map((it) => [it, { kind }])) }
+    const members = Object.entries(drawn).flatMap(([name, { json }]) =>
+      json === undefined ? [] : `"${name}":${json}`,
+    )
+    return { key, value: `{${members.join()}}`, ...drawn }
+  })
+
+const folders = {
+  uniform: drawRows('uniform', uniform, 4),
+  sparse: drawRows('sparse', sparse, 30, { 3: plainText }),
+  broken: drawRows('broken', sparse, 12, { 7: brokenJson }),
+  decimal: drawRows('decimal', { ...sparse, load: fc.oneof(number, decimal) }, 12),
+  mixed: drawRows('mixed', mixed, 60, { 7: brokenJson, 27: plainText, 47: brokenJson }),
+}
 
 const operators = {
   '<': (a: bigint, b: bigint) => a < b,
@@ -99,64 +124,198 @@ const operators = {
   '>': (a: bigint, b: bigint) => a > b,
   '>=': (a: bigint, b: bigint) => a >= b,
 }
-const bounds = { number: numberText, time: timeBound, duration: durationText, size: sizeText }
-const condition = fc.record({
-  name: fc.constantFrom('mixed', 'took', 'memory'),
-  operator: fc.constantFrom('<', '<=', '>', '>='),
-  bound: fc.oneof(
-    ...Object.entries(bounds).map(([kind, texts]) => texts.map((it) => ({ ...it, kind }))),
-  ),
+const bounds = {
+  number: fc.oneof(numberText, numberText, fc.constant({ text: '0', rank: 0n })),
+  time: timeBound,
+  duration: durationText,
+  size: sizeText,
+}
+
+/** `judge` returns undefined for a row that it cannot judge. */
+interface Condition {
+  readonly name: string
+  readonly operator: string
+  readonly text: string
+  judge(row: Row): boolean | undefined
+}
+
+const isZero = ({ kind, rank }: Pick<Field, 'kind' | 'rank'>) => kind === 'number' && rank === 0n
+const hasUnit = ({ kind }: Pick<Field, 'kind'>) => kind === 'duration' || kind === 'size'
+
+const comparisonOf = (name: string, kind: keyof typeof bounds) =>
+  fc.tuple(fc.constantFrom('<', '<=', '>', '>='), bounds[kind]).map(
+    ([operator, { text, rank }]): Condition => ({
+      ...{ name: `value.${name}`, operator, text },
+      judge({ [name]: field }) {
+        if (field.kind === 'missing') return false
+        const pair = [field, { kind, rank }]
+        const isComparable = field.kind === kind || (pair.some(isZero) && pair.some(hasUnit))
+        return isComparable ? operators[operator](field.rank, rank) : undefined
+      },
+    }),
+  )
+const comparison = fc.oneof(
+  { weight: 2, arbitrary: comparisonOf('load', 'number') },
+  { weight: 2, arbitrary: comparisonOf('took', 'duration') },
+  { weight: 2, arbitrary: comparisonOf('memory', 'size') },
+  fc
+    .tuple(fc.constantFrom('load', 'took', 'memory'), fc.constantFrom(...Object.keys(bounds)))
+    .chain(([name, kind]) => comparisonOf(name, kind)),
+)
+const equality = fc.tuple(fc.constantFrom('=', '!='), fc.constantFrom('a', 'c', '')).map(
+  ([operator, text]): Condition => ({
+    ...{ name: 'value.team', operator, text },
+    judge: ({ team }) =>
+      team.kind === 'broken' ? undefined : ((team.text ?? '') === text) === (operator === '='),
+  }),
+)
+const notBroken = fc.constant<Condition>({
+  ...{ name: 'key', operator: '!=', text: '/r/broken/k07' },
+  judge: ({ key }) => key !== '/r/broken/k07',
 })
-const report = fc.record({
-  command: fc.constantFrom('get /r/ --prefix', 'get /r/ --prefix --keys-only', 'find /r'),
-  conditions: fc.array(condition, { maxLength: 1 }),
-  sortBy: fc.uniqueArray(fc.constantFrom(...names), { maxLength: 3 }),
-  order: fc.constantFrom(undefined, 'ascend', 'DESCEND', 'descend'),
-  limit: fc.constantFrom(0, 0, 1, 2, 7, 200),
-})
-type Report = typeof report extends fc.Arbitrary<infer T> ? T : never
+
+/** Two different `=` on one field would be refused. */
+const conditionList = (minLength: number) =>
+  fc
+    .array(fc.oneof(comparison, comparison, equality, notBroken), { minLength, maxLength: 3 })
+    .filter((list) => list.filter(({ operator }) => operator === '=').length < 2)
+
+const limit = fc.constantFrom(0, 1, 2, 7, 200)
+
+/** `surplus` is added to the right count to give that of --expect-count. */
+const ending = fc.oneof(
+  fc.record({ limit }),
+  fc.record({ limit, needsRow: fc.constant(true) }),
+  fc.record({ surplus: fc.constantFrom(0, 0, 1) }),
+  fc.record({ requirements: conditionList(1).map((list) => list.slice(0, 2)) }),
+)
+const folderName = fc.constantFrom('uniform', 'sparse', ...Object.keys(folders))
+const reportWith = (commands: readonly string[], sortable: readonly string[]) =>
+  fc.record({
+    command: fc.constantFrom(...commands),
+    folder: folderName,
+    conditions: conditionList(0),
+    allowsUnjudged: fc.constantFrom(false, false, false, true),
+    sortBy: fc.uniqueArray(fc.constantFrom(...sortable), { maxLength: 2 }),
+    order: fc.constantFrom(undefined, 'ascend', 'DESCEND', 'descend'),
+    ending,
+  })
+type Report = ReturnType<typeof reportWith> extends fc.Arbitrary<infer T> ? T : never
 
 /** A quoted decimal is sorted as a number. */
 const kindPositions = { number: 0, decimal: 0, time: 1, duration: 2, size: 3, text: 4 }
 
 function compareFields(a: Field, b: Field, sign: number): number {
-  if (a.kind === 'missing' || b.kind === 'missing')
-    return Number(a.kind === 'missing') - Number(b.kind === 'missing')
+  if (a.rank === undefined || b.rank === undefined)
+    return Number(a.rank === undefined) - Number(b.rank === undefined)
   return sign * (kindPositions[a.kind] - kindPositions[b.kind] || Number(a.rank - b.rank))
 }
 
-/** A bound with a unit is refused if no row has its kind. Every field has some numbers. */
-const isRefused = ({ conditions }: Report): boolean =>
-  conditions.some(({ name, bound }) => !keys.some((row) => row[name].kind === bound.kind))
+const signOf = ({ order }: Report): number => (order?.toLowerCase() === 'descend' ? -1 : 1)
 
-function expectedKeys({ conditions, sortBy, order, limit }: Report): string[] {
-  const rows = keys.filter((row) =>
-    conditions.every(({ name, operator, bound }) => {
-      const it = row[name]
-      return it.kind === bound.kind && operators[operator](it.rank, bound.rank)
-    }),
-  )
-  const sign = order?.toLowerCase() === 'descend' ? -1 : 1
+function sortRows<T>(rows: readonly T[], sortBy: readonly string[], sign: number): T[] {
+  const sorted = [...rows]
   // The sort is stable, so the first field decides if it is sorted last.
-  for (const name of sortBy.toReversed()) rows.sort((a, b) => compareFields(a[name], b[name], sign))
-  if (sortBy.length === 0 && sign < 0) rows.reverse()
-  return rows.slice(0, limit || undefined).map(({ key }) => key)
+  for (const name of sortBy.toReversed())
+    sorted.sort((a, b) => compareFields(a[name], b[name], sign))
+  return sorted
 }
 
-const argsOf = ({ command, conditions, sortBy, order, limit }: Report): string[] => [
-  ...command.split(' '),
-  ...conditions.map(({ name, operator, bound }) => `--where=value.${name}${operator}${bound.text}`),
-  ...(sortBy.length > 0 ? [`--sort-by=${sortBy.map((it) => `value.${it}`)}`] : []),
-  ...(order ? [`--order=${order}`] : []),
-  `--limit=${limit}`,
-]
+function hasMixedKinds(fields: readonly Field[]): boolean {
+  const decimals = fields.filter(({ kind }) => kind === 'decimal')
+  const fitsKind = (kind: string) => (it: Field) =>
+    ['missing', kind].includes(it.kind.replace('decimal', 'number')) ||
+    (isZero(it) && hasUnit({ kind }))
+  const hasOneKind = Object.keys(kindPositions).some((kind) => fields.every(fitsKind(kind)))
+  return !hasOneKind || new Set(decimals.map(({ text }) => text.length)).size > 1
+}
+
+function judge(conditions: readonly Condition[], row: Row): boolean | undefined {
+  const verdicts = conditions.map((it) => it.judge(row))
+  if (verdicts.includes(false)) return false
+  return verdicts.includes(undefined) ? undefined : true
+}
+
+/** A missing field fails --require, unless `=` asks for it. */
+const meets = (row: Row, { name, operator, judge }: Condition): boolean =>
+  judge(row) === true && (operator === '=' || row[name.replace('value.', '')]?.kind !== 'missing')
+
+/** Applies --where and --require to the rows that a command reads. */
+function select(read: readonly Row[], { conditions, ending: { requirements } }: Report) {
+  const selected = read.filter((row) => judge(conditions, row))
+  const rows = selected.filter((row) => !requirements?.every((it) => meets(row, it)))
+  return {
+    rows,
+    isUnmet: requirements !== undefined && (selected.length === 0 || rows.length > 0),
+    hasUnjudged: read.some((row) => judge(conditions, row) === undefined),
+  }
+}
+
+function conclude<T>(rows: T[], { isUnmet, hasUnjudged }, { allowsUnjudged, ending }: Report) {
+  const printed = rows.slice(0, ending.limit || undefined)
+  const fails = isUnmet || ending.surplus > 0 || (ending.needsRow && printed.length === 0)
+  return { printed, code: hasUnjudged && !allowsUnjudged ? 4 : fails ? 7 : 0 }
+}
+
+function predictRows(request: Report) {
+  const { command, folder, conditions, sortBy, order, ending } = request
+  const { limit = 0 } = ending
+  const sign = signOf(request)
+  const all = sortBy.length === 0 && sign < 0 ? folders[folder].toReversed() : folders[folder]
+  // The server gives `get` the order of the keys, but `find` has to sort them.
+  const isSorted = sortBy.length > 0 || (command.startsWith('find') && order !== undefined)
+  const last = isSorted ? undefined : all.filter((row) => judge(conditions, row))[limit - 1]
+  const selection = select(last ? all.slice(0, all.indexOf(last) + 1) : all, request)
+  const { rows } = selection
+  const isMixed = sortBy.some((name) => hasMixedKinds(rows.map((row) => row[name])))
+  selection.hasUnjudged ||= isMixed && limit > 0 && rows.length > limit
+  const keys = sortRows(rows, sortBy, sign).map(({ key }) => key)
+  return conclude(keys, selection, request)
+}
+
+function predictGroups(request: Report) {
+  const selection = select(folders[request.folder], request)
+  const readable = selection.rows.filter(({ team }) => team.kind !== 'broken')
+  selection.hasUnjudged ||= readable.length < selection.rows.length
+  const groups = new Map()
+  for (const { team, zone } of sortRows(readable, ['team', 'zone'], 1)) {
+    const id = `${team.text} ${zone.text}`
+    const rank = (groups.get(id)?.count.rank ?? 0n) + 1n
+    groups.set(id, { team, zone, count: { kind: 'number', rank } })
+  }
+  const sortBy = request.sortBy.length === 0 && request.order ? ['count'] : request.sortBy
+  const sorted = sortRows(sortRows([...groups.values()], ['count'], -1), sortBy, signOf(request))
+  const lines = sorted.map(({ team, zone, count }) => [team.text, zone.text, count.rank].join('\t'))
+  return conclude(lines, selection, request)
+}
+
+const flagOf = (flag: string, { name, operator, text }: Condition): string =>
+  `--${flag}=${name}${operator}${text}`
+
+function argsOf(request: Report, rowCount: number): string[] {
+  const { command, folder, conditions, allowsUnjudged, sortBy, order } = request
+  const { limit, needsRow, surplus, requirements = [] } = request.ending
+  const fields = sortBy.map((name) => (name === 'count' ? name : `value.${name}`))
+  return [
+    ...command.split(' '),
+    `/r/${folder}/`,
+    ...conditions.map((it) => flagOf('where', it)),
+    ...requirements.map((it) => flagOf('require', it)),
+    allowsUnjudged && '--allow-unjudged',
+    sortBy.length > 0 && `--sort-by=${fields}`,
+    order && `--order=${order}`,
+    limit !== undefined && `--limit=${limit}`,
+    needsRow && '--exit-code',
+    surplus !== undefined && `--expect-count=${rowCount + surplus}`,
+  ].filter(Boolean)
+}
 
 let server: EmbeddedServer
-const folder = suiteDir()
+const dir = suiteDir()
 const sources = {
   cluster: [],
-  snapshot: ['--from', path.join(folder, 'now.db')],
-  backup: ['--from', path.join(folder, 'backup')],
+  snapshot: ['--from', path.join(dir, 'now.db')],
+  backup: ['--from', path.join(dir, 'backup')],
 }
 
 const tsctl = (...args: string[]) =>
@@ -170,30 +329,97 @@ async function outputOf(...args: string[]): Promise<string> {
 
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
-  mkdirSync(path.join(folder, 'backup'))
+  mkdirSync(path.join(dir, 'backup'))
   // The backup has half of the keys in its snapshot, and the others in its change log.
-  for (const { key, value } of keys.slice(40)) await outputOf('put', key, value)
-  const backup = await startSyntheticBackup(path.join(folder, 'backup'), server.endpoint)
-  for (const { key, value } of keys.slice(0, 40)) await outputOf('put', key, value)
+  const rows = Object.values(folders).flat()
+  async function putHalf(parity: number): Promise<void> {
+    for (const { key, value } of rows.filter((_, index) => index % 2 === parity))
+      await outputOf('put', key, value)
+  }
+  await putHalf(0)
+  const backup = await startSyntheticBackup(path.join(dir, 'backup'), server.endpoint)
+  await putHalf(1)
   await backup.follow((revision) => Date.now() - 600_000 + revision * 1000)
-  await outputOf('snapshot', 'save', path.join(folder, 'now.db'))
+  await outputOf('snapshot', 'save', path.join(dir, 'now.db'))
 })
 afterAll(() => server[Symbol.asyncDispose]())
 
 const formats = ['simple', 'table', 'markdown', 'csv', 'jsonl', 'yaml']
-const layouts = fc.constantFrom([], ['--columns=key'], ['--columns=NAME:key,B:value.mixed'])
+const layouts = fc.constantFrom([], ['--columns=key'], ['--columns=NAME:key,B:value.load'])
 
-test.each(
-  Object.entries(sources).flatMap(([source, from]) =>
-    formats.map((format) => ({ source, from, format })),
-  ),
-)('-w $format prints the rows of the model, from a $source', async ({ from, format }) => {
-  await fc.assert(
-    fc.asyncProperty(report, layouts, async (request, layout) => {
-      const { code, stdout } = await tsctl(...argsOf(request), ...layout, ...from, '-w', format)
-      const printed = `${stdout}`.match(/\/r\/k\d\d/g) ?? []
-      expect([code, printed]).toEqual([isRefused(request) ? 4 : 0, expectedKeys(request)])
-    }),
-    { numRuns: 50 },
+/** Fails if the model's reports hardly test one of the exit codes. */
+function expectEachCode(codes: readonly number[]): void {
+  for (const code of [0, 4, 7])
+    expect(codes.filter((it) => it === code).length, `${code}`).toBeGreaterThan(codes.length / 20)
+}
+
+const keysIn = (output: Buffer | string): string[] => `${output}`.match(/\/r\/\w+\/k\d\d/g) ?? []
+
+test.each(Object.entries(sources))(
+  'a %s gives the rows and the code of the model',
+  async (_, from) => {
+    const report = reportWith(['get --prefix', 'get --prefix --keys-only', 'find'], names)
+    const format = fc.constantFrom(...formats)
+    const codes: number[] = []
+    const property = fc.asyncProperty(report, layouts, format, async (request, layout, format) => {
+      const expected = predictRows(request)
+      const args = [...argsOf(request, expected.printed.length), ...layout, ...from, '-w', format]
+      const { code, stdout, stderr } = await tsctl(...args)
+      expect({ code, printed: keysIn(stdout) }, `${args.join(' ')}\n${stderr}`).toEqual(expected)
+      codes.push(code)
+    })
+    await fc.assert(property, { numRuns: 400 })
+    expectEachCode(codes)
+  },
+)
+
+test.each(Object.entries(sources))('a %s gives the groups of the model', async (source, from) => {
+  // The history of the backup lacks the keys of its snapshot.
+  const commands = ['get --prefix', 'find', ...(source === 'backup' ? [] : ['history'])]
+  const codes: number[] = []
+  const property = fc.asyncProperty(reportWith(commands, ['count', 'team', 'zone']), async (it) => {
+    const expected = predictGroups(it)
+    const args = [...argsOf(it, expected.printed.length), '--count-by=T:value.team,value.zone']
+    const { code, stdout, stderr } = await tsctl(...args, ...from)
+    const printed = `${stdout}`.split('\n').slice(0, -1)
+    expect({ code, printed }, `${args.join(' ')}\n${stderr}`).toEqual(expected)
+    codes.push(code)
+  })
+  await fc.assert(property, { numRuns: 150 })
+  expectEachCode(codes)
+})
+
+// This property does not use the model's verdicts. A row is judged if it meets the comparison or
+// its opposite, or if it lacks the field.
+test('a check that exits with 0 has judged every row', async () => {
+  const opposites = { '<': '>=', '<=': '>', '>': '<=', '>=': '<' }
+  const command = fc.constantFrom(['get', '--prefix'], ['find'], ['history'])
+  const passedChecks = new Set<string>()
+  const property = fc.asyncProperty(
+    command,
+    folderName,
+    comparison,
+    async (command, folder, it) => {
+      const line = [...command, `/r/${folder}/`, '--columns=key']
+      const list = async (change: Partial<Condition>) =>
+        keysIn(await outputOf(...line, '--allow-unjudged', flagOf('where', { ...it, ...change })))
+      const matching = await list({})
+      const others = await list({ operator: opposites[it.operator] })
+      const judged = [...matching, ...others, ...(await list({ operator: '=', text: '' }))]
+      const all = folders[folder].map(({ key }) => key)
+      const where = flagOf('where', it)
+      const checks = {
+        'expect-count': [where, `--expect-count=${matching.length}`],
+        'exit-code': [where, '--exit-code'],
+        require: [flagOf('require', it)],
+      }
+      for (const [name, flags] of Object.entries(checks)) {
+        if ((await tsctl(...line, ...flags)).code !== 0) continue
+        expect((name === 'require' ? matching : judged).toSorted(), `${flags}`).toEqual(all)
+        passedChecks.add(name)
+      }
+    },
   )
+  await fc.assert(property, { numRuns: 100 })
+  expect(passedChecks.size).toBe(3)
 })
