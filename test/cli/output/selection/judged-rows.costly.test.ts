@@ -1,0 +1,309 @@
+// Tests each way in which a condition can fail a command, beside the nearest line that is correct.
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { Etcd } from '../../../../src/sdk/client/client.js'
+import { startBackedUpCluster } from '../../../support/backups/backed-up-cluster.js'
+import { run } from '../../../support/cli/run.js'
+import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
+import { createContextCli } from '../../commands/find/context-cli.js'
+
+let server: EmbeddedServer
+let etcd: Etcd
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+  etcd = new Etcd(server.endpoint)
+})
+afterAll(async () => {
+  await etcd.close()
+  await server[Symbol.asyncDispose]()
+})
+
+/** Stores each value under /j/1, /j/2 and so on. A value that is no string is stored as JSON. */
+async function store(values: readonly unknown[], prefix = '/j/'): Promise<void> {
+  await etcd.deletePrefix({ from: '' })
+  const textOf = (value: unknown) => (typeof value === 'string' ? value : JSON.stringify(value))
+  await Promise.all(values.map((value, index) => etcd.put(prefix + (index + 1), textOf(value))))
+}
+
+/**
+ * Returns the exit code, the printed names and standard error, without the empty ones. In `line`,
+ * `_` stands for a space within an argument.
+ */
+async function tsctl(line: string): Promise<string> {
+  const args = line.split(' ').map((it) => it.replaceAll('_', ' '))
+  const result = await run([...args, '--endpoints', server.endpoint], { connection: 'real' })
+  const names = `${result.stdout}`.replaceAll('/j/', '').trim().replaceAll('\n', ' ')
+  return [result.code, names, result.stderr.trim()].filter((it) => it !== '').join(' | ')
+}
+
+const matching = (expected: string | RegExp) =>
+  typeof expected === 'string' ? expected : expect.stringMatching(expected)
+
+/** Runs each line on a fresh copy of the values. A line of `del` may name the keys that stay. */
+function check(values: readonly unknown[], lines: readonly [string, string | RegExp, string?][]) {
+  for (const [line, expected, kept] of lines) {
+    test(line, async () => {
+      await store(values)
+      expect(await tsctl(line)).toEqual(matching(expected))
+      if (kept !== undefined) expect(await tsctl('find /j')).toBe(`0 | ${kept}`)
+    })
+  }
+}
+
+const withField = (fields: readonly unknown[]) => fields.map((x) => ({ x }))
+const get = 'get /j/ --prefix --columns key'
+const del = 'del /j/ --prefix'
+const wait = 'wait /j/ --prefix --timeout 1ms'
+
+describe('a comparison that meets another kind', () => {
+  const error =
+    'Error: 3 rows cannot be judged: the first, /j/3, has text that is not an integer in ' +
+    'value.x, but the condition has a number; exclude such rows with another --where, or add ' +
+    '--allow-unjudged'
+  const exclusion = '--where value.x!=150% --where value.x!=n/a --where key!=/j/5'
+  check(withField([5, 95, '150%', 'n/a', [1], 99]), [
+    [`${get} --where value.x>90`, `4 | 2 6 | ${error}`],
+    [`${get} --where value.x>100 --expect-count 0`, `4 | ${error}`],
+    [`${get} --where value.x>100 --exit-code`, `4 | ${error}`],
+    [`${get} --where value.x>90 --allow-unjudged --strict`, /^0 \| 2 6 \| 3 rows cannot [^\n]*$/],
+    [`${get} --where value.x>90 ${exclusion}`, '0 | 2 6'],
+    [`${get} --where value.x>90 --limit 1`, '0 | 2'],
+    [`${get} --where value.x>90 --limit 2`, `4 | 2 6 | ${error}`],
+    [`${del} --where value.x>90`, `4 | 2 | ${error}`, '1 3 4 5'],
+    [`${del} --where value.x>90 --allow-unjudged`, /^0 \| 2 \| 3 rows cannot/, '1 3 4 5'],
+    ['watch /j/ --prefix --initial --count 2 --columns key --where value.x>90', /^0 \| 2 6 \| 3 r/],
+  ])
+  check(withField([1767225600]), [[`${get} --where value.x<now-7d`, /^4 .*has a number/]])
+  check(
+    [...withField([undefined, null, '', 0, '5s']), 'plain text', '{{ template }}'],
+    [
+      [`${get} --where value.x<1m --expect-count 2`, '0 | 4 5'],
+      [`${get} --where value.x>0`, '0 | 5'],
+      ['get /j/4 --columns key --where value.x<1Gi', '0 | 4'],
+    ],
+  )
+})
+
+describe.each([
+  ['{"x":"a"', 'is not valid JSON'],
+  ['k8s:enc:aescbc:v1:key1:0123456789abcdef0123456789abcdef', '.*encrypted'],
+])('the value %s', (value, reason) => {
+  const error = `1 row cannot be judged: /j/2 ${reason}`
+  check(
+    [{ x: 'a' }, value, { x: 'b' }],
+    [
+      [`${get} --where value.x=a`, new RegExp(`^4 \\| 1 \\| Error: ${error}`)],
+      [`${get} --where value.x!=a`, new RegExp(`^4 \\| 3 \\| Error: ${error}`)],
+      ['find /j --count-by value.x', new RegExp(`^4 \\| a\t1 b\t1 \\| Error: ${error}`)],
+      [`${del} --where value.x!=a`, new RegExp(`^4 \\| 1 \\| Error: ${error}`), '1 2'],
+      [`${get} --where value.x=a --where key!=/j/2`, '0 | 1'],
+      [`${get} --require value.x!=c`, /^7 \| 2 \| (.*\n)?Error: 1 of 3 rows does not meet/],
+      [`${get} --where size>0`, '0 | 1 2 3'],
+    ],
+  )
+})
+
+describe('wait and a row that cannot be judged', () => {
+  check(withField([1, 'n/a']), [
+    [`${wait} --where value.x>5`, /^4 \| Error: 1 row cannot be judged: \/j\/2 /],
+    [`${wait} --where value.x>5 --deleted`, /^4 \| Error: 1 row cannot be judged: \/j\/2 /],
+    [`${wait} --where value.x>5 --deleted --allow-unjudged`, /^0 \| 1 row cannot be judged/],
+    [`${wait} --where value.x>5 --allow-unjudged`, /^7 /],
+    [`${wait} --where value.x<5`, /^0/],
+  ])
+})
+
+describe.each([
+  ...['done,new', 'new;done', 'new&done', 'new|done', 'done_and_new', 'new_or_done'],
+  ...['"done"', "'done'", 'do*', 'done_&&_value.n<3'],
+])('the text %s', (text) => {
+  const refused = /^4 .*Error: (nothing deleted: )?no row has the text .*--literal/s
+  check(withField(['done', 'running']), [
+    [`${get} --where value.x=${text}`, refused],
+    [`${get} --where value.x==${text} --expect-count 0`, refused],
+    [`${get} --where value.x!=${text}`, refused],
+    [`${get} --require value.x!=${text}`, refused],
+    [`${del} --where value.x=${text}`, refused, '1 2'],
+    [`${del} --where value.x!=${text}`, /^4 \| Error: nothing deleted/, '1 2'],
+    [`${get} --where value.x=${text} --literal --expect-count 0`, '0'],
+  ])
+  test('is accepted if a row has it', async () => {
+    await store(withField(['done', text.replaceAll('_', ' ')]))
+    expect(await tsctl(`${get} --where value.x=${text} --exit-code`)).toBe('0 | 2')
+  })
+})
+
+describe('a text that no other reading finds', () => {
+  check(withField(['done']), [
+    [`${get} --where value.x=* --expect-count 0`, '0'],
+    [`${get} --where value.x=new,failed --expect-count 0`, '0'],
+    [`${get} --where value.x=fail* --expect-count 0`, '0'],
+  ])
+})
+
+describe('del with != and a space', () => {
+  check(withField(['done', 'in progress']), [
+    [`${del} --where value.x!=in_progress`, /^4 .*nothing deleted.*--literal/, '1 2'],
+    [`${del} --where value.x!=in_progress --literal`, '0 | 1', '2'],
+    [`${del} --where value.x=in_progress`, '0 | 1', '1'],
+  ])
+})
+
+describe('an operator or a direction in another syntax', () => {
+  test.each([
+    `${del} --where value.x!=done_or_failed`,
+    `${get} --where value.x=>3`,
+    `${get} --where value.x=<now`,
+    `${get} --where value.a>b=c`,
+    `${get} --sort-by value.x:desc`,
+  ])('`%s` is refused before any request', async (line) => {
+    const args = line.split(' ').map((it) => it.replaceAll('_', ' '))
+    const { code, dialled } = await run([...args, '--endpoints', server.endpoint])
+    expect([code, dialled]).toEqual([4, []])
+  })
+  check(
+    [{ x: '>3', 'a>b': 'c' }, { x: '<none>' }, { x: 'a<3' }],
+    [
+      [`${get} --where value.x=>3 --literal`, '0 | 1'],
+      [`${get} --where value.x=<none>`, '0 | 2'],
+      [`${get} --where value.x=a<3`, '0 | 3'],
+      [`${get} --where value.a>b=c --literal`, '0 | 1'],
+      [`${get} --sort-by value.x --order descend`, '0 | 3 1 2'],
+    ],
+  )
+})
+
+describe('two different = on one field', () => {
+  const both = '--where value.x=a --where value.x=b'
+  check(withField(['a', 'b']), [
+    [`${get} ${both}`, /^4 \| Error: value.x cannot be both a and b/],
+    [`${get} ${both} --literal`, /^4 /],
+    [`${del} ${both}`, /^4 .*nothing deleted/, '1 2'],
+    [`${get} --where value.x=a --where value.x=a`, '0 | 1'],
+    [`${get} --where value.x=a --require value.x=b`, /^7 \| 1 /],
+    [`${get} --where value.y=a --where value.y=b --expect-count 0`, /^0 \| no value has the field/],
+  ])
+  check(withField([['a', 'b'], ['a']]), [[`${get} ${both} --exit-code`, '0 | 1']])
+})
+
+describe('a missing key with keys below it', () => {
+  const refused = /^4 .*1 key is below \/j\/; write `\/j\/ --prefix`/
+  check(withField(['a']), [
+    ['get /j --expect-count 0', refused],
+    ['get /j --where value.x=b --expect-count 0', refused],
+    ['wait /j --deleted', refused],
+    ['del /j --where value.x=a', refused, '1'],
+    ['history /j --expect-count 0', /^4 .*write \/j\/ for them/s],
+    ['get /j --expect-count 0 --prefix=false', '0'],
+    ['wait /j --deleted --prefix=false', '0'],
+    ['del /j --where value.x=a --prefix=false', '0 | 0', '1'],
+    ['get /j --exit-code', '7'],
+    ['get /none --expect-count 0', '0'],
+  ])
+  test.each([
+    ['/j/1', 'get /j/1 --expect-count 0', '0'],
+    ['job:', 'get job: --expect-count 0', /^4 .*1 key is below job:/],
+    ['job:', 'find job: --expect-count 0', /^4 .*1 key is below job:.*--separator/],
+    ['job:', 'find job:/ --expect-count 0', '0'],
+    ['job:', 'find job --expect-count 0', /^0/],
+  ])('beside %s1, `%s` gives %s', async (prefix, line, expected) => {
+    await store(['a'], prefix)
+    expect(await tsctl(line)).toEqual(matching(expected))
+  })
+})
+
+describe('a limit on values of mixed kinds', () => {
+  const sorted = `${get} --sort-by value.x --order descend`
+  check(withField(['90s', 'n/a', '5m', null]), [
+    [`${sorted} --limit 1`, /^4 \| 2 \| Error: 1 row cannot be judged: \/j\/2 has text/],
+    [`${sorted} --limit 1 --allow-unjudged`, /^0 \| 2 \| 1 row cannot be judged/],
+    [`${sorted} --limit 1 --where value.x!=n/a`, '0 | 3'],
+    [`${sorted} --limit 4`, /^0 \| 2 3 1 4 \| each kind of value is sorted apart/],
+  ])
+})
+
+describe.each([
+  ['value.stat=done', 'but one has "state"'],
+  ['value.pods.image=a', 'a list needs an index'],
+  ['value.state=Done', 'only by letter case'],
+  ['value.log=end', 'only by a final newline'],
+])('the likely mistake %s', (condition, problem) => {
+  const exitsWith = (code: number) => new RegExp(`^${code} \\| .*${problem}`, 's')
+  const where = `--where ${condition}`
+  check(
+    [{ state: 'done', pods: [{ image: 'a' }], log: 'end\n' }],
+    [
+      [`${get} ${where}`, exitsWith(0)],
+      [`${get} ${where} --strict`, exitsWith(1)],
+      [`${get} ${where} --expect-count 0`, exitsWith(4)],
+      [`${get} ${where} --exit-code`, exitsWith(4)],
+      [`${get} --require ${condition}`, exitsWith(4)],
+      [`${wait} ${where} --deleted`, exitsWith(4)],
+      [`${del} ${where}`, exitsWith(4), '1'],
+      [`${get} ${where} --expect-count 0 --literal --strict`, /^0/],
+    ],
+  )
+})
+
+describe('a field that no row has', () => {
+  const warned = /^0 \| no value has the field/
+  check(
+    [{ errors: 0, pods: [{ image: 'a' }] }],
+    [
+      [`${get} --where value.error!= --expect-count 0`, /^4 .*but one has "errors".*--literal/],
+      [`${get} --where value.error!= --expect-count 0 --literal`, /^0/],
+      [`${get} --where value.pods.image!= --expect-count 0`, warned],
+      [`${get} --where value.color=red --expect-count 0 --strict`, warned],
+    ],
+  )
+  check(['plain text'], [[`${get} --where value.x=a --expect-count 0`, /^0 \| no value is a JSON/]])
+
+  test('a misspelling that only the 1,500th value shows fails a check and a deletion', async () => {
+    await store(Array.from({ length: 1499 }, () => ({ id: 1 })))
+    const where = '--where value.stat=failed'
+    expect(await tsctl(`${get} ${where} --expect-count 0`)).toMatch(warned)
+    await etcd.put('/j/last', '{"state":"failed"}')
+    for (const line of [`${get} --expect-count 0`, 'find /j --exit-code', `${wait} --deleted`, del])
+      expect(await tsctl(`${line} ${where}`), line).toMatch(/^4 .*but one has "state"/)
+  })
+})
+
+describe('--require', () => {
+  check(withField([3, undefined, null, '', 'n/a', 0]), [
+    [`${get} --require value.x>0`, '7 | 2 3 4 5 6 | Error: 5 of 6 rows do not meet --require'],
+    [`${get} --require value.x!=0 --allow-unjudged`, /^7 \| 2 3 4 6 \| /],
+    [`${get} --require value.x=`, /^7 \| 1 5 6 \| /],
+    [`${get} --where value.x= --require value.x=`, '0'],
+    [`${get} --require value.x>=0 --require value.x<3`, /^7 \| 1 2 3 4 5 \| /],
+  ])
+  test.each(['--limit 1', '--exit-code', '--expect-count 1', '-w json'])(
+    'is refused with %s',
+    async (flag) => {
+      const args = `find /j --require size>0 ${flag} --endpoints ${server.endpoint}`.split(' ')
+      const { code, dialled } = await run(flag === '-w json' ? args.with(0, 'get') : args)
+      expect([code, dialled]).toEqual([flag === '-w json' ? 4 : 128, []])
+    },
+  )
+})
+
+test('a check fails across a gap of a backup, and passes after it', async () => {
+  await using cluster = await startBackedUpCluster()
+  const cli = await createContextCli(cluster)
+  await cluster.record(() => cluster.put('/j/1', 'early'))
+  await cluster.put('/j/2', 'hidden')
+  await cluster.delete('/j/2')
+  await cluster.put('/other', '')
+  await cluster.compact()
+  await cluster.record(() => cluster.put('/j/1', 'late'))
+  for (const command of ['history /j/', 'find /j/ --deleted']) {
+    const report = `${command} --from ${cluster.folder} --where value=hidden`
+    expect((await cli(report)).code, command).toBe(0)
+    const { code, stderr } = await cli(`${report} --expect-count 0`)
+    expect([code, (await cli(`${report} --exit-code`)).code], command).toEqual([4, 4])
+    const [since] = /--since \d+/.exec(stderr) ?? []
+    expect((await cli(`${report} --expect-count 0 ${since}`)).code, command).toBe(0)
+  }
+  const history = `history /j/ --from ${cluster.folder}`
+  expect((await cli(`${history} --require value!=hidden`)).code).toBe(4)
+  // No missing change can disprove that there is a row.
+  expect((await cli(`${history} --where value=late --exit-code`)).code).toBe(0)
+})
