@@ -127,9 +127,3 @@ test.each(['/staging/shop', '/staging/shop/'])(
     expect(await outputOf('find /prod')).toBe('/prod/mode\n')
   },
 )
-
-test('wait --deleted names the keys below its key in a pipe too', async () => {
-  const { code, stderr } = await tsctl('wait /prod --deleted')
-  expect([code, stderr]).toEqual([0, expect.stringContaining('2 keys are below /prod/')])
-  expect(await tsctl('wait /none --deleted')).toMatchObject({ code: 0, stderr: '' })
-})

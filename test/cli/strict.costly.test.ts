@@ -85,9 +85,10 @@ test.each([
   ['import DIR/none.jsonl', 'has no keys'],
   ["role grant-permission app read '' z", 'the start of the range is empty'],
   ['member add b --peer-urls http://127.0.0.1:1', '--yes accepts that'],
-  ...['stat=done', 'State=done', 'satte=done', 'state="done"', 'state=do*', 'state[0]=x'].map(
-    (it) => [`get /job --where value.${it}`, 'no '],
-  ),
+  ...['stat=done', 'State=done', 'satte=done', 'state[0]=x'].map((it) => [
+    `get /job --where value.${it}`,
+    'no ',
+  ]),
   ...['', '--exit-code', '--raw', '-w json'].map((it) => [`get /app/ ${it}`, 'is below /app/']),
   ['wait /app/ --timeout 1ms', 'add --prefix'],
   ['wait /app/ --timeout 0', 'add --prefix'],

@@ -47,7 +47,9 @@ function plan(command: keyof typeof commands, flags: string) {
 describe('a line that is accepted', () => {
   const plain = {
     columns: [],
+    isGrouped: false,
     conditions: [],
+    requirements: [],
     limit: 0,
     isCountOnly: false,
     needsRow: false,

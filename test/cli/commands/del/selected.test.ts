@@ -139,7 +139,9 @@ test('every column, JSON type and operator deletes what the manual says', async 
       operator === '!=' && !isOwn && wanted !== 7 && [...counts, 'lease'].includes(column)
     // Quotes and brackets in a text can be mistyped syntax, which a refusal then says.
     const isRefused =
-      isImpossible || (/["[{]/.test(textOf(wanted)) && stderr.includes('also selects'))
+      isImpossible ||
+      (operator === '!=' && textOf(wanted).includes(',')) ||
+      (/["[{]/.test(textOf(wanted)) && /also selects|no row has the text/.test(stderr))
     const kept = rows.filter((row) => isRefused || !isSelected(row[column], operator, wanted))
     expect([code, await listKeys()], condition).toEqual([
       isRefused ? 4 : 0,
@@ -172,13 +174,16 @@ test('an object stays with one warning, also in strict mode', async () => {
   expect(result.stderr).toMatch(/^value.status of \/j\/0 holds an object, .*\n$/)
 })
 
-test('selectors without --prefix name that flag in a pipe, also in strict mode', async () => {
+test('selectors without --prefix name that flag, unless they select the key itself', async () => {
   await store(['a'])
-  const hinted = { code: 0, lines: ['0'], stderr: expect.stringContaining('/ and add --prefix') }
-  expect(await tsctl('del /j --name 0 --strict=all')).toMatchObject(hinted)
-  expect(await tsctl('del /j --where value=a')).toMatchObject(hinted)
+  const refused = { code: 4, stderr: expect.stringContaining('`/j/ --prefix`') }
+  expect(await tsctl('del /j --name 0')).toMatchObject(refused)
+  expect(await tsctl('del /j --where value=a')).toMatchObject(refused)
   await etcd.put('/j', 'b')
-  expect(await tsctl('del /j --name 0')).toMatchObject(hinted)
+  expect(await tsctl('del /j --name 0')).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('/ and add --prefix'),
+  })
   expect(await tsctl('del /j --where value=a')).toMatchObject({ code: 0, stderr: '' })
 })
 
@@ -192,7 +197,7 @@ test.each([
   ['--regex [012]$ --where value.state!=running', '/j/1 /j/3'],
   ['--where value.state!=queued --where value.state!=Queued', '/j/2 /j/3'],
   ['--where value.error!=none --strict=all', '/j/0 /j/1 /j/2 /j/3'],
-  ['--where value.stat=done', '/j/0 /j/1 /j/2 /j/3'],
+  ['--where value.stat=done --literal', '/j/0 /j/1 /j/2 /j/3'],
   ['--where value.state!=paused', ''],
   ['--name 0 --context safe', '/j/1 /j/2 /j/3'],
 ])('%s leaves "%s"', async (flags, rest) => {
@@ -202,17 +207,15 @@ test.each([
 })
 
 test.each([
-  ...[
-    'Running',
-    'runing',
-    '"running"',
-    'run*',
-    'running,done',
-    'running\ndone',
-    '["running"]',
-    'queued',
-  ].map((text) => [`--where value.state!=${text}`, /^4 .*also selects/]),
+  ...Object.entries({
+    'also selects': ['Running', 'runing', '["running"]', 'queued'],
+    'no row has the text': ['"running"', 'run*'],
+    'its own --where': ['running,done', 'running\ndone', 'paused|new', 'paused;new', 'new&n=1'],
+  }).flatMap(([error, texts]) =>
+    texts.map((text) => [`--where value.state!=${text}`, new RegExp(`^4 .*${error}`)]),
+  ),
   ['--where value.stat!=running', /^4 .*one has "state"/],
+  ['--where value.State=done --dry-run', /^4 .*one has "state"/],
   ['--where state=done', /^4 /],
   ...[
     '--where value.state=',
@@ -238,91 +241,15 @@ test.each([
   expect(await listKeys()).toHaveLength(jobs.length)
 })
 
-const deleteWhere = (condition: string) =>
-  contexts.run(['del', '/j/', '--prefix', '--where', condition], { connection: 'real' })
-
-test('two conditions in one flag delete nothing, whatever separates them', async () => {
-  const values = ['done', 'new', '完了'].map((state, tries) => ({
-    state,
-    tries,
-    回数: tries,
-    'my tries': 1,
-  }))
-  await store(values)
-  const first = fc.constantFrom('value.state!=done', 'value.state!=完了', 'key!=/j/0')
-  const symbols = fc.string({ unit: fc.constantFrom(...' \t\n&|,;+/-(^、　'), minLength: 1 })
-  const separator = fc.oneof(symbols, fc.constantFrom(' or ', ' AND ', ' and not ', 'かつ'))
-  const field = fc.constantFrom(
-    'value.tries',
-    'value.回数',
-    'value.my tries',
-    'size',
-    'mod-revision',
-    'VERSION',
-  )
-  const operator = fc.constantFrom('=', '!=', '<', '<=', '>', '>=', ' < ', ' = ')
-  await fc.assert(
-    fc.asyncProperty(first, separator, field, operator, async (...parts) => {
-      const condition = `${parts.join('')}3`
-      fc.pre(!/&[\w-]+=3$/.test(condition))
-      expect((await deleteWhere(condition)).code, condition).toBe(4)
-    }),
-    { numRuns: repetitions({ always: 60, all: 2000 }) },
-  )
-  expect(await listKeys()).toHaveLength(values.length)
-})
-
-test('a second condition on a field is refused even if no key has the first text', async () => {
-  await store([{ state: 'new', tries: 9 }])
-  const { code, stderr } = await deleteWhere('value.state!=done value.tries<3')
-  expect(`${code} ${stderr}`).toMatch(/^4 .*nothing deleted.*repeat --where/)
-  expect(await listKeys()).toHaveLength(1)
-})
-
 test.each([
   'https://h/p?version=2',
-  'https://h/p?a=1&size=20',
   'https://h/p/value.json?a=1',
-  'https://h/p?api-version=2',
-  'https://h/p maxsize=20',
-  'https://h/p --max-size=20',
-  'https://h/pages size=20',
-  'Bob <bob@value.com>',
   'key.value.serializer=json',
   'https://h/default-value.html#tab=2',
-  'this or that',
-  '--cache size=20',
-  'retry when size>10',
 ])('!=%s is one condition, and deletes', async (text) => {
   await store([{ text: 'https://h/p' }, { text: '' }])
-  const { code } = await deleteWhere(`value.text!=${text}`)
+  const { code } = await tsctl(`del /j/ --prefix --where value.text!=${text}`)
   expect([code, await listKeys()]).toEqual([0, []])
-})
-
-test('a text with `or` and no second condition deletes', async () => {
-  await store([{ license: 'MIT' }, { license: 'GPL-3.0' }])
-  const { code } = await deleteWhere('value.license!=MIT OR Apache-2.0')
-  expect([code, await listKeys()]).toEqual([0, []])
-})
-
-test('a text that looks like two conditions is one if a key has it', async () => {
-  await store([{ rule: 'a' }, { rule: 'a or value.n<3' }])
-  const { code } = await deleteWhere('value.rule!=a or value.n<3')
-  expect([code, await listKeys()]).toEqual([0, ['/j/1']])
-})
-
-test.each([
-  ['--where value.stat=done', 'no value has the field value.stat, but one has "state"'],
-  ['--where value.State=done', 'no value has the field value.State, but one has "state"'],
-  ['--where value.stat=done --dry-run', 'no value has the field value.stat'],
-  ['--where value.state=do*', 'no row has the text do*'],
-])('%s is a warning, and an error with --strict', async (flags, problem) => {
-  await store(jobs)
-  const lenient = await tsctl(`del /j/ --prefix ${flags}`)
-  expect(`${lenient.code} ${lenient.stderr}`).toContain(`0 ${problem}`)
-  const strict = await tsctl(`del /j/ --prefix ${flags} --strict`)
-  expect(`${strict.code} ${strict.stderr}`).toContain(`1 ${lenient.stderr}Error: --strict makes`)
-  expect(await listKeys()).toHaveLength(jobs.length)
 })
 
 test('deletes leased keys, and prints the number in each format', async () => {

@@ -32,11 +32,13 @@ async function wait(line: string, existing: States, transactions: readonly State
       },
     }),
   })
-  expect(result.code).toBe(lastLine(result) === '' ? 0 : 7)
+  const errorCode = lastLine(result).includes('cannot be judged') ? 4 : 7
+  expect(result.code).toBe(lastLine(result) === '' ? 0 : errorCode)
   return lastLine(result).replace('Error: ', '') || 'reached'
 }
 
 const up = '--where value.state=up'
+const noneAbove5 = 'w --prefix --deleted --where value.state>5'
 
 test.each<[string, States, States[], string]>([
   [`a ${up}`, { a: 'up' }, [], 'reached'],
@@ -68,6 +70,9 @@ test.each<[string, States, States[], string]>([
     [{ w1: null, w2: 'up' }],
     'the prefix "w" still has 1 key after 30s, such as "w2"',
   ],
+  [noneAbove5, { w1: 'n/a' }, [{ w1: '1' }], 'reached'],
+  [noneAbove5, { w1: 'n/a' }, [{ w1: null }], 'reached'],
+  [noneAbove5, { w1: '9' }, [{ w1: 'n/a' }], expect.stringContaining('cannot be judged: w1')],
   ['k --value=x', { k: 'a' }, [], expect.stringContaining('has the value "{\\"state\\":\\"a\\"}"')],
   ['k --value=x', { k: 'a'.repeat(60) }, [], expect.stringContaining('another value of 72 bytes')],
   ['k --value=x', {}, [], expect.stringContaining('"k" does not exist')],

@@ -74,7 +74,7 @@ const completionCases: readonly (readonly [line: string, offered: readonly strin
   ['tsctl completion ', [...shellNames].sort()],
   ['tsctl get --pr', ['--prefix', '--print-value-only', '--proxy-url']],
   ['tsctl get --wr', ['--write-out']],
-  ['tsctl endpoint hashkv --re', ['--rev']],
+  ['tsctl endpoint hashkv --re', ['--require', '--rev']],
   ['tsctl endpoint hashkv --clu', ['--cluster']],
   ['tsctl put --print', []],
   ['tsctl put mem', []],

@@ -272,7 +272,7 @@ test.for<Call>([
     'lock j NODE -- DIR/job.js -x',
     'del /certs/*.example.com',
   ],
-  ...[watch('/app/ /app0'), 'wait /app --deleted', 'ls /certs/*.example.com'],
+  ...[watch('/app/ /app0'), 'wait /app --deleted --prefix=false', 'ls /certs/*.example.com'],
   ...[grant('/ --prefix'), grant('/app/ /app0'), grant('foo')],
   'copy /staging/shop/ /prod/shop/ --prune --yes',
   'copy /staging/ /prod/ --yes',

@@ -52,7 +52,7 @@ async function cleanUp(job: Job): Promise<void> {
     await tsctl(`ls ${key}`)
     await tsctl(`del ${key}`)
     await tsctl(`txn`, { stdin: `\ndel ${key}\n\n\n` })
-    await tsctl(`wait ${key} --deleted`)
+    await tsctl(`wait ${key} --deleted --prefix=false`)
     await tsctl(`get ${key} --raw`, { codes: [7] })
   }
   await tsctl('get /log/2025 /log/2026')

@@ -1,6 +1,6 @@
 // Tests the operators <, <=, > and >= of --where in the commands that read, wait and delete.
 import fc from 'fast-check'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import { liveTsctl } from '../../../support/cli/live-tsctl.js'
 import { run } from '../../../support/cli/run.js'
@@ -15,7 +15,7 @@ const tsctl = (line: string, ...conditions: string[]) =>
   summarize(...line.split(' '), ...where(conditions))
 
 const jobs = {
-  '/j/1': '{"state":"done","n":1,"v":"1.10","at":"2026-01-31T00:00:00Z","a>b":"c","r":">3"}',
+  '/j/1': '{"state":"done","n":1,"v":"1.10","at":"2026-01-31T00:00:00Z"}',
   '/j/2': '{"state":"new","n":"3","on":true,"at":"2026-01-31T00:30:00+01:00","nil":null}',
   '/j/10': '{"state":"new","n":10.5,"id":9007199254740993,"list":[5],"empty":"","mem":"128Mi"}',
 }
@@ -36,6 +36,7 @@ afterAll(async () => {
 
 const getJobs = 'get /j/ --prefix --columns name'
 const getWhole = 'get /n/ --prefix --columns name'
+const getNumbers = 'get /n/a /n/c --columns name'
 const getLeased = 'get /l/ --prefix --columns name'
 
 test.each([
@@ -47,13 +48,15 @@ test.each([
   [getJobs, 'value.id>9007199254740992', '10'],
   [getJobs, 'value.id>9007199254740993', ''],
   [getJobs, 'value.list.0>4', '10'],
+  [getJobs, 'value.empty<1', ''],
+  [getJobs, 'value.nil<1', ''],
   [getJobs, 'name>2', '10'],
   [getJobs, 'value.at>=2026-01-31', '1'],
   [getJobs, 'value.at<2026-01-31', '2'],
   [getJobs, 'value.at<2026-01-31T01:00:00.000000001+01:00', '1 2'],
   [getJobs, 'MOD_REVISION>3', '10'],
-  [getWhole, 'value>9', 'b'],
-  [`${getWhole} --decode`, 'value<=9', 'a'],
+  [getNumbers, 'value>9', 'b'],
+  [`${getNumbers} --decode`, 'value<=9', 'a'],
   [getWhole, 'size>=1.1k', 'd'],
   [getWhole, 'size>1.1kB', ''],
   [getWhole, 'size>1Ki', 'd'],
@@ -95,9 +98,12 @@ test.each([
   ['value.n<', 'is a shell variable unset?'],
   ['value.n>"3"', 'without spaces or quotes'],
   ['value.n > 3', 'without spaces'],
-  ['value.n>1 && value.n<5', 'repeat --where'],
-  ['value.n>=1,value.state=done', 'repeat --where'],
-  ['size>1 and key=a', 'repeat --where'],
+  ['value.n>1 && value.n<5', 'each condition needs its own flag'],
+  ['value.n>=1,value.state=done', 'each condition needs its own flag'],
+  ['size>1 and key=a', 'each condition needs its own flag'],
+  ['value.n=>3', 'write >= to compare'],
+  ['value.at=<now-24h', 'write <= to compare'],
+  ['value.a>b=c', '--literal allows < and > in a field'],
   ['n>1', 'unknown column "n"'],
   ['value.n', 'quote a condition that has < or >'],
 ])('%s is refused before a request', async (condition, advice) => {
@@ -113,97 +119,26 @@ test.each([
 test.each([
   ['value.v>1.9', 'number', 'text that is not an integer'],
   ['value.mem>1', 'number', 'a size'],
-  ['value.empty<1', 'number', 'text that is not an integer'],
-  ['value.nil<1', 'number', 'null'],
   ['value.on>0', 'number', 'a boolean'],
   ['value.list>0', 'number', 'a list'],
   ['value.at>0', 'number', 'a time'],
   ['value.n<2026-01-01', 'time', 'a number'],
   ['value.state<2026-01-01', 'time', 'text that is not in the form of RFC 3339'],
   ['lease>0', 'number', 'an ID'],
-])('%s selects nothing and warns once, also in strict mode', async (condition, kind, found) => {
+])('%s cannot be judged, and selects nothing', async (condition, kind, found) => {
   const [field] = condition.split(/[<>]/)
-  const problem = `no row has a ${kind} in ${field}, so the comparison selects nothing`
+  const reason = `has ${found} in ${field}, but the condition has a ${kind}`
   const prefix = field === 'lease' ? '/l/' : '/j/'
-  for (const line of ['get --columns key', 'del --dry-run', 'wait --deleted']) {
-    const args = [...line.split(' '), prefix, '--prefix', '--strict=all', '--where', condition]
-    const result = await run([...args, '--endpoints', server.endpoint], { connection: 'real' })
-    expect([line, result.code, `${result.stdout}`, result.stderr]).toEqual([
-      line,
-      0,
-      '',
-      `${problem}; the first has ${found}\n`,
-    ])
+  for (const line of ['get --columns key', 'del --dry-run', 'wait --deleted --timeout 1ms']) {
+    expect(await tsctl(`${line} ${prefix} --prefix`, condition), line).toMatch(
+      new RegExp(`^4 \\| Error: .* ${reason};`),
+    )
   }
 })
 
 test('a field that no row has gets only the warning of a missing field', async () => {
   expect(await tsctl(getJobs, 'value.color>1')).toMatch(/^0 \| no value has the field value.color/)
   expect(await tsctl(getJobs, 'ttl>1')).toBe('0')
-})
-
-describe.each([
-  'value.state!=done && value.n<3',
-  'value.state!=done,value.n>=3',
-  'value.state!=paused and value.n > 3',
-  'value.state!=paused && value.n<',
-  'value.state!=paused && value.at<"2026-01-31"',
-])('%s', (condition) => {
-  test('deletes nothing', async () => {
-    expect(await tsctl('del /j/ --prefix', condition)).toMatch(/^4 .*nothing deleted.*repeat --w/)
-    expect(await tsctl('get /j/ --prefix --count-only')).toBe('0 | 3')
-  })
-
-  test('is a warning in a report, and an error in a gate', async () => {
-    expect(await tsctl(getJobs, condition)).toMatch(/^0 .*repeat --where for several conditions$/s)
-    expect(await tsctl(`${getJobs} --exit-code`, condition)).toMatch(/^4 .*repeat --where/s)
-  })
-})
-
-test('del refuses a second condition whose field is unknown', async () => {
-  expect(await tsctl('del /j/ --prefix', 'value.state!=done && n<3')).toMatch(/^4 .*repeat --where/)
-})
-
-test('del takes `and` before a word that is no field for text', async () => {
-  expect(await tsctl('del /j/ --prefix --dry-run', 'value.state!=done and X <x@y>')).toMatch(/^0 /)
-})
-
-test('alternatives before a comparison do not decide an exit code', async () => {
-  expect(await tsctl('find /j --exit-code', 'value.state=done,failed,size>2')).toMatch(/^4 /)
-})
-
-test('a comma before a comparison of an unknown field does not decide an exit code', async () => {
-  expect(await tsctl(`${getJobs} --exit-code`, 'value.state!=done,n<3')).toMatch(/^4 /)
-})
-
-test.each([
-  'value.state=done && value.n<3',
-  'value.n<3 && value.state=done',
-  'value.state=done,value.n<',
-  'value.state=done && value.n>1k',
-  'value.n>3,value.state!=done',
-])('%s does not decide an exit code', async (condition) => {
-  for (const line of [`${getJobs} --exit-code`, 'wait /j/ --prefix --deleted'])
-    expect(await tsctl(line, condition)).toMatch(/^4 .*repeat --where/s)
-  expect(await tsctl(`${getJobs} --strict`, condition)).toMatch(/^1 /)
-})
-
-test.each([
-  ['value.n=>3', '0 | value.n=>3 tests for the text ">3"; write >= to compare, or ==> if you mean'],
-  ['value.n=<3', '0 | value.n=<3 tests for the text "<3"; write <= to compare, or ==< if you mean'],
-  ['value.r=>3', '0 | 1 | value.r=>3 tests for the text ">3"'],
-])('%s keeps its meaning and warns, also in strict mode', async (condition, start) => {
-  expect((await tsctl(`${getJobs} --strict=all`, condition)).slice(0, start.length)).toBe(start)
-})
-
-test.each([
-  ['value.a>b=c', '0 | 1'],
-  ['value.a>b!=c', '0 | 10\n2'],
-  ['value.r==>3', '0 | 1'],
-  ['value.state=<none>', '0'],
-  ['value.state=a<3', '0'],
-])('%s keeps its meaning without a warning', async (condition, expected) => {
-  expect(await tsctl(`${getJobs} --strict=all`, condition)).toBe(expected)
 })
 
 /** A field as JSON, and its position among the numbers or the times if it has one. */
@@ -234,6 +169,9 @@ const operators = {
   '>=': (a: number, b: number) => a >= b,
 }
 
+/** As a whole value, `null` is text. */
+const emptyJson = { value: [], 'value.f': ['null', '""'] }
+
 test('del deletes what its dry run lists, and no key that cannot be compared', async () => {
   const sample = fc.constantFrom(...samples)
   // A key has its sample as the whole value, in the field `f`, or in another field.
@@ -247,10 +185,10 @@ test('del deletes what its dry run lists, and no key that cannot be compared', a
   )
   const comparisons = fc.array(comparison, { minLength: 1, maxLength: 2 })
   const field = fc.constantFrom('value', 'value.f')
-  const lines = async (line: string, conditions: readonly string[] = []) => {
+  const lines = async (line: string, conditions: readonly string[] = [], expectedCode = 0) => {
     const args = [...line.split(' '), ...where(conditions), '--endpoints', server.endpoint]
     const { code, stdout } = await run(args, { connection: 'real' })
-    expect(code).toBe(0)
+    expect(code).toBe(expectedCode)
     return `${stdout}`.split('\n').filter(Boolean)
   }
   let deletedCount = 0
@@ -260,6 +198,7 @@ test('del deletes what its dry run lists, and no key that cannot be compared', a
       key: `/p/${index + 10}`,
       value: location === 'value' ? json : `{"${location.at(-1)}":${json}}`,
       ...(location === field && { kind, rank }),
+      isEmpty: location === field ? emptyJson[field].includes(json) : field !== 'value',
     }))
     await Promise.all(rows.map(({ key, value }) => etcd.put(key, value)))
     const isSelected = (row: (typeof rows)[number]) =>
@@ -268,9 +207,15 @@ test('del deletes what its dry run lists, and no key that cannot be compared', a
       )
     const selected = rows.filter(isSelected).map(({ key }) => key)
     const conditions = comparisons.map(([op, [json]]) => field + op + json.replaceAll('"', ''))
+    const isExcluded = (row: (typeof rows)[number]) =>
+      row.isEmpty ||
+      comparisons.some(
+        ([op, [, kind, rank]]) => row.kind === kind && !operators[op](row.rank, rank),
+      )
+    const code = rows.every((row) => isSelected(row) || isExcluded(row)) ? 0 : 4
 
-    expect(await lines('del /p/ --prefix --dry-run', conditions)).toEqual(selected)
-    expect(await lines('del /p/ --prefix', conditions)).toEqual([`${selected.length}`])
+    expect(await lines('del /p/ --prefix --dry-run', conditions, code)).toEqual(selected)
+    expect(await lines('del /p/ --prefix', conditions, code)).toEqual([`${selected.length}`])
     const kept = rows.filter((row) => !isSelected(row)).map(({ key }) => key)
     expect(await lines('get /p/ --prefix --columns key')).toEqual(kept)
     deletedCount += selected.length

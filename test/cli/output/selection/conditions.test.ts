@@ -50,40 +50,30 @@ test.each([
   ['user get ann --where roles=ops --exit-code --columns user', '0 | ann'],
   ['user get ann --where roles=dev,ops --count-only', '0 | 1'],
   ['user get ann --where roles=dev --where roles=ops --count-only', '0 | 1'],
-  ['user get ann --where roles=dev,qa --exit-code', '7'],
+  ['user get ann --where roles=qa,hr --exit-code', '7'],
   [`${jobs} --where value.state=new,failed --exit-code`, '7'],
-  [
-    `${jobs} --where value.state=done,failed`,
-    '0 | no row has the text done,failed; --where has no alternatives',
-  ],
   ['user get ann --where roles!=ops --exit-code', '7'],
   ['role get ops --where permission=read --exit-code', '0 | ops\tREAD\tk'],
   ['lease timetolive 1234 --exit-code', '7 | lease 0000000000001234 already expired'],
   ['lease timetolive 1234 --count-only', '0 | 0'],
   ['alarm list --exit-code', '7'],
+  ['status --wait 1m --require role=leader --columns name', '0'],
+  [
+    'status --wait 1ms --require role=follower --columns name',
+    '7 | default | Error: 1 of 1 row does not meet --require',
+  ],
   ['member list --where hosts=127.0.0.1 --count-only', '0 | 1'],
   ['user get bob --exit-code', '1 | Error: etcdserver: user name not found'],
   ['du /du --columns name', '0 | large/\nmany/'],
   ['du /du --sort-by keys --columns name', '0 | many/\nlarge/'],
   [`${jobs} --where value.isUrgent=True`, '0 | /jobs/1'],
-  [
-    `${jobs} --where value.state=Done`,
-    expect.stringMatching(/^0 \| value.state=Done .* letter case$/),
-  ],
   [`${jobs} --where value.tags=["b"]`, '0 | /jobs/2'],
   [`${jobs} --where value.tags=a --where value.tags=b`, '0 | /jobs/1'],
   [`${jobs} --where value.tags=c --where value.tags=b`, '0'],
-  [
-    `${jobs} --where value.state=done --where value.state=running`,
-    '0 | value.state cannot be both done and running; a row must meet every --where',
-  ],
   [`${jobs} --where value.labels=x=1,y=2 --exit-code`, '0 | /jobs/2'],
-  // No reading of these conditions finds a row, so they only get a warning.
-  [`${jobs} --where value.state="new" --exit-code`, expect.stringMatching(/^7 .*quotes too$/)],
-  [
-    'wait /jobs/ --prefix --deleted --where value.state=done,value.team=db',
-    expect.stringMatching(/^0/),
-  ],
+  // No reading of these conditions finds a row.
+  [`${jobs} --where value.state="new" --exit-code`, '7'],
+  ['wait /jobs/ --prefix --deleted --where value.state=new,failed', '0'],
 ])('%s', async (line, expected) => {
   expect(await tsctl(line)).toEqual(expected)
 })
@@ -102,6 +92,7 @@ test.each([
   'wait /jobs/1 --where value.state!=running,failed',
   'wait /jobs/1 --timeout 1ms --where value.state=running,failed',
   'get /jobs/ --prefix --exit-code --where value.state="running"',
+  'user get ann --where roles=dev,qa --exit-code',
   'find /jobs --exit-code --where value.state!="running"',
   'diff /jobs --from 1 --exit-code --where key="/jobs/1"',
   'member list --exit-code --where name="default"',
@@ -110,14 +101,8 @@ test.each([
   expect(await tsctl(line)).toMatch(/^4 .*Error: no row has the text /s)
 })
 
-test.each([
-  'status --where role!=boss',
-  'member list --where name=a --where name=b',
-  `${jobs} --where value.state="running"`,
-  `${jobs} --where value.stat=done --exit-code`,
-  'wait /jobs/ --prefix --deleted --where value.stat=running',
-])('`%s` fails with --strict', async (line) => {
-  expect(await tsctl(`${line} --strict`)).toMatch(/^1 .*--strict makes this an error/s)
+test('a word that a field never has fails `!=` with --strict', async () => {
+  expect(await tsctl('status --where role!=boss --strict')).toMatch(/^1 .*--strict makes this/s)
 })
 
 test('wait continues for a text with a comma that a later value has', async () => {
@@ -209,12 +194,13 @@ test('long titles are wrapped at their dots, so that a table fits 80 columns', a
   `)
 })
 
-test('status --wait with --exit-code waits until a member matches', async () => {
+test.each(['--exit-code --where', '--require'])('status --wait waits for %s', async (flags) => {
   const size = (await tsctl('status --columns dbSizeInUse')).slice('0 | '.length)
-  const args = `status --wait 5m --timeout 1m --exit-code --where dbSizeInUse!=${size}`.split(' ')
-  const status = liveRun(args, { ETCDCTL_ENDPOINTS: server.endpoint }, { isTerminal: true })
+  const args = `status --wait 5m --timeout 1m ${flags} dbSizeInUse>${Number(size) + 400_000}`
+  const env = { ETCDCTL_ENDPOINTS: server.endpoint }
+  const status = liveRun(args.split(' '), env, { isTerminal: true })
   await status.waitForOutput(/waiting for/)
-  await tsctl(`put /large ${'x'.repeat(500_000)}`)
+  await tsctl(`put /large/${flags.length} ${'x'.repeat(500_000)}`)
   await tsctl('defrag')
   expect(await status.code).toBe(0)
 })

@@ -94,8 +94,8 @@ test.each([
 
 test.each([
   ['/app', 'value.tags[0]', '1'],
+  ['/app', 'value.pods.image', '1'],
   // The field may be missing only today.
-  ['/app', 'value.pods.image', '0'],
   ['/app', 'value.pods.color', '0'],
   ['/app', 'value.tags.1', '0'],
   ['/mixed/', 'value.db.host', '0'],

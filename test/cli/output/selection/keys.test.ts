@@ -66,10 +66,6 @@ test.each([
   ['get /j/ --prefix --where ttl!= --count-only', '0 | 2'],
   [`get /j/1 ${done} --exit-code`, '7'],
   [`get /j/1 ${done} --exit-code --count-only`, '7 | 0'],
-  [
-    'get /j/1 --where value.stat=done --exit-code',
-    '7 | no value has the field value.stat, but one has "state"; names must match exactly, and \\. is a dot in a name',
-  ],
   ['get /j/2 --columns value.log', '0 | a\\nb\\\\'],
   ['get /j/2 --raw --columns value.log', '0 | a\nb\\'],
   ['get /j/1 --raw --columns value.log', '7 | Error: "/j/1" has no field value.log'],

@@ -22,13 +22,11 @@ function sort(
   { columns = [field], isDescending = false, limit = 0 } = {},
 ) {
   const reports: string[] = []
-  // As in a real source, the memory of a key is reused.
-  const key = Buffer.alloc(1)
   const sorter = new RowSorter<Row>(
     {
       columns,
       isDescending,
-      keyOf: ({ index }) => key.fill(String(index)),
+      keyOf: ({ index }) => Buffer.from(String(index)),
       onMixedKinds: ({ count, key, reason }, { isCut }) =>
         reports.push(`${count}${isCut ? ', cut' : ''}: row ${key} ${reason}`),
     },

@@ -146,7 +146,7 @@ test('a sort holds only the rows of its limit, and refuses more than its memory'
   }
   expect(sort(2)).toEqual([999, 998])
   expect(sort(200)).toHaveLength(200)
-  expect(() => sort(0)).toThrow('cannot sort more than 256 rows')
+  expect(() => sort(0)).toThrow('cannot hold more than 256 rows')
 })
 
 test.each([

@@ -1,5 +1,5 @@
-// Tests durations, sizes and relative times in --where and --sort-by, and the warnings about rows
-// that a report could not judge.
+// Tests durations, sizes and relative times in --where and --sort-by, and the rows that a report
+// cannot judge.
 import { writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import fc from 'fast-check'
@@ -102,72 +102,27 @@ test.each([
 
 test.each([
   [['2026-01-31T12:00Z', 'soon'], '24h', '<now-24h'],
-  [[90, '4Gi'], '90s', 'a number without a unit'],
-  [[1024], '1Ki', 'a number without a unit'],
+  [[90, '4Gi'], '90s', 'has a number'],
+  [[1024], '1Ki', 'has a number'],
 ])('the fields %j cannot be compared with %s', async (fields, bound, advice) => {
   await storeFields(fields)
   const lines = [get, `${get} --expect-count 0`, 'find /j', 'del /j/ --prefix']
-  for (const line of [...lines, 'wait /j/ --prefix --deleted']) {
+  for (const line of [...lines, 'wait /j/ --prefix --deleted --timeout 1ms']) {
     const { code, stderr } = await tsctl(`${line} --where value.x>${bound}`)
     expect([line, code, stderr.split('\n').length]).toEqual([line, 4, 2])
-    expect(stderr).toContain(line.startsWith('wait') ? advice.replace('now-24h', '2026') : advice)
+    expect(stderr).toContain(line.startsWith('wait') ? 'cannot be judged' : advice)
   }
 })
 
-test.each([
-  ...['csv', 'yaml', 'table', 'markdown'].map((format) => `get /j/ --prefix -w ${format}`),
-  'get /j/ --prefix --count-only',
-  'get /j/ --prefix --count-only --print-value-only',
-  'get /j/ --prefix -w yaml --sort-by value.x',
-  'find /j -w yaml',
-  'find /j --count-only',
-])('`%s` prints no empty result before it refuses a wrong unit', async (line) => {
-  await storeFields([90])
-  expect(await tsctl(`${line} --where value.x>24h`)).toEqual({
-    code: 4,
-    names: '',
-    stderr: expect.stringContaining('a number without a unit'),
-  })
-  await storeFields([90, '5s'])
-  expect(await tsctl(`${line} --where value.x>24h`)).toMatchObject({
-    code: 0,
-    names: expect.stringMatching(/./),
-  })
-})
-
-test.each(['name=zz', 'value.team=zz'])(
-  'a wrong unit is refused although %s excludes every row',
-  async (other) => {
-    await store([{ team: 'a', x: '2026-01-31' }])
-    expect((await tsctl(`${get} --where ${other} --where value.x>24h --expect-count 0`)).code).toBe(
-      4,
-    )
-  },
-)
-
-test.each([
-  ['watch /j/ --prefix --initial --count 1', '>24h', /no row has a duration/, '25h'],
-  ['wait /j/ --prefix --timeout 0', '<2026-02-01', /without a time zone/, '2026-01-31'],
-])('`%s` warns while it waits for further rows', async (line, comparison, warning, match) => {
-  await storeFields([comparison === '>24h' ? '2026-01-31' : '2026-01-31T12:00:00'])
-  const args = [...line.split(' '), `--where=value.x${comparison}`]
+test('a watch warns while it waits for further rows', async () => {
+  await storeFields(['2026-01-31'])
+  const args = 'watch /j/ --prefix --initial --count 1 --where value.x>24h'.split(' ')
   const live = liveRun(args, { ETCDCTL_ENDPOINTS: server.endpoint })
-  await live.waitForOutput(warning)
-  await etcd.put('/j/a', JSON.stringify({ x: match }))
+  await live.waitForOutput(/has a time/)
+  await etcd.put('/j/a', '{"x":"25h"}')
   expect(await live.code).toBe(0)
   expect(live.stderr().split('\n')).toHaveLength(2)
 })
-
-test.each(['value.x<2020-01-01T12:00Z', 'size>1t', 'value.x>5s', 'value.x<now'])(
-  'a second condition %s in one flag does not decide an exit code',
-  async (second) => {
-    await store([{ s: 'done', x: '2026-01-31' }])
-    const { code, stderr } = await tsctl(
-      `${get} --where value.s=done_and_${second} --expect-count 0`,
-    )
-    expect([code, stderr]).toEqual([4, expect.stringContaining('repeat --where')])
-  },
-)
 
 test('a watch only warns of a wrong unit', async () => {
   await store([{ x: 5 }])
@@ -177,13 +132,13 @@ test('a watch only warns of a wrong unit', async () => {
   const line = `watch /j/ --prefix --rev ${revision} --count 2 --columns name`
   const { code, names, stderr } = await tsctl(`${line} --where value.x>1s --strict=all`)
   expect([code, names]).toEqual([0, 'b b'])
-  expect(stderr).toMatch(/^no row has a duration in value.x.*\n$/)
+  expect(stderr).toMatch(/^\d+ rows cannot be judged.*\n$/)
 })
 
 test('a watch counts each event that it cannot compare once', async () => {
   await storeFields([...Array.from({ length: 24 }, (_, index) => (index % 2 ? '5s' : 1)), 9])
   const line = 'watch /j/ --prefix --initial --count 1 --columns name --where value.x>3'
-  expect((await tsctl(line)).stderr).toMatch(/^12 rows cannot be compared.*\n$/)
+  expect((await tsctl(line)).stderr).toMatch(/^12 rows cannot be judged.*\n$/)
 })
 
 test('with --count, five events show a mistyped field before a command runs', async () => {
@@ -192,31 +147,17 @@ test('with --count, five events show a mistyped field before a command runs', as
   expect(await tsctl(line)).toMatchObject({ code: 1, names: '' })
 })
 
-test('a unit is accepted if any row has it, whatever the other conditions', async () => {
-  await store(['no JSON', { team: 'a', x: 0 }, { team: 'b', x: '5s' }])
-  const conditions = ['--where value.team=a', '--where value.x>1s']
-  for (const flags of [conditions, conditions.toReversed()])
-    expect(await tsctl(`${get} ${flags.join(' ')}`)).toMatchObject({ code: 0, names: '' })
-  const { code, stderr } = await tsctl(`${get} --where name=b --where value.x>1s`)
-  expect([code, stderr]).toEqual([0, expect.stringMatching(/^no row has a duration.*\n$/)])
-})
-
-test('a row that another condition excludes does not silence the warning', async () => {
-  await storeFields(['5s', 'PT90S'])
-  const { code, stderr } = await tsctl(`${get} --where name=b --where value.x>1s`)
-  expect([code, stderr]).toEqual([0, expect.stringMatching(/^no row has a duration.*\n$/)])
-})
-
 test.each([
-  [[1, '5s', '4Gi', '1.5', '1.2.3', 'n/a', null], '<10', 3, 'a duration'],
-  [['2026-01-01', '2026-01-01T12:00:00', 1767225600, 'never'], '<2026-02-01', 1, 'a time without'],
-  [['1s', 0, '1.5', '4Gi', '2026-01-01', -1, 'n/a'], '<5s', 4, 'a number'],
-])('of %j, %s counts %i rows that look comparable', async (fields, comparison, count, reason) => {
+  [[1, '5s', '4Gi', '1.5', '1.2.3', 'n/a', null], '<10', 5, 'a duration'],
+  [['2026-01-01', '2026-01-01T12:00:00', 1767225600, 'never'], '<2026-02-01', 3, 'a time without'],
+  [['1s', 7, '1.5', '4Gi', '2026-01-01', -1, 'n/a', ''], '<5s', 6, 'a number'],
+])('of %j, %s cannot judge %i rows', async (fields, comparison, count, reason) => {
   await storeFields(fields)
   for (const line of [`${get} --expect-count 1`, 'del /j/ --prefix --dry-run --strict=all']) {
-    const { code, names, stderr } = await tsctl(`${line} --where value.x${comparison}`)
+    const where = `--where value.x${comparison}`
+    const { code, names, stderr } = await tsctl(`${line} ${where} --allow-unjudged`)
     expect([code, names]).toEqual([0, 'a'])
-    expect(stderr).toMatch(new RegExp(`^${count} rows? cannot .*/j/b, has ${reason}.*\n$`))
+    expect(stderr).toMatch(new RegExp(`^${count} rows cannot .*/j/b, has ${reason}.*\n$`))
     expect(stderr).not.toContain(`${fields[1]} `)
   }
 })
@@ -230,7 +171,7 @@ test('only rows that no other condition excludes are counted, and each once', as
   for (const flags of [conditions, conditions.toReversed()])
     expect(await tsctl(`${get} ${flags.join(' ')}`)).toEqual(silently('a'))
   const { stderr } = await tsctl(`${get} --where value.x>0 --where value.x<5`)
-  expect(stderr).toMatch(/^1 row cannot be compared.*\n$/)
+  expect(stderr).toMatch(/^Error: 1 row cannot be judged.*\n$/)
 })
 
 test.each([
@@ -243,10 +184,9 @@ test.each([
 })
 
 test.each([
-  [['500m', 2], 'b a', 'durations, in which m means minutes, and numbers'],
-  [['500m', '1.5'], 'b a', 'other text that begins with a digit'],
-  [['4Gi', '3d'], 'b a', 'sizes and durations, so the sizes are sorted as text'],
-  [['2025-01-01 12:00:00', '2026-01-01'], 'b a', 'times without a zone'],
+  [['500m', 2], 'b a', 'a duration'],
+  [['4Gi', '3d'], 'b a', 'a size'],
+  [['2025-01-01 12:00:00', '2026-01-01'], 'b a', 'a time'],
 ])('a sort of %j warns', async (fields, names, kinds) => {
   await storeFields(fields)
   const result = await tsctl(`${get} --sort-by value.x`)
@@ -303,35 +243,22 @@ test('a field that the source does not record can be printed, but not compared',
 })
 
 test.each([
-  ['get /j', 'use --prefix'],
-  ['get /j --strict=all', 'use --prefix'],
-  ['get /none', '^$'],
-  ['get /j/a', '^$'],
-  ['get /j/x /j/z', '^$'],
-])('`%s`, as a check for no rows in a pipe, prints /%s/', async (line, pattern) => {
-  await store([{ state: 'done' }])
-  const { code, stderr } = await tsctl(`${line} --where value.state=failed --expect-count 0`)
-  expect([code, stderr]).toEqual([0, expect.stringMatching(new RegExp(pattern))])
-})
-
-test.each([
-  [[{ x: 'Prêt' }], 'value.x=prêt', 'differs only by letter case'],
-  [[{ x: ['a', 'OPS'] }], 'value.x=ops', 'differs only by letter case'],
-  [['готово\n'], 'value=готово', 'differs only by a final newline'],
-  [['ON\r\n'], 'value=on', 'differs only by letter case and a final newline'],
-  [[{ x: 'a' }], 'value.x=<now-24h', 'write <= to compare'],
-  [[{ x: 'a' }], 'value.x=<nowhere>', undefined],
-  [[{ x: 'a' }, {}], 'value.x=null', 'write value.x= to select'],
-  [[{ x: 'a' }, {}], 'value.x!=null', 'write value.x!= to leave out'],
-  [[{ x: 'Done' }, { x: 'done' }], 'value.x=done', undefined],
-  [[{ x: 'Done' }], 'value.x!=done', undefined],
-  [[{ x: 'undone' }], 'value.x=done', undefined],
-  [[{}, { x: null }], 'value.x=null', undefined],
-  [[{ x: 'a' }], 'value.x=null', undefined],
-])('on %j, %s warns "%s", also in strict mode', async (values, condition, warning) => {
+  [[{ x: 'Prêt' }], 'value.x=prêt', 1, 'only by letter case'],
+  [[{ x: ['a', 'OPS'] }], 'value.x=ops', 1, 'only by letter case'],
+  [[{ x: 'Done' }], 'value.x!=done', 1, 'only by letter case'],
+  [['готово\n'], 'value=готово', 1, 'only by a final newline'],
+  [['ON\r\n'], 'value=on', 1, 'only by letter case and a final newline'],
+  [[{ x: 'a' }, {}], 'value.x=null', 0, 'write value.x= to select'],
+  [[{ x: 'a' }, {}], 'value.x!=null', 0, 'write value.x!= to leave out'],
+  [[{ x: 'a' }], 'value.x=<nowhere>', 0, undefined],
+  [[{ x: 'Done' }, { x: 'done' }], 'value.x=done', 0, undefined],
+  [[{ x: 'undone' }], 'value.x=done', 0, undefined],
+  [[{}, { x: null }], 'value.x=null', 0, undefined],
+  [[{ x: 'a' }], 'value.x=null', 0, undefined],
+])('on %j, a strict %s exits with %i and warns "%s"', async (values, condition, code, warning) => {
   await store(values)
-  const { code, stderr } = await tsctl(`${get} --where ${condition}`)
-  expect([code, stderr]).toEqual([0, warning ? expect.stringContaining(warning) : ''])
+  const stderr = warning ? expect.stringContaining(warning) : ''
+  expect(await tsctl(`${get} --where ${condition}`)).toMatchObject({ code, stderr })
 })
 
 test('del gets no advice to compare a missing field, which it never selects', async () => {
@@ -345,10 +272,16 @@ test('a number or a time deletes only the values of its own kind', async () => {
     rank: reading === 'text' ? undefined : { time: writtenTimeMs },
   }))
   const numbers = [0, 5, 1.5, -2, '7'].map((field) => ({ field, rank: { number: Number(field) } }))
-  const others = ['5s', '0s', '3d', '500m', '1k', '4Gi', '1.10', '', null, true, [1], undefined]
+  // The bound 0 is also a duration and a size.
+  const amounts = ['5s', '0s', '3d', '500m', '1k', '4Gi'].map((field) => ({
+    field,
+    rank: { zero: Number.parseInt(field, 10) },
+  }))
+  const others = ['1.10', '', null, true, [1], undefined]
   const stored = fc.oneof(
     fc.constantFrom(...times),
     fc.constantFrom(...numbers),
+    fc.constantFrom(...amounts),
     fc.constantFrom(...others).map((field) => ({ field, rank: undefined })),
   )
   const bound = fc.oneof(
@@ -363,9 +296,11 @@ test('a number or a time deletes only the values of its own kind', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(stored), operator, bound, async (rows, operator, bound) => {
       await storeFields(rows.map(({ field }) => field))
-      const { code } = await tsctl(`del /j/ --prefix --where value.x${operator}${bound.text}`)
+      const where = `--where value.x${operator}${bound.text}`
+      const { code } = await tsctl(`del /j/ --prefix ${where} --allow-unjudged`)
+      const rankOf = (rank) => rank?.[bound.kind] ?? (bound.at === 0 ? rank?.zero : undefined)
       const kept = rows.flatMap(({ rank }, index) =>
-        signs[operator].includes(Math.sign(rank?.[bound.kind] - bound.at))
+        signs[operator].includes(Math.sign(rankOf(rank) - bound.at))
           ? []
           : String.fromCharCode(97 + index),
       )

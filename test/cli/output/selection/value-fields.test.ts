@@ -24,7 +24,8 @@ async function print(values: readonly string[], format: string, columns: string[
   const settings = { hex: false, tableStyle: 'ascii', color: false, columns, query } as const
   let text = ''
   for (const chunk of await formatRowList(list, format, settings)) text += chunk
-  query.reportDoubts()
+  query.warnOfUnjudged()
+  query.warnOfMistakes()
   return { text, warnings }
 }
 
@@ -83,7 +84,9 @@ test('--where keeps the rows that an independent reader keeps', async () => {
       }
       const isPlainList = Array.isArray(other) && !other.some(isContainer)
       const candidates: unknown[] = isPlainList ? other : isContainer(other) ? [] : [other]
-      return candidates.some((it) => textOf(it) === textOf(field))
+      return [...candidates, other ?? ''].some(
+        (it) => !isContainer(it) && textOf(it) === textOf(field),
+      )
     })
     for (const [operator, wanted] of [
       ['==', true],
@@ -167,8 +170,9 @@ test('other values, and the paths that no value has, each cause one warning', as
   expect(await print(values, 'simple', ['value.a', 'value.B', 'value.c'])).toEqual({
     text: '\t\t\n1\t\t\n\t\t\n\t\t\n',
     warnings: [
-      'the value of k0 is not JSON; the fields of such values are empty',
-      'no value has the field value.B or value.c, but one has "b"; names must match exactly, and \\. is a dot in a name',
+      'k2 is not valid JSON; the fields of such values are empty',
+      'no value has the field value.B or value.c, but one has "b"; ' +
+        'names must match exactly, and \\. is a dot in a name',
     ],
   })
   // Only an excluded row has the field, which shows that its name is right.
@@ -189,9 +193,9 @@ test.each(['key', '=a', '>5', 'value.n >= 5', 'value.a = b', 'key~=a'])(
 test.each([
   ['value.s!==a', 'k1\n', []],
   ['value.s=x,y=1', 'k1\n', []],
-  ['value.s="a"', '', ['--where compares quotes too']],
-  ['value.s=a,version=1', '', ['repeat --where for several conditions']],
-  ['value.s=~a', '', ['--where has no patterns']],
+  ['value.s="a"', '', ['a condition compares quotes too']],
+  ['value.s=a,version=1', '', [expect.stringContaining('needs its own flag')]],
+  ['value.s=a*', '', ['a condition has no patterns']],
 ])('the condition %s is understood or explained', async (condition, expected, rules) => {
   const values = ['{"s": "a"}', '{"s": "x,y=1"}']
   const { text, warnings } = await print(values, 'simple', ['key'], condition)
