@@ -126,7 +126,7 @@ async function loadConditions(ctx: CommandContext, goal: WaitGoal): Promise<Find
 }
 
 /** Only the keys that are unjudged at the end count, whatever they held before. */
-function addUnjudged(ctx: CommandContext, { unjudged }: KeyTally): void {
+function addUnjudged(ctx: WaitState['ctx'], { unjudged }: KeyTally): void {
   if (unjudged !== undefined) ctx.out.query?.addUnjudged(unjudged)
 }
 
@@ -142,12 +142,19 @@ interface WaitState {
 /** Returns true once the goal is reached, or false if the wait timed out or was aborted. */
 async function waitForGoal(
   connection: Connection,
-  goal: WaitGoal,
+  goal: WaitOptions,
   { ctx, tally, timeout, progress, onWaiting }: WaitState,
 ): Promise<boolean> {
   function isDone(): boolean {
     ctx.out.query?.refuseMistyped({ isFinal: false })
-    return isReached(goal, tally)
+    if (isReached(goal, tally)) return true
+    // Without a timeout, no error would ever explain the wait.
+    if (goal.timeoutMs <= 0 && tally.unjudged !== undefined) {
+      addUnjudged(ctx, tally)
+      ctx.out.reportUnjudgedRows()
+      ctx.out.query?.restartCounts()
+    }
+    return false
   }
   const { signal, onInterrupt, onResume } = timeout
   const request = requestOf(goal)

@@ -105,6 +105,14 @@ test('a word that a field never has fails `!=` with --strict', async () => {
   expect(await tsctl('status --where role!=boss --strict')).toMatch(/^1 .*--strict makes this/s)
 })
 
+test('wait without a timeout warns of a key that it cannot judge, and continues', async () => {
+  await tsctl('put /progress pending')
+  const wait = start('wait /progress --timeout 0 --where value>=100')
+  await wait.waitForOutput(/cannot be judged: \/progress has text/)
+  await tsctl('put /progress 100')
+  expect(await wait.code).toBe(0)
+})
+
 test('wait continues for a text with a comma that a later value has', async () => {
   await tsctl('put /members a')
   let resolve = (): void => {}
