@@ -99,8 +99,7 @@ const bans: readonly Ban[] = [
     pattern: /\bload(Screen)?Paint\(|\.rendered\(/,
     advice: 'pass spans to writeStyled() or styled(), because painted text must not be escaped',
     appliesTo: (file) =>
-      isSource(file) &&
-      !/^src\/cli\/(output\/|framework\/command(\.ts|-run\/)|ui\/terminal\/)/.test(file.name),
+      isSource(file) && !/^src\/cli\/(output\/|framework\/io\/|ui\/terminal\/)/.test(file.name),
   },
   {
     pattern: /\bclass \w+ extends Error\b/,

@@ -297,7 +297,7 @@ export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>)
       spec.declareArgs?.(command)
       if (spec.rows !== undefined) declareWhereFlags(command)
       if (sorting !== undefined) declareSortFlags(command, sorting)
-      declareCountFlags(command, countFlags)
+      declareCountFlags(command, { names: countFlags, hasLimit: sorting !== undefined })
       if (spec.countBy) declareCountBy(command, spec.countBy.conflicts)
     }),
     // The casts are safe: the parser sets exactly the flags that `declareArgs()` declares, with

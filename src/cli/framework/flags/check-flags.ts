@@ -23,29 +23,32 @@ export const declareWhereFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
     .option('--allow-unjudged', 'only warn of the rows that cannot be judged', false)
 
 /** The flags that check the rows. Both need all rows, so they conflict with --limit. */
-export const declareCheckFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
+export const declareCheckFlags = <Flags>(command: ArgsDeclaration<Flags>, limit = ['limit']) =>
   command
     .option(
       '--expect-count <int>',
       'exit with code 7 unless exactly this many rows match',
       parseRowCount,
     )
-    .conflicts('expect-count', ['limit', 'exit-code'])
+    .conflicts('expect-count', [...limit, 'exit-code'])
     .option(
       '--require <condition>',
       'exit with code 7 unless there are rows and all meet this; print those that do not',
       addCondition,
     )
-    .conflicts('require', ['limit', 'exit-code', 'expect-count'])
+    .conflicts('require', [...limit, 'exit-code', 'expect-count'])
 
-export function declareCountFlags(command: ArgsDeclaration, names: readonly CountFlag[]): void {
+export function declareCountFlags(
+  command: ArgsDeclaration,
+  { names, hasLimit }: { names: readonly CountFlag[]; hasLimit: boolean },
+): void {
   if (names.includes('count-only')) {
     command.option('--count-only', 'print only the number of rows', false)
     command.conflicts('count-only', ['columns'])
   }
   if (names.includes('exit-code'))
     command.option('--exit-code', 'exit with code 7 if there is no row', false)
-  if (names.includes('expect-count')) declareCheckFlags(command)
+  if (names.includes('expect-count')) declareCheckFlags(command, hasLimit ? ['limit'] : [])
 }
 
 const parseGroupFields = withKind('columns', (text: string, previous?: readonly string[]) => {

@@ -193,9 +193,6 @@ export const parseTime = (text: string): OrderedTime | undefined =>
     ? parseStoredTime(text)
     : parseRfc3339(text)
 
-export const beginsWithDate = (text: string): boolean =>
-  mayBeDate(text) && /^\d{4}-\d\d-\d\d/.test(text)
-
 /** Returns whether a text has a date and a time of day, but neither `Z` nor an offset. */
 export const lacksZone = (text: string): boolean => /^\d{4}-\d\d-\d\d[t ]\d\d:[\d:.]+$/i.test(text)
 

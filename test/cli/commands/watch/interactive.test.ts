@@ -19,7 +19,9 @@ async function runSession(args: readonly string[], line: string, program: Progra
   return { code, requests, stderr: stderr.replace(/Error: .* EOF\n$/, '') }
 }
 
-const flags = collectFlags(watchCommand.declareArgs).filter(({ name }) => name !== 'where')
+const flags = collectFlags(watchCommand.declareArgs).filter(
+  ({ name }) => !['where', 'literal', 'allow-unjudged'].includes(name),
+)
 
 /** The flags that etcdctl 3.7 has, apart from --interactive. */
 const etcdctlFlags = ['prefix', 'rev', 'prev-kv', 'progress-notify']
