@@ -95,18 +95,21 @@ export async function runResumableWatch(
   const progress: WatchProgress = { remainingCount }
   // The end of a watch discards the responses that have arrived while a command was running.
   const unread: WatchResponse[] = []
+  let wasWatching = false
   const keepUnread = (watch: Watch): void => {
     timeout.onExpire = () => {
+      wasWatching = true
       for (let next = watch.takeEvents?.(); next; next = watch.takeEvents?.()) unread.push(next)
     }
   }
   const mustHandleAll = options.command.length > 0 && options.stateFile === undefined
   let isBatchIncomplete = false
+  let watch: RunningWatch | undefined
   try {
     using reader = new ReaderCheck(ctx)
     await using state = await openState(ctx, options)
     const saved = await state?.load()
-    await follow({
+    watch = {
       ctx,
       ...deps,
       options,
@@ -119,21 +122,30 @@ export async function runResumableWatch(
       checkpoint: saved?.checkpoint ?? (options.initial ? startOfListing() : undefined),
       keyCount: options.only === 'delete' ? undefined : saved?.keyCount,
       isUnavailable: false,
-    })
+    }
+    await follow(watch)
   } catch (error) {
     // The timeout has canceled a read with which --initial and --state begin.
-    if (timeout.hasExpired && error instanceof ContextError) {
+    const isReadCanceled = timeout.hasExpired && error instanceof ContextError
+    const hasBegunListing = mustHandleAll && Boolean(watch?.checkpoint?.revision)
+    if (isReadCanceled && !hasBegunListing) {
       timeout.throwIfUnconfirmed()
       throw new CommandError('timed out while reading the keys', { cause: error })
     }
-    isBatchIncomplete = error instanceof IncompleteBatch && error.end.reason === 'timeout'
+    isBatchIncomplete =
+      isReadCanceled || (error instanceof IncompleteBatch && error.end.reason === 'timeout')
     if (!isBatchIncomplete) throw error
   }
   const hasReachedCount = remainingCount > 0 && progress.remainingCount <= 0
   if (hasReachedCount || !timeout.hasExpired) return
   timeout.throwIfUnconfirmed()
-  const hasUnread = unread.some(({ events }) => countMatches(events, options) > 0)
-  if (mustHandleAll && (isBatchIncomplete || hasUnread)) {
+  // If the time has ended with the listing, no watch has received the changes since then.
+  const listedRevision = options.initial && !wasWatching ? watch?.checkpoint?.revision : undefined
+  const hasUnread = async (): Promise<boolean> =>
+    listedRevision
+      ? timeout.hasEventAfter(listedRevision)
+      : unread.some(({ events }) => countMatches(events, options) > 0)
+  if (mustHandleAll && (isBatchIncomplete || (await hasUnread()))) {
     const hint = 'raise --timeout, or use --state so that the next run handles the rest'
     const problem = 'timed out before the command had run for every event'
     throw new CommandError(problem, { code: 'interrupted', hint })

@@ -8,6 +8,7 @@
 
 import { waitForLogin } from '../../../connection/auth/login.js'
 import type { Connection, WatchCreate } from '../../../connection/connect.js'
+import type { CallOptions } from '../../../connection/contracts/calls.js'
 import { CompactedError } from '../../../connection/errors.js'
 import type { RangeUpdate } from '../../../connection/watch/live/follow-range.js'
 import { latestOf, revisionOf } from '../../../connection/watch/restore/baseline.js'
@@ -44,6 +45,8 @@ export class WatchTimeout implements Disposable {
   #recoveredAtMs = Number.NEGATIVE_INFINITY
   /** All events up to it were handled. It is undefined during a listing and an interruption. */
   #revision: bigint | undefined
+  /** The cluster's revision when the time had ended. */
+  #endRevision = 0n
   #onProgress: (() => void) | undefined
 
   constructor(ctx: TimeoutContext, connection: Connection, request: WatchCreate) {
@@ -77,6 +80,12 @@ export class WatchTimeout implements Disposable {
       : 'timed out before any server responded'
     const cause = this.#connection.lastConnectError
     throw new CommandError(problem, { code: 'noConnection', cause })
+  }
+
+  /** Once the time has ended: returns whether a watched event lies between `revision` and then. */
+  async hasEventAfter(revision: bigint): Promise<boolean> {
+    const call = { deadlineMs: this.#ctx.globals.commandTimeoutMs, signal: this.#ctx.signal }
+    return (await this.#findLastEvent(revision, { to: this.#endRevision, call })) > revision
   }
 
   readonly onInterrupt = (): void => {
@@ -128,6 +137,7 @@ export class WatchTimeout implements Disposable {
     const { clock, globals } = this.#ctx
     const startMs = clock.now()
     const revision = await this.#readRevision()
+    this.#endRevision = revision ?? 0n
     const hadOutage =
       !this.#hasResponse ||
       this.#isInterrupted ||
@@ -135,7 +145,8 @@ export class WatchTimeout implements Disposable {
       clock.now() - startMs > slowResponseMs
     if (!hadOutage) return true
     // A user who may not read the keys gets the server's error from the watch.
-    const last = await this.#findLastEvent(await this.#waitForRevision(0n), revision ?? 0n)
+    const span = { to: this.#endRevision, call: { signal: this.signal } }
+    const last = await this.#findLastEvent(await this.#waitForRevision(0n), span)
     await this.#waitForRevision(last)
     return revision !== undefined
   }
@@ -155,13 +166,16 @@ export class WatchTimeout implements Disposable {
   }
 
   /** Returns the revision of the last watched event up to `to`, or `after` if none follows that. */
-  async #findLastEvent(after: bigint, to: bigint, from = after + 1n): Promise<bigint> {
+  async #findLastEvent(
+    after: bigint,
+    { to, call }: { to: bigint; call: CallOptions },
+    from = after + 1n,
+  ): Promise<bigint> {
     if (from > to) return after
     const { key, range_end = Buffer.alloc(0), filters } = this.#request
     const hasPuts = !filters?.includes(WatchCreateRequest_FilterType.NOPUT)
     const span = { from: toRevisionNumber(from), to: toRevisionNumber(to) }
     const range = { key, range_end }
-    const call = { signal: this.signal }
     let last = after
     try {
       for await (const changes of this.#connection.pastEvents({ range, ...span }, call)) {
@@ -172,7 +186,11 @@ export class WatchTimeout implements Disposable {
     } catch (error) {
       // If the watch needs the compacted revisions, the server has canceled it by now.
       if (!(error instanceof CompactedError)) throw error
-      return this.#findLastEvent(last, to, latestOf(from, BigInt(error.compactRevision)) + 1n)
+      return this.#findLastEvent(
+        last,
+        { to, call },
+        latestOf(from, BigInt(error.compactRevision)) + 1n,
+      )
     }
   }
 

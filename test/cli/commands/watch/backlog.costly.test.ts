@@ -116,6 +116,15 @@ test.each([
 })
 
 test.each([
+  ['q/5', 5],
+  ['other', 0],
+])('a put of %s during the last command of a listing gives %i', async (key, code) => {
+  const { timeout } = await runUntil('q/4', ['--initial'])
+  await tsctl('put', key, 'v')
+  expect(await timeout()).toBe(code)
+})
+
+test.each([
   ['timeout', [], 0, 'q/3 v'],
   ['timeout', ['--where=key!=q/1'], 0, 'q/3 v'],
   ['signal', [], 143, 'q/2 v'],
