@@ -59,8 +59,12 @@ export class Printer extends PlannedOutput {
     const list = { columns, batches, writeSimpleRow, ...options, header }
     const { writeThrough: write, enqueue, flush } = this.deps.output.writer
     const settings = await this.settings()
-    this.#rowCount = await printRowList(list, { plan: this.plan, settings, write, enqueue })
-    if (list.isExpiring) await flush()
+    try {
+      this.#rowCount = await printRowList(list, { plan: this.plan, settings, write, enqueue })
+    } finally {
+      // A failed write cancels the read, so its error replaces that of the batches.
+      if (list.isExpiring) await flush()
+    }
     this.printNotices()
     return this.#rowCount
   }

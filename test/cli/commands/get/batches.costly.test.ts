@@ -63,6 +63,13 @@ async function get(flags: string, options: GetOptions = {}) {
   return { code, lines: `${stdout}`.split('\n').slice(0, -1), stderr, requests }
 }
 
+test('a full disk ends the batches with its own error', async () => {
+  const error = Object.assign(new Error('no space left on device'), { code: 'ENOSPC' })
+  const stdout = new Writable({ write: (_chunk, _encoding, done) => setImmediate(done, error) })
+  const { code, stderr } = await get('--columns key', { stdout })
+  expect([code, stderr]).toEqual([6, expect.stringContaining('write to standard output')])
+})
+
 async function compact(): Promise<void> {
   await etcd.put('/other', '')
   const args = ['compaction', `${server.server.service.store.revision}`]
