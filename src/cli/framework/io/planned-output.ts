@@ -70,10 +70,8 @@ export class PlannedOutput {
       const user = settings.isGrouped ? '--count-by' : 'a command that keeps running'
       throw new UnsupportedFormatError(`${user} cannot expand ${expanded.name}; name the fields`)
     }
-    if (settings.isGrouped) {
-      const { groupColumns } = await import('../../output/selection/row-groups.js')
-      selectRows(groupColumns(columns), { sort: settings.sort })
-    }
+    if (settings.isGrouped)
+      (await import('../../output/selection/row-groups.js')).checkGroups(columns, settings)
     throwIfRefused(this.plan, 'afterNames')
     this.printNotices()
   }

@@ -109,6 +109,10 @@ export function createEquality<Row>(
   }
 }
 
+/** Returns whether a text is one that no object can equal, unlike JSON, `null` and `true`. */
+export const isWord = (text: string): boolean =>
+  !/^(null|true|false|)$/i.test(text) && JsonText.parse(text) === undefined
+
 const withoutLeadingZeros = (id: string): string => id.replace(/^0+/, '')
 
 const openingBracket = 0x5b

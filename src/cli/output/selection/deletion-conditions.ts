@@ -3,7 +3,7 @@
 import { JsonText } from '../../../data/values/json-text.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import { UnsupportedFormatError } from '../result.js'
-import { type Equality, itemsOf } from './condition.js'
+import { type Equality, isWord, itemsOf } from './condition.js'
 import { fieldText } from './field-text.js'
 import { separatorPattern } from './other-readings.js'
 import { isMistyped, isSameWord } from './other-spelling.js'
@@ -24,8 +24,13 @@ export function guardExclusion<Row>(
   const text = `${bytes}`
   const problem = describeImpossibleText({ column, bytes }) ?? (!isLiteral && describeList(text))
   if (problem) throw new UnsupportedFormatError(`nothing deleted: ${problem}`)
-  const isWord = !/^(null|true|false)$/i.test(text) && JsonText.parse(text) === undefined
-  const word = text.replace(/^[[({]["']?|["']?[\])}]$/g, '')
+  const keepsObjects = isWord(text)
+  const word = text.replace(/^[[({~"']+|[\])}"']+$/g, '')
+  const isMeant = (actual: string): boolean =>
+    isMistyped(actual, word) ||
+    (actual !== '' &&
+      text.startsWith(actual) &&
+      nextConditionPattern.test(text.slice(actual.length)))
   return {
     ...test,
     judge(row) {
@@ -33,7 +38,8 @@ export function guardExclusion<Row>(
       // A missing ID is compared as 0.
       if (value === undefined && !column.kind?.isId)
         return column.describeUnreadable?.(row) ?? false
-      if (!isWord || !(value instanceof JsonText) || !holdsObject(value)) return test.judge(row)
+      if (!keepsObjects || !(value instanceof JsonText) || !holdsObject(value))
+        return test.judge(row)
       onObject(row)
       return false
     },
@@ -43,7 +49,7 @@ export function guardExclusion<Row>(
         const actual = `${fieldText(item)}`
         // A similar text is another word if some key has the exact one.
         const isSame = isSameWord(actual, text)
-        if (!isSame && (evidence.hasEqualRow || !isMistyped(actual, word))) continue
+        if (!isSame && (evidence.hasEqualRow || !isMeant(actual))) continue
         const selected = `${column.name}!=${text} also selects ${quoteGoString(actual)}`
         const finding = { text: selected, severity: 'likelyMistake' } as const
         if (isSame) evidence.deletionMistake ??= finding
@@ -52,6 +58,9 @@ export function guardExclusion<Row>(
     },
   }
 }
+
+/** It follows a value after any other separator, as in `done+value.n<3`, but not in a URL. */
+const nextConditionPattern = /^\W+value\.[^?=<>]+[=<>]/
 
 const holdsObject = (json: JsonText): boolean =>
   json.type === 'array' ? [...json.children().values()].some(holdsObject) : json.type === 'object'

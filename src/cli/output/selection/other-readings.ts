@@ -11,24 +11,26 @@ export const separatorPattern = /[,;&|\n，；、]/
 
 const itemEndPattern = new RegExp(String.raw`${separatorPattern.source}|\s(?:and|or)\s`, 'i')
 
-/** Prometheus begins a pattern with `~`. */
-const quotedPattern = /^~?["'“„‘](.*)["'”“’]$|^~(\w.*)$/s
+/** Prometheus begins a pattern with `~`. A lone `*` is no pattern. */
+const quotedPattern = /^~?["'“„‘](.*)["'”“’]$/s
+const patternSyntax = /^(\*?)([^*].*)\*$|^~\^?(\w.*?)\$?$/s
 
-const unquote = (text: string): string => text.replace(quotedPattern, '$1$2')
+const unquote = (text: string): string => text.replace(quotedPattern, '$1')
 
 /** Returns a test of the values, or undefined if the text has only one reading, as most have. */
 export function createReadingFinder({ column, bytes }: Equality<never>) {
   const text = `${bytes}`
   const items = unquote(text).split(itemEndPattern).concat(text.split(itemEndPattern))
   const readings = [unquote(text), ...items.map((it) => unquote(it.trim()))].flatMap((item) => {
-    const pattern = /^(\*?)([^*].*)\*$/s.exec(item)
+    const pattern = patternSyntax.exec(item)
     if (item === '' || (item === text && pattern === null)) return []
-    const [, leadingStar, stem = ''] = pattern ?? []
+    const [, leadingStar, start, part] = pattern ?? []
+    const stem = start ?? part ?? ''
     const { isEqual } = createEquality(column, { operator: '=', typed: Buffer.from(item) })
     const isCondition = item.startsWith(`${column.name}=`) || /^value\.[^=<>]+[=<>]/.test(item)
     function matches(value: Value): boolean {
       if (pattern === null) return isCondition || isEqual(value)
-      return `${fieldText(value)}`[leadingStar ? 'includes' : 'startsWith'](stem)
+      return `${fieldText(value)}`[leadingStar || part ? 'includes' : 'startsWith'](stem)
     }
     return { matches, finding: describe(text, { item, isPattern: pattern !== null }) }
   })
@@ -38,13 +40,14 @@ export function createReadingFinder({ column, bytes }: Equality<never>) {
 
 function describe(text: string, { item, isPattern }: { item: string; isPattern: boolean }) {
   const isQuoted = !isPattern && item === unquote(text)
-  const rule = isPattern
-    ? 'a condition has no patterns'
-    : isQuoted
-      ? 'a condition compares quotes too'
-      : item === text.trim()
-        ? 'a condition compares white space too'
-        : 'a condition has no alternatives, and each further condition needs its own flag'
+  const rule =
+    isPattern || text.startsWith('~')
+      ? 'a condition has no patterns'
+      : isQuoted
+        ? 'a condition compares quotes too'
+        : item === text.trim()
+          ? 'a condition compares white space too'
+          : 'a condition has no alternatives, and each further condition needs its own flag'
   const problem = `no row has the text ${quoteGoString(text)}; ${rule}`
   return { text: problem, severity: isQuoted ? 'refusedAtOnce' : 'refused' } as const
 }

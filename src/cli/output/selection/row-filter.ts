@@ -12,6 +12,8 @@ export interface RowCounts {
   selected: number
   failed: number
   unjudged?: UnjudgedRows
+  /** The first row that --require could not judge. */
+  firstUnjudgedFailure?: UnjudgedRows
 }
 
 export function addUnjudged(counts: RowCounts, rows: UnjudgedRows): void {
@@ -72,9 +74,11 @@ export function createFilter<Row>(deps: FilterDeps<Row>): Omit<RowFilter<Row>, '
       counts.selected++
       for (const test of conditions) test.onSelected?.(row)
       if (requirements.length === 0) return true
-      const hasFailed = judgeRequirements(row) !== true
-      if (hasFailed) counts.failed++
-      return hasFailed
+      const result = judgeRequirements(row)
+      if (typeof result === 'string')
+        counts.firstUnjudgedFailure ??= { count: 1, key: keyOf(row), reason: result }
+      if (result !== true) counts.failed++
+      return result !== true
     },
     describeMismatch(row) {
       const column = conditions.find((test) => test.judge(row) !== true)?.column

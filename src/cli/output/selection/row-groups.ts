@@ -4,8 +4,10 @@ import { JsonText } from '../../../data/values/json-text.js'
 import { type Column, countKind } from '../columns/column.js'
 import type { RowQuery } from '../columns/query-types.js'
 import type { Value } from '../columns/value.js'
+import { UnsupportedFormatError } from '../result.js'
+import { findTitleProblem } from './column-titles.js'
 import { fieldText, isEmptyField } from './field-text.js'
-import { keyReaderOf } from './select-rows.js'
+import { keyReaderOf, type SelectionSettings, selectRows } from './select-rows.js'
 import { RowSorter } from './sort-rows.js'
 
 export interface RowGroup {
@@ -27,6 +29,12 @@ export const groupColumns = (fields: readonly Column<never>[]): readonly Column<
   ),
   { name: 'count', kind: countKind, value: ({ count }) => count },
 ]
+
+/** Throws for a title or an order that the groups cannot have. */
+export function checkGroups(fields: readonly Column<never>[], { sort }: SelectionSettings): void {
+  const problem = findTitleProblem(selectRows(groupColumns(fields), { sort }).columns)
+  if (problem !== undefined) throw new UnsupportedFormatError(problem)
+}
 
 export class RowGrouper<Row> {
   readonly #fields: readonly Column<Row>[]

@@ -9,7 +9,6 @@ import { decodeValue } from '../text/decode.js'
 import { displayText } from '../text/display-text.js'
 import { type Equality, parseCondition } from './condition.js'
 import { guardExclusion } from './deletion-conditions.js'
-import { isEmptyField } from './field-text.js'
 import { addUnjudged, createFilter, type RowCounts } from './row-filter.js'
 import {
   createComparisonTest,
@@ -17,6 +16,7 @@ import {
   type Evidence,
   findingOf,
   type RowTest,
+  requirePresence,
 } from './row-tests.js'
 import { keyReaderOf } from './select-rows.js'
 import { FieldReader } from './value-fields.js'
@@ -90,8 +90,7 @@ export function createRowQuery(options: RowQueryOptions): RowQuery {
       const test = createEqualityTest(condition, { evidence, earlier })
       earlier.push(condition)
       if (wantsEqual) return test
-      if (args === requirements)
-        return { ...test, judge: (row) => test.judge(row) && !isEmptyField(column.value(row)) }
+      if (args === requirements) return requirePresence(condition, test)
       if (purpose !== 'deletion') return test
       function onObject(row: Row): void {
         if (hasReportedObject) return
@@ -150,18 +149,19 @@ export function createRowQuery(options: RowQueryOptions): RowQuery {
       throw new UnsupportedFormatError(`${describeUnjudged(counts.unjudged)}; ${advice}`)
     },
     describeUnmet() {
-      const { selected, failed } = counts
+      const { selected, failed, firstUnjudgedFailure: first } = counts
       if (requirements.length === 0 || (selected > 0 && failed === 0)) return undefined
       if (selected === 0) return '--require needs at least one row, but there is none'
       const rows = `${failed} of ${formatCount(selected, 'row')}`
-      return `${rows} ${failed === 1 ? 'does' : 'do'} not meet --require`
+      const reason = first ? `; ${nameOf(first.key)} ${first.reason}` : ''
+      return `${rows} ${failed === 1 ? 'does' : 'do'} not meet --require${reason}`
     },
   }
 }
 
-const nameOf = (key: Uint8Array | undefined): string => (key ? displayText(key) : 'it')
+const nameOf = (key: Uint8Array | undefined): string => (key ? displayText(key) : 'a row')
 
 function describeUnjudged({ count, key, reason }: UnjudgedRows): string {
-  const first = count === 1 ? nameOf(key) : `the first${key ? `, ${nameOf(key)},` : ''}`
+  const first = count === 1 && key ? nameOf(key) : `the first${key ? `, ${nameOf(key)},` : ''}`
   return `${formatCount(count, 'row')} cannot be judged: ${first} ${reason}`
 }

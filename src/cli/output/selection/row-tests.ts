@@ -1,14 +1,16 @@
 // This module tests rows against one condition, and records the evidence from which `row-query.ts`
 // reports a mistyped one.
+import { JsonText } from '../../../data/values/json-text.js'
 import { GeneralError } from '../../../platform/operating-error.js'
 import type { Column } from '../columns/column.js'
 import type { Finding, Verdict } from '../columns/query-types.js'
 import type { Value } from '../columns/value.js'
 import { displayText } from '../text/display-text.js'
 import type { Comparison } from './comparison.js'
-import { type Equality, itemsOf } from './condition.js'
+import { type Equality, isWord, itemsOf } from './condition.js'
+import { fieldText, isEmptyField } from './field-text.js'
 import { createReadingFinder } from './other-readings.js'
-import { createNearMatchFinder } from './other-spelling.js'
+import { createNearMatchFinder, isSameWord } from './other-spelling.js'
 
 /** What the rows have shown about one condition. It outlasts a filter, of which a run has many. */
 export interface Evidence {
@@ -16,6 +18,8 @@ export interface Evidence {
   /** These two count only if no row has the text. */
   otherReading?: Finding | undefined
   nearMatch?: Finding | undefined
+  /** It is false once a row has had anything but an object in the field. */
+  onlyObjects?: Finding | false
   /** It is false once a row has shown that both of two `=` on a field can hold. */
   contradiction?: Finding | false
   /** It counts whatever other rows have. */
@@ -25,7 +29,7 @@ export interface Evidence {
 export const findingOf = (evidence: Evidence): Finding | undefined =>
   evidence.deletionMistake ??
   (evidence.hasEqualRow ? undefined : (evidence.otherReading ?? evidence.nearMatch)) ??
-  (evidence.contradiction || undefined)
+  (evidence.onlyObjects || evidence.contradiction || undefined)
 
 export interface RowTest<Row> {
   readonly column: Column<Row>
@@ -47,6 +51,10 @@ export function createEqualityTest<Row>(
   const rival = earlier.find((it) => wantsEqual && it.wantsEqual && it.column.name === column.name)
   const texts = rival && `${displayText(rival.bytes)} and ${displayText(bytes)}`
   const text = `${column.name} cannot be both ${texts}; a row must meet every condition`
+  const onlyObjects = isWord(`${bytes}`) && {
+    text: `${column.name} holds only objects, which equal no word; compare one of their fields`,
+    severity: 'likelyMistake' as const,
+  }
   const isContradictable = (): boolean => rival !== undefined && evidence.contradiction !== false
   return {
     column,
@@ -61,7 +69,9 @@ export function createEqualityTest<Row>(
         if (value !== undefined) evidence.otherReading ??= findReading?.(value)
         evidence.nearMatch ??= findNearMatch(value)
       }
-      if (value !== undefined && isContradictable()) {
+      if (evidence.onlyObjects !== false && !isEmptyField(value))
+        evidence.onlyObjects = value instanceof JsonText && value.type === 'object' && onlyObjects
+      if (!isEmptyField(value) && isContradictable()) {
         const isPossible = itemsOf(value, column) || (hasText && rival?.isEqual(value))
         const isSameText = rival?.bytes.equals(bytes)
         evidence.contradiction = isPossible || isSameText ? false : { text, severity: 'impossible' }
@@ -74,28 +84,47 @@ export function createEqualityTest<Row>(
 /** Returns a function that gives the finding for a value which the user may regard as equal. */
 function createNearMatchCheck({ column, bytes, wantsEqual }: Equality<never>) {
   const { name } = column
-  const findNearMatch = createNearMatchFinder(`${bytes}`)
-  const isNull = `${bytes}` === 'null'
+  const typed = `${bytes}`
+  const findNearMatch = createNearMatchFinder(typed)
+  const hasForms = typed.normalize('NFC') !== typed.normalize('NFD') || /^-?\d+\.0+$/.test(typed)
+  // `isSameWord()` is too slow for every row. A scalar that stays `JsonText` is a number like 1.0.
+  const mayHaveOtherForm = (value: Value): boolean =>
+    value instanceof JsonText
+      ? value.type === 'scalar'
+      : hasForms || (typeof value === 'string' && value.endsWith(' ') && typed !== '')
   const findInItems = (value: Value) =>
     (itemsOf(value, column) ?? [value])
       .map((it) => (typeof it === 'string' || it instanceof Uint8Array) && findNearMatch(it))
       .find(Boolean)
   return (value: Value): Finding | undefined => {
-    if (value === undefined && isNull) {
+    if (value === undefined && typed === 'null') {
       // In jq, a missing field is null.
       const advice = wantsEqual ? `${name}= to select` : `${name}!= to leave out`
       const text = `some rows lack ${name}, and a missing field is not null; write ${advice} them`
       return { text, severity: 'warning' }
     }
     const difference =
-      typeof value === 'string'
+      (typeof value === 'string'
         ? findNearMatch(value)
-        : typeof value === 'object' && findInItems(value)
+        : typeof value === 'object' && findInItems(value)) ||
+      (mayHaveOtherForm(value) && isSameWord(`${fieldText(value)}`, typed) && 'its spelling')
     if (!difference) return undefined
     const text = `${name} of a row differs from ${displayText(bytes)} only by ${difference}`
     return { text, severity: 'likelyMistake' }
   }
 }
+
+/** In --require, `!=` needs a field that is not empty. A bare `FIELD!=` also rejects `[]`. */
+export const requirePresence = <Row>({ column, bytes }: Equality<Row>, test: RowTest<Row>) => ({
+  ...test,
+  judge(row: Row): Verdict {
+    const verdict = test.judge(row)
+    if (verdict !== true) return verdict
+    const value = column.value(row)
+    const isEmptyJson = value instanceof JsonText && /^[[{]\s*[\]}]$/.test(value.text)
+    return !isEmptyField(value) && !(isEmptyJson && bytes.length === 0)
+  },
+})
 
 export const createComparisonTest = <Row>({ column, test }: Comparison<Row>): RowTest<Row> => ({
   column,

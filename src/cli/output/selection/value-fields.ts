@@ -20,7 +20,7 @@ const searchedDocumentsMax = 1000
 const expandedColumnsMax = 1000
 
 /** A template begins with `{{`. A byte order mark and UTF-16 do not make JSON plain text. */
-const objectStartPattern = /^(?:\xef\xbb\xbf|\xff\xfe|\xfe\xff)?[ \t\r\n\0]*\{(?!\0?\{)/
+const objectStartPattern = /^(?:\xef\xbb\xbf|\xff\xfe|\xfe\xff)?[ \t\r\n\0[]*\{(?!\0?\{)/
 const objectStartBytesMax = 256
 
 type FieldSource<Row> = (row: Row) => StoredValue | undefined

@@ -54,6 +54,43 @@ const get = 'get /j/ --prefix --columns key'
 const del = 'del /j/ --prefix'
 const wait = 'wait /j/ --prefix --timeout 1ms'
 
+describe('a text that a row has in another form', () => {
+  const none = '--expect-count 0 --where'
+  check(
+    ['{"x":1.0}', { x: 'Zu\u0308rich' }, { x: 'failed ' }, { x: 7 }],
+    [
+      ...['1', 'Z\u00fcrich', 'failed', '7.0'].map((text) => [
+        `${get} ${none} value.x=${text}`,
+        /^4 .*only by its spelling/,
+      ]),
+      ...['10', 'Zurich', 'fail', '7.1'].map((text) => [`${get} ${none} value.x=${text}`, '0']),
+    ],
+  )
+  check(withField([{ phase: 'Failed' }, null]), [
+    [`${get} ${none} value.x=Failed`, /^4 .*holds only objects/],
+    [`${get} --where key=/j/1 --require value.x!=Failed`, /^4 .*holds only objects/],
+    [`${get} --where key=/j/1 --require value.x!= --require value.x!=null`, '0'],
+  ])
+  check(withField(['done', 'new']), [
+    ...['~don', '~^done', 'done"', 'done+value.n<3', 'doneかつvalue.n=3'].map((text) => [
+      `${del} --where value.x!=${text}`,
+      /^4 .*nothing deleted/,
+      '1 2',
+    ]),
+    [`${get} ${none} value.x=~on`, /^4 .*no patterns/],
+    [`${get} ${none} value.x=~/on`, '0'],
+    ['find /j --count-by count:value.x', /^4 .*two columns are named "count"/],
+  ])
+  check(withField([null]), [[`${get} --where value.x=a --where value.x=b`, '0']])
+  check(withField([{ phase: 'Failed' }, 'Running']), [[`${get} ${none} value.x=Done`, '0']])
+  check(['[{"x":1},{"x', '[{{ .x }}]'], [[`${get} ${none} value.0.x=2`, /^4 .*1 row cannot be/]])
+  check(withField([['a'], [], {}, '0.5']), [
+    [`${get} --require value.x!=`, '7 | 2 3 | Error: 2 of 4 rows do not meet --require'],
+    [`${get} --where key=/j/2 --require value.x!=a`, '0'],
+    [`${get} --where key=/j/4 --require value.x<1`, /^7 .*; \/j\/4 has text that is not an int/],
+  ])
+})
+
 describe('a comparison that meets another kind', () => {
   const error =
     'Error: 3 rows cannot be judged: the first, /j/3, has text that is not an integer in ' +
@@ -269,7 +306,7 @@ describe('a field that no row has', () => {
 
 describe('--require', () => {
   check(withField([3, undefined, null, '', 'n/a', 0]), [
-    [`${get} --require value.x>0`, '7 | 2 3 4 5 6 | Error: 5 of 6 rows do not meet --require'],
+    [`${get} --require value.x>0`, /^7 \| 2 3 4 5 6 \| Error: 5 of 6 rows do not meet --require; /],
     [`${get} --require value.x!=0 --allow-unjudged`, /^7 \| 2 3 4 6 \| /],
     [`${get} --require value.x=`, /^7 \| 1 5 6 \| /],
     [`${get} --where value.x= --require value.x=`, '0'],
