@@ -113,8 +113,8 @@ export class PlannedOutput {
 
   /** Returns the declared columns that --columns, --where or --sort-by names. */
   async namedColumns(): Promise<ReadonlySet<string>> {
-    const { columns, query, sort } = await this.settings()
-    const declared = columns?.length || query || sort ? await this.#loadDeclared() : undefined
+    const { columns, query } = await this.settings()
+    const declared = columns?.length || query ? await this.#loadDeclared() : undefined
     if (declared === undefined) return new Set()
     const { prints, compares } = await this.selectRows(declared.printable, declared.comparable)
     const names = declared.printable.map(({ name }) => name)

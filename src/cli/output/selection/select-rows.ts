@@ -154,7 +154,7 @@ export const isPathOf = ({ name, fieldSource }: Column<never>, typedName: string
  * Calls `resolve`, which looks up the field of a flag such as --where. If it fails on the title of
  * a printed column, the error names the field of that column.
  */
-export function explainingTitles<T>(printed: readonly Column<never>[], resolve: () => T): T {
+function explainingTitles<T>(printed: readonly Column<never>[], resolve: () => T): T {
   try {
     return resolve()
   } catch (error) {
