@@ -32,7 +32,6 @@ import type {
   ChangeStreamOptions,
   PastOptions,
   PastSpan,
-  ReadRange,
   ServerBugs,
 } from './contracts/watch.js'
 import type { LeaseExpiry } from './lease/lease-expiry.js'
@@ -183,8 +182,6 @@ export interface WatchOptions {
    * revision up to which it has delivered all events.
    */
   onResume?: ((revision: bigint) => void) | undefined
-  /** The consumer's own check after a reconnect. It returns false if the cluster was restored. */
-  confirmHistory?: ((read: ReadRange) => Promise<boolean>) | undefined
   /** Called when a stream has ended and the watch is about to open another one. */
   onInterrupt?: ((cause: unknown) => void) | undefined
   /** Called for each response of the running watch, including those that are not delivered. */

@@ -59,14 +59,14 @@ const wordPattern = new RegExp(`(?:${inlineCommand}|${quoted}|[A-Z]{2} (?=[A-Z]{
  * Wraps a line at spaces, with a hanging indent. A word that is wider than a line stays whole, and
  * so does an indented line, which is a command or an item of a list.
  */
-export function wrapLine(line: string, width = Infinity, hangingIndent = indent): string[] {
+export function wrapLine(line: string, width = Infinity): string[] {
   if (/^\s/.test(line) || maxTextWidth(line) <= width) return [line]
   const [first = '', ...words] = line.match(wordPattern) ?? []
   const lines = [first]
   for (const word of words) {
     const joined = `${lines.at(-1)} ${word}`
     if (maxTextWidth(joined) <= width) lines.splice(-1, 1, joined)
-    else lines.push(hangingIndent + word)
+    else lines.push(indent + word)
   }
   return lines
 }

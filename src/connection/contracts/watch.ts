@@ -1,7 +1,6 @@
 // This module declares the arguments and results of the watch methods of `Connection`, which the
 // folder `watch/` implements.
 import type { KeyValue } from '../../protocol/etcd/gen/kv.js'
-import type { RangeRequest, RangeResponse } from '../../protocol/etcd/gen/rpc.js'
 import type { KeyRange } from '../../protocol/etcd/key-range.js'
 import type { ParsedWatchResponse } from '../../protocol/etcd/watch-response.js'
 
@@ -27,9 +26,6 @@ export interface Baseline {
   /** @internal The consumer knows the result of all changes after this revision. A listing: 0. */
   readonly completeAfter?: bigint | undefined
 }
-
-/** Sends a linearizable read. */
-export type ReadRange = (request: Partial<RangeRequest>) => Promise<RangeResponse>
 
 export interface ServerBugs {
   /** The response to a progress request can overtake earlier events (etcd#15220). */

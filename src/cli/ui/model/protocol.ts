@@ -238,7 +238,6 @@ export interface Row {
   size: number
   /** The revision of the last change, or 0 if it is unknown. */
   revision: number
-  isLeased?: boolean
   /** The preview of the value, or undefined if the key has been deleted. */
   value: Preview | undefined
   /**

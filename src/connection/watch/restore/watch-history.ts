@@ -4,11 +4,11 @@ import type { Event } from '../../../protocol/etcd/gen/kv.js'
 import type { ResponseHeader, WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { findDiscontinuity } from '../../cluster-position.js'
 import type { WatchCreate, WatchOptions } from '../../connection.js'
-import type { Baseline, ReadRange } from '../../contracts/watch.js'
+import type { Baseline } from '../../contracts/watch.js'
 import { emptyBaseline, latestOf, withEvents } from './baseline.js'
 import { findRestore, type RestoreCheckDeps, unlessRejected } from './restore-check.js'
 
-type HistoryOptions = Pick<WatchOptions, 'baseline' | 'confirmHistory' | 'samplesStart'>
+type HistoryOptions = Pick<WatchOptions, 'baseline' | 'samplesStart'>
 
 export class WatchHistory {
   readonly #request: WatchCreate
@@ -75,10 +75,10 @@ export class WatchHistory {
     created: ResponseHeader | undefined,
     deps: RestoreCheckDeps,
   ): Promise<boolean> {
-    const read: ReadRange = (request) => deps.connection.kv.range(request, deps.call)
     // A member can only lag behind its cluster, so a header that agrees needs no confirmation.
     if (this.#revision > 0n && (created === undefined || this.contradicts(created))) {
-      const current = await unlessRejected(read({ key: this.#request.key, count_only: true }))
+      const request = { key: this.#request.key, count_only: true }
+      const current = await unlessRejected(deps.connection.kv.range(request, deps.call))
       if (this.contradicts(current?.header)) return true
     }
     // A watch that starts in the future or at the first revision has no revisions to compare.
@@ -90,7 +90,7 @@ export class WatchHistory {
         : this.#options.baseline?.matchesAt
       if (matchesAt && (await unlessRejected(matchesAt(revision))) === false) return true
     }
-    return (await this.#options.confirmHistory?.(read)) === false
+    return false
   }
 }
 

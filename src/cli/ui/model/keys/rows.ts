@@ -134,12 +134,11 @@ function requestedKeyRange({ prefix, after, until }: Omit<RowsParams, 'at'>): Ke
 }
 
 export function toRow(kv: KeyValueView): Row {
-  const { key, value, modRevision, lease } = kv
+  const { key, value, modRevision } = kv
   return {
     key: bytesToArg(key),
     size: value.length,
     revision: modRevision,
-    ...(lease !== 0n && { isLeased: true }),
     value: previewValue(key, value),
   }
 }
