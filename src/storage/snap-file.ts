@@ -187,11 +187,7 @@ async function listSnapFiles(dir: string, files: Files): Promise<string[]> {
   return names.filter((name) => /^[0-9a-f]{16}-[0-9a-f]{16}\.snap$/.test(name))
 }
 
-export function encodeSnapFile(snap: SnapFile): Buffer {
-  return encodeSnapshot(toRaftSnapshot(snap))
-}
-
-function encodeSnapshot(snapshot: Snapshot): Buffer {
+export function encodeSnapshot(snapshot: Snapshot): Buffer {
   const data = Snapshot.encode(snapshot).finish()
   return Buffer.from(
     SnapFileMessage.encode({ crc: crc32c(data), data: Buffer.from(data) }).finish(),

@@ -8,7 +8,7 @@ import { createTokenProvider } from '../../src/server/auth-tokens.js'
 import { resolveServerConfig, type ServerConfig } from '../../src/server/config.js'
 import { Member } from '../../src/server/member.js'
 import type { JoinResult } from '../../src/server/membership/join.js'
-import { describeEntry, describeHardState } from '../../src/server/raft/describe.js'
+import { describeEntry } from '../../src/server/raft/describe.js'
 import type { MemoryStorage } from '../../src/server/raft/storage.js'
 import {
   createEmptyState,
@@ -18,6 +18,7 @@ import {
 import type { ServiceDeps } from '../../src/server/rpc/service-deps.js'
 import { openDataDir } from '../../src/storage/data-dir.js'
 import { CorruptionError } from '../../src/storage/errors.js'
+import { describeHardState } from '../server/raft/describe.js'
 import { FakeFiles } from '../support/disks/fake-files.js'
 import { corruptRecord, findLastRecord, type RecordLocation } from './damage.js'
 import type { SimulatedNetwork } from './network.js'

@@ -5,16 +5,19 @@ import { silentLog } from '../../src/platform/log.js'
 import { CorruptionError } from '../../src/storage/errors.js'
 import {
   decodeSnapFile,
-  encodeSnapFile,
+  encodeSnapshot,
   purgeSnapFiles,
   readNewestSnapFile,
   type SnapFile,
   setSnapFileAside,
   snapFileName,
+  toRaftSnapshot,
   writeSnapFile,
 } from '../../src/storage/snap-file.js'
 import { FakeFiles } from '../support/disks/fake-files.js'
 import { seededRandom } from '../support/values/seeded-random.js'
+
+const encodeSnapFile = (snap: SnapFile): Buffer => encodeSnapshot(toRaftSnapshot(snap))
 
 const dir = '/snap'
 const ids = [1n, 0xb39767d7bb8680en, 0xffff_ffff_ffff_fffdn] as const

@@ -1,7 +1,7 @@
 // `browse [key|prefix]` opens the terminal UI for viewing, editing and restoring keys and their
 // history. Every change is previewed first and can be undone.
 
-import { argToBytes, CommandError, defineCommand, UsageError } from '../framework/command.js'
+import { argToBytes, CommandError, defineCommand } from '../framework/command.js'
 import { fromFlag } from '../framework/sources/sources.js'
 import { UndoSummary } from '../ui/model/editing/undo-summary.js'
 import { screenDeps } from '../ui/terminal/screen-deps.js'
@@ -16,8 +16,7 @@ export const browseCommand = defineCommand({
       .option(...uiEncryptionConfigFlag)
       .option(...uiManagedFieldsFlag),
   options(flags, args) {
-    const [path = '', ...rest] = args
-    if (rest.length > 0) throw new UsageError('browse takes one key or prefix')
+    const [path = ''] = args
     return { ...flags, path }
   },
   formats: 'any',

@@ -23,7 +23,7 @@ import { locateContextsFile } from '../framework/flags/contexts-location.js'
 import type { ClusterContext, Settings } from '../framework/flags/global-flags.js'
 import { describeOrigin, formatSetting } from '../framework/flags/settings.js'
 import { formatSuggestedCommand } from '../framework/suggested/suggested-command.js'
-import { booleanKind, type Column, listKind } from '../output/columns/column.js'
+import { booleanKind, type Column } from '../output/columns/column.js'
 import type { SimpleRowWriter } from '../output/row-list.js'
 import { textWidth } from '../output/text/text-width.js'
 import { fieldsFromEnv, fieldsFromFlags } from './context/fields.js'
@@ -159,7 +159,7 @@ const listColumns: readonly Column<ListRow>[] = [
     value: ({ isCurrent }) => isCurrent,
     cell: ({ isCurrent }) => (isCurrent ? '*' : ''),
   },
-  { name: 'endpoints', kind: listKind, isLeftAligned: true, value: ({ endpoints }) => endpoints },
+  { name: 'endpoints', isLeftAligned: true, value: ({ endpoints }) => endpoints },
   { name: 'user', isLeftAligned: true, value: ({ user }) => user },
   {
     name: 'readOnly',
@@ -167,7 +167,7 @@ const listColumns: readonly Column<ListRow>[] = [
     isLeftAligned: true,
     value: ({ isReadOnly }) => isReadOnly,
   },
-  { name: 'protect', kind: listKind, isLeftAligned: true, value: (row) => row.protectedPrefixes },
+  { name: 'protect', isLeftAligned: true, value: (row) => row.protectedPrefixes },
 ]
 
 async function runList(ctx: CommandContext): Promise<void> {
@@ -368,8 +368,7 @@ export const contextCommand = defineGroup({
         .argument('[name]', 'context')
         .option('--effective', 'print the effective value and origin of every setting', false),
     options({ effective }, args): ShowOptions {
-      const [name, ...rest] = args
-      if (rest.length > 0) throw new UsageError('show takes one context')
+      const [name] = args
       if (effective && name !== undefined) {
         throw new UsageError('--effective takes no context name; use --context NAME')
       }

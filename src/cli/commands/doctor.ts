@@ -74,8 +74,7 @@ export const doctorCommand = defineCommand({
           .default(defaultTimeoutMs, '1s')
           .argParser(parseShortDurationMs),
       ),
-  options(flags, args, line) {
-    if (args.length > 0) throw new UsageError('doctor takes no arguments')
+  options(flags, _args, line) {
     const { strict, all: printsAll, from, walDir } = flags
     const timeout = timeoutFromFlag(flags.timeout, line)
     if (walDir !== undefined && from === undefined) throw new UsageError('--wal-dir needs --from')

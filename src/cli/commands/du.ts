@@ -31,8 +31,7 @@ export const duCommand = defineCommand({
       .option(...fromFlag)
       .option(...separatorFlag),
   options(flags, args) {
-    const [prefix = '', ...rest] = args
-    if (rest.length > 0) throw new UsageError('du takes one prefix')
+    const [prefix = ''] = args
     const { depth: depthMax, from } = flags
     if (depthMax < 1) throw new UsageError(`--depth must be at least 1, not ${depthMax}`)
     const directory = { prefix: argToBytes(prefix), separator: parseSeparator(flags.separator) }

@@ -104,8 +104,7 @@ export const exportCommand = defineCommand({
       const advice = 'use `get --prefix` to choose columns'
       throw new UsageError(`an export has no --columns; ${advice}`, 'unsupportedValue')
     }
-    const [prefix = '', ...rest] = args
-    if (rest.length > 0) throw new UsageError('export takes one key or prefix')
+    const [prefix = ''] = args
     const { from, format, toDir: folder, separator, namespace } = flags
     const directory = { prefix: argToBytes(prefix), separator: parseSeparator(separator) }
     const { manifest: isManifest, encryptionProviderConfig: encryptionConfig } = flags

@@ -69,8 +69,7 @@ export const findCommand = defineCommand({
       .option(...fromFlag)
       .option(...separatorFlag),
   options(flags, args, { explicitFlags }) {
-    const [prefix = '', ...rest] = args
-    if (rest.length > 0) throw new UsageError('find takes one prefix')
+    const [prefix = ''] = args
     const { value, newerThan, larger: largerThan, lease, from } = flags
     const search: Search = {
       newerThan,

@@ -25,8 +25,7 @@ export const lsCommand = defineCommand({
       .option(...fromFlag)
       .option(...separatorFlag),
   options(flags, args) {
-    const [prefix = '', ...rest] = args
-    if (rest.length > 0) throw new UsageError('ls takes one prefix')
+    const [prefix = ''] = args
     const { depth, from } = flags
     if (depth < 1) throw new UsageError(`--depth must be at least 1, not ${depth}`)
     const directory = { prefix: argToBytes(prefix), separator: parseSeparator(flags.separator) }

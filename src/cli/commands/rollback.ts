@@ -75,8 +75,7 @@ export const rollbackCommand = defineCommand({
   options(flags, args) {
     const { from, changes, deleted, since, prune, separator, movedFrom, fingerprint } = flags
     const planFlags: PlanFlags = flags
-    const [prefix = '', ...rest] = args
-    if (rest.length > 0) throw new UsageError('rollback takes one key or prefix')
+    const [prefix = ''] = args
     const directory = { prefix: argToBytes(prefix), separator: parseSeparator(separator) }
     checkDeletedFlags(flags)
     const move = movedFrom === undefined ? undefined : parseMove(movedFrom, directory)

@@ -36,8 +36,7 @@ export const topCommand = defineCommand({
       )
       .option('--until <moment>', 'end of the period in the backup', parsePeriodBound),
   options(flags, args) {
-    const [prefix = '', ...rest] = args
-    if (rest.length > 0) throw new UsageError('top takes one prefix')
+    const [prefix = ''] = args
     const { depth, limit, from, since, until, for: durationMs, metricsEndpoints } = flags
     if (depth < 1) throw new UsageError(`--depth must be at least 1, not ${depth}`)
     if (limit < 1) throw new UsageError(`--limit must be at least 1, not ${limit}`)

@@ -3,7 +3,7 @@
 // unless --write is given.
 
 import { parseSafeInt, ValueError } from '../framework/arguments/flag-values.js'
-import { defineCommand, UsageError } from '../framework/command.js'
+import { defineCommand } from '../framework/command.js'
 import { waitForAbort } from '../framework/process/interrupts.js'
 import { fromFlag } from '../framework/sources/sources.js'
 import { openBrowser } from './ui/browser.js'
@@ -24,8 +24,7 @@ export const uiCommand = defineCommand({
       .option(...uiEncryptionConfigFlag)
       .option(...uiManagedFieldsFlag),
   options(flags, args) {
-    const [path = '', ...rest] = args
-    if (rest.length > 0) throw new UsageError('ui takes one key or prefix')
+    const [path = ''] = args
     return { ...flags, path }
   },
   formats: 'any',

@@ -55,9 +55,6 @@ export function describeSnapshot({ metadata }: raft.Snapshot): string {
   return `snapshot ${metadata.term}/${metadata.index}${state}`
 }
 
-export const describeHardState = ({ term, vote, commit }: raft.HardState): string =>
-  `term=${term}${vote === 0n ? '' : ` vote=${describeId(vote)}`} commit=${commit}`
-
 export function describeMessage(message: raft.Message): string {
   const { term, logTerm, index, commit, entries, snapshot, context } = message
   const parts = [

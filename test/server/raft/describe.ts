@@ -4,7 +4,6 @@ import type { Entry, HardState, Message, Snapshot } from '../../../src/protocol/
 import {
   describeData,
   describeEntry,
-  describeHardState,
   describeId,
   describeMessage,
   describeSnapshot,
@@ -64,3 +63,6 @@ export function describeProgress(progress: DescribedProgress): string {
   if (!progress.recentActive) parts.push('silent')
   return parts.join(' ')
 }
+
+export const describeHardState = ({ term, vote, commit }: HardState): string =>
+  `term=${term}${vote === 0n ? '' : ` vote=${describeId(vote)}`} commit=${commit}`

@@ -15,7 +15,7 @@ import {
   explicitFormat,
 } from '../../framework/command.js'
 import { startProgressLine } from '../../framework/terminal/progress-line.js'
-import { booleanKind, type Column, listKind } from '../../output/columns/column.js'
+import { booleanKind, type Column } from '../../output/columns/column.js'
 import { openFolder, optionalFolderArg } from './folder.js'
 import { formatRangesTable } from './ranges.js'
 
@@ -102,7 +102,7 @@ const columns: readonly Column<VerifyRow>[] = [
   },
   { name: 'snapshots', value: ({ snapshotCount }) => snapshotCount },
   { name: 'rebuiltSnapshots', value: ({ comparedCount }) => comparedCount },
-  { name: 'problems', kind: listKind, isLeftAligned: true, value: ({ problems }) => problems },
+  { name: 'problems', isLeftAligned: true, value: ({ problems }) => problems },
   { name: 'liveRevision', value: ({ liveRevision }) => liveRevision },
   { name: 'liveProblem', isLeftAligned: true, value: ({ liveProblem }) => liveProblem },
 ]

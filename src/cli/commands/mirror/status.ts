@@ -19,12 +19,7 @@ import {
   type MirrorFacts,
 } from '../../../data/mirror/state.js'
 import { parseLongDurationMs } from '../../framework/arguments/flag-values.js'
-import {
-  type CommandContext,
-  CommandError,
-  defineCommand,
-  UsageError,
-} from '../../framework/command.js'
+import { type CommandContext, CommandError, defineCommand } from '../../framework/command.js'
 import { onceForEach } from '../../framework/io/once.js'
 import { type Destination, openDestination } from '../../framework/sources/destination.js'
 import { type Column, secondsKind } from '../../output/columns/column.js'
@@ -51,8 +46,7 @@ export const mirrorStatusCommand = defineCommand({
       'fail if a mirror is promoted, or further behind than this (e.g. 1m)',
       parseLongDurationMs,
     ),
-  options(flags, [prefix, ...rest]) {
-    if (rest.length > 0) throw new UsageError('mirror status takes only the destination prefix')
+  options(flags, [prefix]) {
     const listsAll = prefix === undefined && flags.positionKey === undefined
     const request = { ...parseDestinationOptions(flags), destinationPrefix: prefix ?? '' }
     return { ...request, listsAll, maxLagMs: flags.maxLag }

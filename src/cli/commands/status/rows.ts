@@ -158,7 +158,7 @@ export const statusColumns: readonly Column<StatusRow>[] = [
   },
   {
     name: 'alarms',
-    kind: { words: ['NOSPACE', 'CORRUPT'], isList: true },
+    kind: { words: ['NOSPACE', 'CORRUPT'] },
     isLeftAligned: true,
     isOptional: true,
     value: ({ alarms }) => (alarms.length === 0 ? undefined : alarms),

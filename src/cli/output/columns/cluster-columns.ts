@@ -4,7 +4,7 @@ import type { ResponseHeader, StatusResponse } from '../../../protocol/etcd/gen/
 import { hexId } from '../../../protocol/etcd/ids.js'
 import type { ResultOf } from '../result.js'
 import { humanSize, notInUsePercent } from '../text/numbers.js'
-import { booleanKind, bytesKind, type Column, idKind, listKind } from './column.js'
+import { booleanKind, bytesKind, type Column, idKind } from './column.js'
 import { parseInteger } from './value.js'
 
 type StatusRow = ResultOf<'endpointStatus'>['rows'][number]
@@ -85,7 +85,6 @@ const statusColumns: readonly Column<StatusRow>[] = [
   },
   {
     name: 'errors',
-    kind: listKind,
     fit: { narrowing: 'wrap' },
     value: ({ response }) => response.errors,
   },

@@ -58,8 +58,6 @@ export interface ColumnKind {
   readonly words?: readonly string[]
   /** Maps other spellings, in lower case, to the text that the column has. */
   readonly synonyms?: Readonly<Record<string, string>>
-  /** Whether the value is a list, which equals each of its items. */
-  readonly isList?: boolean
   /** Whether the value is a hexadecimal ID. Leading zeros do not count, so 0 equals no ID. */
   readonly isId?: boolean
   /** Whether the value is a whole number that is never negative. */
@@ -81,8 +79,6 @@ export const bytesKind: ColumnKind = { isCount: true, unit: 'bytes' }
 
 /** A number of seconds, which may have a fraction or a sign. */
 export const secondsKind: ColumnKind = { unit: 'seconds' }
-
-export const listKind: ColumnKind = { isList: true }
 
 export interface StoredValue {
   readonly key: Uint8Array

@@ -1,7 +1,7 @@
 // This module defines the columns of `member list`. The default columns match those of etcdctl.
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
-import { booleanKind, type Column, idKind, listKind } from './column.js'
+import { booleanKind, type Column, idKind } from './column.js'
 
 export const memberColumns: readonly Column<Member>[] = [
   { name: 'id', kind: idKind, value: ({ ID }) => hexId(ID) },
@@ -28,7 +28,6 @@ export const memberColumns: readonly Column<Member>[] = [
   // The distinct hosts of the peer and client URLs, without scheme and port.
   {
     name: 'hosts',
-    kind: listKind,
     isNamedOnly: true,
     value: ({ peerURLs, clientURLs }) => [...new Set([...peerURLs, ...clientURLs].map(hostOf))],
   },
@@ -45,7 +44,6 @@ function urlsColumn(
   return {
     name,
     title,
-    kind: listKind,
     fit: { narrowing: 'middle' },
     value,
     cell: (member) => value(member).join(','),

@@ -34,7 +34,6 @@ import {
   columnOfFlag,
   columnOfPart,
   idKind,
-  listKind,
   secondsKind,
 } from './column.js'
 import {
@@ -305,7 +304,6 @@ const timeToLiveColumns: readonly Column<LeaseTimeToLiveResponse>[] = [
 
 const keysColumn: Column<LeaseTimeToLiveResponse> = {
   name: 'keys',
-  kind: listKind,
   isLeftAligned: true,
   value: ({ keys }) => keys,
 }
@@ -389,7 +387,6 @@ const permissionRows = (role: string, response: AuthRoleGetResponse): readonly P
 
 const rolesColumn: Column<readonly string[]> = {
   name: 'roles',
-  kind: listKind,
   isLeftAligned: true,
   value: (roles) => roles,
   cell: (roles) => roles.map((role) => displayText(Buffer.from(role))),

@@ -380,10 +380,9 @@ test.each([...reads, 'auth status'].filter((line) => !line.includes('--count-onl
         ),
       )
     const rows = (await print()).map((text) => JSON.parse(text))
-    for (const { name, kind: { words, isList = false } = {} } of columns) {
+    for (const { name, kind: { words } = {} } of columns) {
       const values = rows.map((row) => row[name]).filter((it) => it !== undefined)
       for (const value of values) {
-        expect(Array.isArray(value), name).toBe(isList)
         if (typeof value === 'boolean' || words) expect(words, name).toContain(`${value}`)
       }
       // A watch would wait for the events that a condition omits.
