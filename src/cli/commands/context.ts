@@ -195,7 +195,7 @@ async function runList(ctx: CommandContext): Promise<void> {
   await ctx.out.printRows(listColumns, [rows], writeRow, { header })
   if (contexts.currentName !== undefined && !isSelectedByFlag(settings))
     warnOfOverride(ctx, contexts.currentName)
-  if (rows.length === 0 && ctx.stderr.isTTY) {
+  if (rows.length === 0 && ctx.audience.gets('hint')) {
     const command = formatSuggestedCommand(['context', 'set', 'NAME', '--endpoints', 'URL'])
     ctx.hint('there are no contexts yet; to create one', command)
   }

@@ -90,14 +90,8 @@ export const diffCommand = defineCommand({
       .option(...encryptionConfigFlag)
       .option(...managedFieldsFlag),
   options(flags, args): DiffOptions {
-    const [prefix = '', otherPrefix, ...rest] = args
+    const [prefix = '', otherPrefix] = args
     const { from, to, keysOnly, exitCode: failsOnDifference } = flags
-    if (rest.length > 0) {
-      throw new UsageError(
-        'diff takes at most two prefixes; pass the revisions, ' +
-          'files or clusters to compare as --from and --to',
-      )
-    }
     if (
       from === undefined &&
       to === undefined &&

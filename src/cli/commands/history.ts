@@ -137,7 +137,7 @@ export const historyCommand = defineCommand({
       if (isPrefix && isEmpty) await reportNoKeys(ctx, source, directory)
       if (!isPrefix && isEmpty && ctx.out.plan.expectedCount === 0 && !options.isLiteral)
         await refuseKeysBelow(source, directory, (prefix) => adviseOnPrefix(prefix, separator))
-      if (!ctx.stderr.isTTY) return
+      if (!ctx.audience.gets('hint')) return
       const key = displayText(name)
       if (isPeriodEmpty && !isEmpty)
         ctx.hint(`${key} has no changes since revision ${afterRevision + 1}`)

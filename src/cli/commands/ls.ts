@@ -62,7 +62,7 @@ export const lsCommand = defineCommand({
         { header: withCounts ? '    KEYS NAME' : undefined },
       )
       if (!isEmpty) return
-      if (ctx.stderr.isTTY && (await isKey(source, directory.prefix))) {
+      if (ctx.audience.gets('hint') && (await isKey(source, directory.prefix))) {
         const key = displayText(directory.prefix)
         const text = `${key} is a key and has no keys under it; \`get\` prints its value`
         ctx.hint(text)

@@ -237,7 +237,7 @@ test.each([
     /^Error: history takes one key, or a prefix that ends with the separator, such as \/app\/$/,
   ],
   [['diff', '/app'], 128, /^Error: diff needs --from or --to/],
-  [['diff', 'a', 'b', 'c'], 128, /^Error: diff takes at most two prefixes/],
+  [['diff', 'a', 'b', 'c'], 128, /^Error: there is 1 argument too many.*--from/],
   [['ls', '--from', '999'], 1, /revision 999 does not exist yet; the newest is 12$/],
 ])('%j fails with exit code %i', async (args, code, message) => {
   const result = await run(args, { connection: 'real', env: env(server.endpoint) })

@@ -50,7 +50,7 @@ export const pruneCommand = defineCommand({
       now: ctx.clock.wall(),
     })
     for (const problem of plan.problems) ctx.warning(problem)
-    if (plan.files.length === 0 && plan.reason !== undefined && ctx.stderr.isTTY)
+    if (plan.files.length === 0 && plan.reason !== undefined && ctx.audience.gets('hint'))
       ctx.hint(plan.reason)
     const versionsNote = plan.files[0] && (await describeVersions(ctx, folder, plan.files[0].name))
     const { removed, refusal }: PruneResult = isDryRun

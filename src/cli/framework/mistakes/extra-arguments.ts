@@ -10,6 +10,7 @@ import { childIndex, type DeclaredLine, hasRangeBeforeChild, ownArgs } from './d
 /** The flag whose value users tend to write as a further argument, by command. */
 export const flagsForExtraArg: Readonly<Record<string, readonly [subject: string, flag: string]>> =
   {
+    diff: ['a revision or a file', '--from'],
     'member add': ['a URL', '--peer-urls'],
     'member replace': ['a URL', '--peer-urls'],
     'member update': ['a URL', '--peer-urls'],

@@ -72,7 +72,7 @@ export async function reportNoKeys(
     const advice = `${suggestSeparator(prefix)}, or write ${displayText(below)} if that is meant`
     await refuseKeysBelow(source, directory, () => advice)
   }
-  if (!ctx.stderr.isTTY) return
+  if (!ctx.audience.gets('hint')) return
   const location = prefix.length === 0 ? '' : ` below ${displayText(prefix)}`
   ctx.hint(`no keys${location} in ${source.name} at revision ${await source.revision()}`)
 }

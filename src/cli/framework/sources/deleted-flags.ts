@@ -132,7 +132,7 @@ export function reportSearch(
   { prefix, keyCount, isPartial }: { prefix: Buffer; keyCount: number; isPartial?: boolean },
 ): void {
   // A list that covers the whole history needs no comment.
-  if (!ctx.stderr.isTTY || (keyCount > 0 && afterRevision <= 1)) return
+  if (!ctx.audience.gets('hint') || (keyCount > 0 && afterRevision <= 1)) return
   const keys = keyCount === 0 ? 'no deleted keys' : formatCount(keyCount, 'deleted key')
   const location = prefix.length === 0 ? '' : ` below ${displayText(prefix)}`
   const time =
