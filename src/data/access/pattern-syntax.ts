@@ -46,6 +46,8 @@ const otherSyntaxPatterns: readonly RegExp[] = [
 export function readAsPattern(prefix: string): MisreadPrefix | undefined {
   const syntax = otherSyntaxPatterns.map((it) => it.exec(prefix.trim())?.[0]).find(Boolean)
   if (syntax !== undefined) return { problem: `the ${syntax} is a part of the key`, meant: [] }
+  if (/^[\u200b-\u200f\u2060\ufeff]|[\u200b-\u200f\u2060\ufeff]$/.test(prefix))
+    return { problem: 'an invisible character at its edge is a part of the key', meant: [] }
   // Such a space is left when `/a/, /b/` is split at its comma.
   const hasOuterSpace = prefix.trim() !== prefix
   const problem =

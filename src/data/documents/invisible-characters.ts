@@ -15,8 +15,11 @@ const blank = String.raw`(?:${zeroWidthPattern.source}|[ \t])`
 /** The lookbehind keeps the search linear in a name with a long run of spaces. */
 const blankEdgePattern = new RegExp(`^${blank}+|(?<!${blank})${blank}+$`, 'gu')
 
-/** Returns `name` as it looks, without the spaces and zero-width characters at its edges. */
-export const trimInvisible = (name: string): string => name.replace(blankEdgePattern, '')
+const specialSpacePattern = new RegExp(specialSpace, 'g')
+
+/** Returns `name` as it looks: with ordinary spaces, and without invisible ones at its edges. */
+export const toVisibleName = (name: string): string =>
+  name.replace(specialSpacePattern, ' ').replace(blankEdgePattern, '')
 
 /** Writes each invisible character and each special space as an escape, such as `\u200b`. */
 export const escapeInvisible = (name: string): string =>

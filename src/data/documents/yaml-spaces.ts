@@ -11,8 +11,13 @@ import { describeSpecialSpace, hasSpecialSpace, specialSpace } from './special-s
 
 export const misplacedSpaceMessage = describeSpecialSpace('quote the text')
 
-/** Text seems to end before a `#`, although YAML starts no comment after a special space. */
-const valuePattern = new RegExp(`^${specialSpace}|${specialSpace}(?:#|$)`)
+/**
+ * Text seems to end before a `#`, although YAML starts no comment after a special space. A further
+ * line of a value may be a setting that is indented too far.
+ */
+const valuePattern = new RegExp(
+  String.raw`(?:^|\n[ \t]*(?:[\w.-]+:)?)${specialSpace}|${specialSpace}(?:#|$)`,
+)
 
 /** Other text may have absorbed the lines below it, so the edges of each line count. */
 const textPattern = new RegExp(
@@ -40,7 +45,8 @@ export function* findMisplacedSpaces(text: string): Generator<number, undefined,
     const isData = (isScalar && isBlockText) || type === 'comment' || type?.includes('quoted')
     const pattern = !isScalar ? syntaxPattern : isValue ? valuePattern : textPattern
     const index = isData ? -1 : source.search(pattern)
-    if (index >= 0) yield offset + index
+    // A match may begin with the line feed before the space's line.
+    if (index >= 0) yield offset + index + Number(source[index] === '\n')
     offset += source.length
     if (type !== 'space' && type !== 'anchor' && type !== 'tag') isValue = type === 'map-value-ind'
     isBlockText = type === 'block-scalar-header' || (isBlockText && !isScalar)

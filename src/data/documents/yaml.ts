@@ -21,7 +21,7 @@ import {
   WrittenProblem,
   WrittenWarning,
 } from './document.js'
-import { trimInvisible } from './invisible-characters.js'
+import { toVisibleName } from './invisible-characters.js'
 import {
   findSpaceProblem,
   findSyntaxError,
@@ -136,7 +136,7 @@ const valueLikeCommentPattern = /[ \t]*#+[^\s#]/y
 const colonOnNextLinePattern = /[ \t]*(#.*)?\r?\n *:(?=\s)/y
 
 /** Matches `name:value` and `name=value`. */
-const fieldLikePattern = /^([\p{L}\d_./-]+)[ \t]*[:=]/u
+const fieldLikePattern = /^([\p{L}\d_./-]+)[ \t]*[:=：]/u
 
 interface ConverterOptions {
   readonly text: string
@@ -233,7 +233,7 @@ class YamlConverter {
           'a name starts with a control character or a line separator; indent with ordinary spaces',
         )
       if (fields.has(name)) throw new WrittenProblem(nameLine, duplicateNameMessage(name))
-      const visibleName = (isPlain(key) && trimInvisible(name)) || name
+      const visibleName = (isPlain(key) && toVisibleName(name)) || name
       fields.set(name, {
         nameLine,
         visibleName,

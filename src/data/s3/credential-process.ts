@@ -13,9 +13,11 @@ export async function runCredentialProcess(
 ): Promise<Credentials> {
   const split = path.sep === '\\' ? splitWindowsCommand : splitPosixCommand
   const args = split(command)
-  // The errors below name the program, which here would be the value of a variable.
-  if (/^\w+=/.test(args[0] ?? ''))
-    throw new GeneralError('the command sets a variable, which needs a shell: use sh -c')
+  // The errors below name the program, which here could be the value of a variable.
+  if (/^(\w+=|[~$])/.test(args[0] ?? ''))
+    throw new GeneralError(
+      'the command begins with a variable or ~, which needs a shell: use sh -c',
+    )
   const { hasSucceeded, stdout, stderr } = await captureOutput(args, env)
   if (!hasSucceeded) throw new GeneralError(stderr.trim() || `${args[0]} failed without a message`)
   const { Version, AccessKeyId, SecretAccessKey, SessionToken, Expiration } = parseOutput(stdout)

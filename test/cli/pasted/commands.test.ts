@@ -89,7 +89,7 @@ describe('a context', () => {
     expect(await tsctl('--context prod put k v --strict=all')).toMatchObject(silent)
   })
 
-  test.each(['/a/_', '/a/\u3000', '\u3000あ/', '"_/a/"'])(
+  test.each(['/a/_', '/a/\u3000', '\u3000あ/', '"_/a/"', '/a/\u200b'])(
     'with the prefix %j only reads',
     async (item) => {
       await writeContexts(`    protect: [/b/, ${item}]`)

@@ -15,6 +15,10 @@ test.each([
   expect(() => parse(text)).toThrow(RegExp(`line ${line}: .*no-break`))
 })
 
+test('a key with a special space is refused', () => {
+  expect(() => parse('trusted-ca-file_c.pem: 1')).toThrow(/line 1: .*invisible/)
+})
+
 test('a special space is kept in quotes and between words', () => {
   expect(parse('name: "a_"').flagLookup('name')).toBe('a\u00a0')
   expect(parse('data-dir: my_data').flagLookup('data-dir')).toBe('my\u00a0data')

@@ -70,6 +70,7 @@ const cases: [string, Record<string, string>, string, string][] = [
     'its response is not JSON',
   ],
   ['a process', {}, `credential_process = TOKEN=${mark} false`, 'use sh -c'],
+  ['a process below ~', {}, `credential_process = ~/keys ${mark}`, 'use sh -c'],
   ['a continued source_profile', {}, `role_arn = r\nsource_profile = a${indented}`, 'indented'],
   [
     'a continued credential_source',

@@ -23,6 +23,7 @@ import {
   escapeInvisible,
   hasZeroWidth,
 } from '../../../data/documents/invisible-characters.js'
+import { hasSpecialSpace } from '../../../data/documents/special-spaces.js'
 import { findHiddenText } from '../../../data/documents/text-mistakes.js'
 import { findSpaceProblem, findSyntaxError, lineAt } from '../../../data/documents/yaml-errors.js'
 import { UsageError } from '../../framework/command.js'
@@ -73,7 +74,7 @@ export function parseConfigFile(content: string): ConfigFile {
       const keyPath = [...path, key]
       const dottedKey = keyPath.join('.').toLowerCase()
       const setting = settingsByKey.get(dottedKey)
-      if (hasZeroWidth(key)) {
+      if (hasZeroWidth(key) || hasSpecialSpace(key)) {
         const line = describeLine(lineAt(text, text.indexOf(key)))
         throw new UsageError(`${line}: ${describeInvisible(key)}`, 'failure')
       }

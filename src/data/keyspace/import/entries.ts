@@ -14,6 +14,7 @@ import {
 } from '../../documents/document.js'
 import { looksLikeEnv, parseEnv } from '../../documents/env.js'
 import { formatOfFileName, type InputFormat } from '../../documents/input-format.js'
+import { toVisibleName } from '../../documents/invisible-characters.js'
 import { looksLikeJson, tryParseJson } from '../../documents/json.js'
 import {
   nestedCharactersMax,
@@ -154,7 +155,11 @@ const noNames = { emptyNames: [], possibleFields: [], lookalikeNames: [] }
 
 function flatSettings(entries: ImportEntry[]): ParsedEntries {
   const topNames = entries.map(({ key, line }) => ({ name: `${key}`, line }))
-  return { entries: entries.map(withoutLease), ...noNames, origin: 'settings', topNames }
+  const lookalikeNames = topNames
+    .map((it) => ({ ...it, visibleName: toVisibleName(it.name) }))
+    .filter(({ name, visibleName }) => visibleName !== '' && visibleName !== name.trim())
+  const names = { ...noNames, lookalikeNames }
+  return { entries: entries.map(withoutLease), ...names, origin: 'settings', topNames }
 }
 
 /** A file of settings has no syntax for a lease. */

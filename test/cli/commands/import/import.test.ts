@@ -220,6 +220,7 @@ describe('a YAML name that looks like the name of a key', () => {
   test.each([
     ['a zero-width space and an ordinary one', 'port \u200b : 81\n', 'port', 1],
     ['a zero-width space', 'port\u200b: 81\n', 'port', 1],
+    ['a no-break space', 'max\u00a0size: 81\n', 'max size', 1],
     ['a leading word joiner', 'a: 1\n\u2060port: 81\n', 'port', 2],
     ['a section', 'db\u200b:\n  host: a\n  port: 81\n', 'db/port', 1],
     ['a section and its field', 'db\u200b:\n  port\u200b: 81\n', 'db/port', 1],
@@ -234,6 +235,16 @@ describe('a YAML name that looks like the name of a key', () => {
     expect(await allKeys()).toEqual([`/app/${name}=80`])
     expect(await prune(text, '--lists=index', '--force', '--strict=all')).not.toMatch(/^1 /)
     expect(await allKeys()).not.toContain(`/app/${name}=80`)
+  })
+
+  test.each([
+    ['a.properties', '\u200bport=81\n', 'port'],
+    ['a.yaml', 'db:\n  port：81\n', 'db/port'],
+  ])('--prune keeps the real key beside %s with %j', async (name, text, key) => {
+    await etcd.put(`/app/${key}`, '80')
+    const file = await writeTempFile(name, text)
+    const result = await tsctl('import', file, '--to-prefix', '/app', '--prune', '--yes')
+    expect([result, await allKeys()]).toEqual([expect.stringMatching(/^1 /), [`/app/${key}=80`]])
   })
 
   test('--prune keeps the real key if an earlier import has written the lookalike', async () => {
