@@ -29,6 +29,8 @@ export interface Holder {
   readonly name: string
   /** Whether it waits in the queue of `queueName`. */
   readonly waits?: boolean
+  /** Whether it joins the queue again with a new lease, if its lease expires before its turn. */
+  readonly requeues?: boolean
   /** Whether it renews an existing lease, and waits for the server after any jump of the clock. */
   readonly onlyRenews?: boolean
   readonly fixedTtlSeconds?: number
@@ -77,6 +79,7 @@ const withSignal =
   }
 
 const name = Buffer.from(queueName)
+const queued = { waits: true, requeues: true }
 const job = { held: /job started/, lost: /job terminated/ }
 
 export const holders: readonly Holder[] = [
@@ -85,12 +88,12 @@ export const holders: readonly Holder[] = [
     onlyRenews: true,
     run: command('lease keep-alive 1', { held: /keepalived/, lost: /expired or revoked/ }),
   },
-  { name: 'lock', waits: true, run: command('lock --ttl TTL queue', { held: /^queue\// }) },
-  { name: 'lock with a job', waits: true, run: command('lock --ttl TTL queue -- JOB', job) },
-  { name: 'lock --wait', waits: true, run: command('lock --ttl TTL --wait 99h queue -- JOB', job) },
+  { name: 'lock', ...queued, run: command('lock --ttl TTL queue', { held: /^queue\// }) },
+  { name: 'lock with a job', ...queued, run: command('lock --ttl TTL queue -- JOB', job) },
+  { name: 'lock --wait', ...queued, run: command('lock --ttl TTL --wait 99h queue -- JOB', job) },
   {
     name: 'elect',
-    waits: true,
+    ...queued,
     fixedTtlSeconds: 60,
     run: command('elect queue me', { held: /^queue\// }),
   },

@@ -95,8 +95,8 @@ export const leaseMutations: readonly SourceMutation[] = [
   {
     name: 'lock --wait starts its job with an unconfirmed lease',
     file: '../connection/concurrency/lease-queue.ts',
-    original: '(await candidate.session.confirm(signal))',
-    replacement: 'true',
+    original: 'candidate.session.confirm(signal)',
+    replacement: 'Promise.resolve(true)',
   },
   {
     name: 'lock prints its key with an unconfirmed lease',

@@ -45,7 +45,7 @@ class LeaseSimulation {
   readonly #network: Network
   readonly #ttlMs: number
   #poll: Parameters<HolderDeps['offerPoll']>[0] | undefined
-  /** Undefined while the holder starts, because it may still replace its lease. */
+  /** Undefined while the holder starts or `requeues`, because it may still replace its lease. */
   #leaseId: string | undefined
   #isPolling = false
   #hasEnded = false
@@ -104,7 +104,7 @@ class LeaseSimulation {
     if (delay === 'outage in flight') network.outageEndsAtMs = ms
     if (delay === 'sleep in flight') this.#machine.sleep(ms)
     await this.#wait((delay ? ms : 0) + 5000)
-    this.#leaseId = this.#server.newestLeaseId
+    if (!this.#holder.requeues) this.#leaseId = this.#server.newestLeaseId
   }
 
   async #startHolder(): Promise<void> {
@@ -112,7 +112,7 @@ class LeaseSimulation {
     const random = this.#choices
     const lost = (how: string) => this.#onLost(how)
     // A waiter of the client reports no loss: it revokes its lease and joins the queue again.
-    const onRevoke = () => lost('revoked by the holder')
+    const onRevoke = () => (this.#isQueued && !this.#hasLease()) || lost('revoked by the holder')
     const deps = { server: this.#server, network: this.#network, machine, random, onRevoke }
     const connection = await connectToModel(deps)
     const isPolled = random.oneIn(2)
@@ -224,7 +224,7 @@ class LeaseSimulation {
   }
 
   #checkExpiry(): void {
-    if (this.#hasEnded || this.#hasLease()) return
+    if (this.#hasEnded || this.#isQueued || this.#hasLease()) return
     this.#expiredAtMs ??= this.#time.now
     const { outageEndsAtMs, latencyMs } = this.#network
     const sinceMs = Math.max(this.#expiredAtMs, this.#machine.resumesAtMs, this.#lastFaultAtMs)
@@ -233,6 +233,11 @@ class LeaseSimulation {
       ? Math.max(sinceMs, outageEndsAtMs) + reportWithinMs + 4 * latencyMs
       : sinceMs + reportWithinMs
     if (this.#time.now > deadlineMs) this.#fail('an expired lease was not reported in time')
+  }
+
+  /** Such a waiter holds nothing, so it need not report that its lease has expired. */
+  get #isQueued(): boolean {
+    return this.#holder.requeues === true && this.statistics.claims === 0
   }
 
   #hasLease(): boolean {
