@@ -40,6 +40,19 @@ test.each([
   expect(countReadMiB()).toBeLessThan(70)
 })
 
+test('import - stops reading any other format after 64 MB', async () => {
+  const { stdin, countReadMiB } = hugeInput('a: 1\nb: ', 200)
+  const result = await run(['import', '-'], { stdin })
+  expect(lastLine(result)).toMatch(/^Error: standard input: the input exceeds 64 MB/)
+  expect(countReadMiB()).toBeLessThan(70)
+})
+
+test('import refuses a small file whose nested names form huge keys', async () => {
+  const fields = Object.fromEntries(Array.from({ length: 1000 }, (_, index) => [index, 1]))
+  const stdin = JSON.stringify({ ['k'.repeat(100_000)]: fields })
+  expect(lastLine(await run(['import', '-'], { stdin }))).toMatch(/names form exceed 64 MB$/)
+})
+
 const needsPipes = skipWhen(process.platform === 'win32', 'Windows has no mkfifo')
 
 test('import stops reading a named pipe too', needsPipes, async () => {

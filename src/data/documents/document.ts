@@ -126,6 +126,9 @@ interface Lookalike {
   readonly line: number
 }
 
+/** Every key repeats the names above it, so a small file could form gigabytes of keys. */
+const nameCharactersMax = 64 * 1024 * 1024
+
 /**
  * Returns one entry per value, using nested field names as path segments: `{"db":{"port":5432}}`
  * has the key `db/port`.
@@ -142,6 +145,7 @@ export function flattenMapping(
     lookalikeNames: [],
   }
   const { entries, emptyNames, possibleFields, lookalikeNames } = settings
+  let nameCharacters = 0
   function addFields(mapping: MappingNode, prefix: string, parent?: Lookalike): void {
     for (const [name, value] of mapping.values) {
       if (name === '') {
@@ -163,6 +167,9 @@ export function flattenMapping(
   }
   function add(name: string, node: DocumentNode, lookalike: Lookalike | undefined): void {
     const { line } = node
+    nameCharacters += name.length
+    if (nameCharacters > nameCharactersMax)
+      throw new WrittenProblem(line, 'the keys that the nested names form exceed 64 MB')
     if (lookalike !== undefined && !hasChildKeys(node, lists))
       lookalikeNames.push({ name, ...lookalike })
     if (node.kind === 'text' && node.possibleField !== undefined)

@@ -35,8 +35,10 @@ export class PipedText implements TextInput {
     return size
   }
 
-  async readAll(): Promise<Buffer> {
-    await this.#loadUntil(Number.POSITIVE_INFINITY)
+  /** Returns undefined as soon as the input exceeds `maxBytes`. */
+  async readAll(maxBytes: number): Promise<Buffer | undefined> {
+    await this.#loadUntil(maxBytes + 1)
+    if (this.#size > maxBytes) return undefined
     const bytes = Buffer.concat(this.#chunks.map((chunk) => chunk.bytes))
     // This releases the chunks, so that the input is not held twice.
     this.#chunks = [{ start: 0, bytes }]

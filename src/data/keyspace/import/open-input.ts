@@ -176,10 +176,22 @@ async function openAnyInput(
     warnOfUnusedOptions(`${name} is an export`, options, findings)
     return { source, kind: 'export' }
   }
-  const text = decodeTextFile(await (pipe?.readAll() ?? files.readFile(file)), name)
+  const text = decodeTextFile(await (pipe ? readPipe(pipe) : files.readFile(file)), name)
   if (pipe !== undefined && text.trim() === '')
     throw new InputError(`${name}: the input is empty; did the previous command fail?`)
   return parseInMemory(text, { ...options, file: name }, findings)
+}
+
+/** Only the JSON of `get` or Consul is large. A runtime has no longer string than that limit. */
+async function readPipe(pipe: PipedText): Promise<Buffer> {
+  const start = Buffer.alloc(64)
+  await pipe.read(start, 0)
+  const maxMegabytes = /^\W*[[{]/.test(start.toString('latin1')) ? 512 : 64
+  const bytes = await pipe.readAll(maxMegabytes * 1024 * 1024)
+  if (bytes !== undefined) return bytes
+  await pipe.close()
+  const advice = 'only an export or JSON Lines may be larger'
+  throw new InputError(`${pipe.name}: the input exceeds ${maxMegabytes} MB; ${advice}`)
 }
 
 /** These options are no error, because `diff` passes them to both of its sides. */
