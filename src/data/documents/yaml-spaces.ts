@@ -16,7 +16,7 @@ export const misplacedSpaceMessage = describeSpecialSpace('quote the text')
  * line of a value may be a setting that is indented too far.
  */
 const valuePattern = new RegExp(
-  String.raw`(?:^|\n[ \t]*(?:[\w.-]+:)?)${specialSpace}|${specialSpace}(?:#|$)`,
+  String.raw`(?:^|\n\s*[\w.-]+:)${specialSpace}|${specialSpace}(?:#|$)`,
 )
 
 /** Other text may have absorbed the lines below it, so the edges of each line count. */

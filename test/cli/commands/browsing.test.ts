@@ -222,7 +222,7 @@ describeWithEtcd('a real etcd', () => {
 })
 
 test.each([
-  [['ls', 'a', 'b'], 128, 'Error: ls takes one prefix'],
+  [['ls', 'a', 'b'], 128, 'Error: there is 1 argument too many'],
   [['ls', '--depth', '0'], 128, 'Error: --depth must be at least 1, not 0'],
   [['du', '--separator', ''], 128, 'Error: --separator needs at least one character'],
   [

@@ -23,6 +23,11 @@ export const deviations: Readonly<Record<ClientServerPair, Table>> = {
   'etcdctl with etcd': {},
 }
 
+/** The cases of `ownNameExitCodes` that keep their exit code, with a part of their own error. */
+export const ownNameErrors: Readonly<Record<string, string>> = {
+  'put/client-too-large': '--max-request-bytes',
+}
+
 /** The cases that differ only under the name tsctl, with their exit code under that name. */
 export const ownNameExitCodes: Readonly<Record<string, number>> = {
   // A write prints a table, which etcdctl refuses after the write.
@@ -35,6 +40,8 @@ export const ownNameExitCodes: Readonly<Record<string, number>> = {
   'user/grant-role/table': 0,
   // tsctl chooses one of several endpoints.
   'snapshot/save-two-endpoints': 0,
+  // tsctl stops reading at the limit, so its error cannot have the size.
+  'put/client-too-large': 1,
   // Any field is a sort target.
   'get/bad-sort-by': 0,
   // The deletion of a range or of every key needs a flag.

@@ -12,7 +12,7 @@ import { needsEtcdBefore } from '../../support/servers/etcd-version.js'
 import { needsEtcdIf } from '../../support/servers/real-etcd.js'
 import { type GoldenClient, needsTerminal, tsctlAsEtcdctl } from './clients.js'
 import { type Comparable, expectedComparable, toComparable } from './comparison.js'
-import { type ClientServerPair, deviations, ownNameExitCodes } from './deviations.js'
+import { type ClientServerPair, deviations, ownNameErrors, ownNameExitCodes } from './deviations.js'
 import { isCommand } from './difference-rule.js'
 import { type GroupHooks, groupHooks } from './group-hooks.js'
 import { type CaseWithSetup, casesWithSetup, type GoldenCase, groups } from './recording.js'
@@ -159,8 +159,9 @@ async function runScene(
 /** Compares only the exit code. A refused case is repeated as etcdctl, for the later cases. */
 async function runUnderOwnName(testCase: GoldenCase, stage: ReplayContext): Promise<Result> {
   const wanted = { exit: ownNameExitCodes[testCase.name] ?? 0, stdout: '', stderr: [] }
-  const { exit } = await runCase({ ...testCase, steps: undefined }, stage)
+  const { exit, stderr } = await runCase({ ...testCase, steps: undefined }, stage)
   if (exit !== 0) await runCase({ ...testCase, setup: [] }, { ...stage, client: stage.hands })
-  expect(exit, 'the case no longer differs').not.toBe(testCase.exit)
+  if (testCase.name in ownNameErrors) expect(stderr).toContain(ownNameErrors[testCase.name])
+  else expect(exit, 'the case no longer differs').not.toBe(testCase.exit)
   return { actual: { ...wanted, exit }, wanted }
 }

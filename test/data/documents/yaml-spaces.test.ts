@@ -29,7 +29,7 @@ test.each([
   ['a: 1_ # note', 1],
   ['a: [b,_c]', 1],
   ['a: 1\n  b:_2', 2],
-  ['a: 1\n  _b', 2],
+  ['a: 1\n  _b:_2', 2],
 ])('%j is refused for line %i', async (text, line) => {
   const { problems } = await readSettings(pasted(text), 'a.yaml')
   expect(problems[0]).toMatch(RegExp(`line ${line}: .*no-break`))

@@ -4,9 +4,9 @@
 import { revokeLease } from '../../../connection/concurrency/session.js'
 import { GuardError } from '../../../connection/contracts/guard.js'
 import { putConditions } from '../../../protocol/etcd/comparisons.js'
+import type { KeyValue } from '../../../protocol/etcd/gen/kv.js'
 import type { DeepPartial, PutRequest, PutResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { argToBytes, type CommandContext, CommandError, goQuote } from '../../framework/command.js'
-import { describeValue } from '../wait/goal.js'
 
 /** The conditions that the key must meet for the put to take effect. */
 interface PutCondition {
@@ -59,34 +59,33 @@ export async function putConditionally(
   if (first?.response_put) return print({ ...first.response_put, header: response.header })
   await revokeOwnLease()
   const [currentKv] = first?.response_range?.kvs ?? []
-  if (currentKv !== undefined) hintAtNewline(ctx, condition, currentKv.value)
-  const state =
-    currentKv === undefined ? 'does not exist' : describeMismatch(condition, currentKv.mod_revision)
+  const state = currentKv === undefined ? 'does not exist' : describeMismatch(condition, currentKv)
   throw new CommandError(`nothing written: ${goQuote(key)} ${state}`, { code: 'conditionNotMet' })
 }
 
 /** Names a final newline, which `echo` adds and `$(...)` removes, if only that differs. */
-function hintAtNewline(ctx: CommandContext, { value }: PutCondition, stored: Buffer): void {
-  if (value === undefined || !ctx.audience.gets('remedy')) return
-  const expected = argToBytes(value)
-  if (stored.equals(expected) || withoutNewlines(stored) !== withoutNewlines(expected)) return
+function describeNewline(value: string | undefined, stored: Buffer): string {
+  const expected = value === undefined ? stored : argToBytes(value)
+  if (stored.equals(expected) || withoutNewlines(stored) !== withoutNewlines(expected)) return ''
   const [longer, shorter] =
     stored.length > expected.length ? ['the value', '--if-value'] : ['--if-value', 'the value']
-  // The value may be a secret, and a job's terminal may lead to a log.
-  const shown = ctx.audience.gets('screenDetail') ? `the key has ${describeValue(stored)}; ` : ''
-  ctx.hint(`${shown}${longer} ends with a newline that ${shorter} lacks`)
+  return `; ${longer} ends with a newline that ${shorter} lacks`
 }
 
 const withoutNewlines = (value: Buffer): string =>
   value.toString('latin1', 0, value.findLastIndex((byte) => byte !== 0x0a && byte !== 0x0d) + 1)
 
 /** Says which condition an existing key does not meet. */
-function describeMismatch({ isAbsent, revision }: PutCondition, modRevision: string): string {
+function describeMismatch(
+  { isAbsent, revision, value }: PutCondition,
+  { mod_revision: modRevision, value: stored }: KeyValue,
+): string {
   const modified = `last modified at revision ${modRevision}`
   if (isAbsent) return `already exists (${modified})`
   if (revision !== undefined && revision !== BigInt(modRevision))
     return `was ${modified}, but --if-rev is ${revision}`
-  return `does not have the value given in --if-value (${modified})`
+  const newline = describeNewline(value, stored)
+  return `does not have the value given in --if-value (${modified})${newline}`
 }
 
 const buildCompares = (key: Buffer, { value, ...condition }: PutCondition) =>

@@ -206,7 +206,8 @@ to --command-timeout for that response.
 tsctl.
 * The lock is released when the command exits, even if its background processes keep running.
 * While it waits for the lock, tsctl outlasts any outage that ends within --wait. To cancel a job
-that waits, revoke its lease.
+that waits, revoke its lease. tsctl notices that within a third of --ttl, and takes it for an expiry
+if an outage that is longer than --ttl begins first.
 * If the lease of the holder is lost or its key is deleted, tsctl exits with 1. The command and the
 processes that it started first receive SIGTERM, and then SIGKILL. docs/reference/exit-codes.md
 describes the delays, and how tsctl forwards signals.

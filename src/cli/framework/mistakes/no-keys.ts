@@ -41,7 +41,8 @@ export async function explainNoKeys(ctx: CommandContext, options: NoKeysOptions)
   if (!needsExplanation(ctx, options) || options.isOneKeyMeant) return
   if (end !== undefined) {
     // The range of `del` has been confirmed.
-    if (command === 'get' && ctx.audience.gets('hint')) ctx.hint(describeEmptyRange(end))
+    if (command === 'get' && !isUnchecked && ctx.audience.gets('hint'))
+      ctx.hint(describeEmptyRange(end))
     return
   }
   const isMistake = looksLikePrefix(key) && !hasRangeFlag

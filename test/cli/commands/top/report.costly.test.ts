@@ -151,7 +151,7 @@ describe('the formats', () => {
 })
 
 test.each([
-  [['a', 'b'], 128, 'top takes one prefix'],
+  [['a', 'b'], 128, '1 argument too many'],
   [['--depth=0'], 128, '--depth must be at least 1'],
   [['--for=0'], 1, 'must be more than 0'],
   [['--sort-by=size', '-w=table'], 4, '--sort-by also takes bytes, writes'],

@@ -34,7 +34,8 @@ test.each(Object.entries(flagsForExtraArg))(
     const path = name.split(' ')
     const { flags } = await resolveCommand(path, registry, 'tsctl')
     expect(flags.map((it) => `--${it.name}`)).toContain(flag)
-    expect((await run([...path, '1', '2'], { terminal })).stderr).toContain(`with ${flag}`)
+    const args = name === 'diff' ? ['1', '2', '3'] : ['1', '2']
+    expect((await run([...path, ...args], { terminal })).stderr).toContain(`with ${flag}`)
   },
 )
 

@@ -173,12 +173,12 @@ test.each([
   ['/long', 'x'.repeat(100), 'the value ends with a newline that --if-value lacks'],
   ['/echoed', 'w', undefined],
 ])(
-  '`put %s --if-value` names a newline, but not the value, before its error in a pipe',
+  '`put %s --if-value` names a newline, but not the value, in its error',
   async (key, value, hint) => {
     const { code, stderr } = await tsctl(`put ${key} new --if-value ${value}`)
-    const error = expect.stringMatching(/^Error: nothing written: .* given in --if-value \(last/)
-    const lines = hint === undefined ? [error] : [hint, error]
-    expect([code, stderr.trimEnd().split('\n')]).toEqual([7, lines])
+    const [error, cause] = stderr.trimEnd().split('; ')
+    expect(error).toMatch(/^Error: nothing written: .* given in --if-value \(last.*\)$/)
+    expect([code, cause]).toEqual([7, hint])
   },
 )
 
