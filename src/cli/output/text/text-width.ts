@@ -38,9 +38,12 @@ const chunkLength = 512
 
 const firstWideCode = 0x1100
 
+/** Matches the simple text whose characters are all below `firstWideCode`. */
+const narrowPattern = /^[ -~\xa0-\xac\xae-\u02ff\u0370-\u0482\u048a-\u052f]*$/
+
 /** Returns the number of terminal columns that the text occupies. */
 export function textWidth(text: string): number {
-  if (isAscii(text)) return text.length
+  if (narrowPattern.test(text)) return text.length
   let width = 0
   if (isSimpleText(text)) {
     for (let index = 0; index < text.length; index++) {
