@@ -7,16 +7,24 @@
 // Keys are sent as strings. A byte that is not part of valid UTF-8 is encoded as the lone surrogate
 // U+DC00 + byte, as in command-line arguments, so every key survives a round trip.
 import type { Shell } from '../../framework/suggested/shell-quote.js'
+import type { ClusterMethods } from './cluster/protocol.js'
+import type { DeletedList, EditingMethods, WriteResult } from './editing/protocol.js'
 import type { Interval, RevisionObservation } from './history/revision-times.js'
+import type {
+  ChangeCounts,
+  ChangeKind,
+  Moment,
+  Preview,
+  ValueComparison,
+  ValueDetails,
+} from './keys/protocol.js'
 
-/**
- * A point in a source's history: a revision such as `1800`, or a time. It has the same syntax as
- * the part after `@` in `--from backup@20m`. Undefined means the latest state.
- */
-export type Moment = string | undefined
+export type * from './cluster/protocol.js'
+export type * from './editing/protocol.js'
+export type * from './keys/protocol.js'
 
 /** The request/response methods, each with its parameters and its result. */
-export interface Methods {
+export interface Methods extends ClusterMethods, EditingMethods {
   /** Describes the source, and includes its first rows if `includeRows` is set. */
   start: { params: { includeRows?: boolean }; result: SessionInfo }
   /** Lists the other sources that the UI can switch to. */
@@ -62,26 +70,6 @@ export interface Methods {
   history: { params: { key: string }; result: KeyHistory }
   /** Compares the values of a key at two moments. */
   difference: { params: { key: string; from: string; to: Moment }; result: ValueComparison }
-  /** Returns the space that each entry of a directory uses. */
-  space: { params: { prefix: string; at: Moment }; result: SpaceUsage }
-  /** Describes a member's database file. The result is undefined if the source is not a cluster. */
-  file: { params: object; result: DatabaseFile | undefined }
-  /**
-   * Downloads a copy of a member's database (see `DatabaseCopy`). After that, `space` also reports
-   * the size of old revisions.
-   */
-  oldRevisions: { params: object; result: { revision: number } }
-  cluster: { params: object; result: ClusterHealth }
-  /** Returns the figures of `tsctl top`. They are collected only while this is called regularly. */
-  activity: { params: object; result: ClusterActivity }
-  /** Reports on the backup of the cluster's context. The result is undefined if there is none. */
-  backup: { params: object; result: BackupReport | undefined }
-  findings: { params: object; result: { findings: Finding[] } }
-  access: { params: object; result: AccessOverview }
-  /** Prepares a change and returns its preview without writing anything. */
-  plan: { params: ChangeIntent; result: Plan }
-  /** Executes a plan exactly as it was previewed. */
-  write: { params: { plan: number }; result: WriteResult }
 }
 
 /** The streaming methods, which deliver their results as they become available. */
@@ -146,13 +134,6 @@ export interface Timeline {
 export interface BackupLoss extends Interval {
   /** A sentence that names the revisions and the cause. */
   description: string
-}
-
-export interface BackupReport {
-  /** A few words for a header, such as `backup stopped`. It is undefined if all is well. */
-  warning: string | undefined
-  /** A sentence that says how far the backup reaches, and what is wrong with it. */
-  summary: string
 }
 
 /**
@@ -267,78 +248,6 @@ export interface ReloadHint {
   reloadDelayMs: number
 }
 
-export interface DeletedList {
-  /** The most recently deleted keys, newest first. Keys that had a lease are omitted. */
-  rows: DeletedRow[]
-  /** The number of deleted keys without a lease, including those that `rows` omits. */
-  count: number
-  leasedCount: number
-  /** The first revision that was searched. */
-  fromRevision: number
-  /** The last revision that was searched. */
-  revision: number
-  /** Sentences that say where the list is incomplete. */
-  warnings: string[]
-}
-
-export interface DeletedRow {
-  key: string
-  /** The size and the preview of the last value. */
-  size: number
-  value: Preview
-  /** The revision of the deletion, or undefined if it happened in a gap of the history. */
-  revision: number | undefined
-  /** The last revision at which the key can be read. The keys of one deletion share it. */
-  revisionBefore: number
-  time: Interval | undefined
-}
-
-export type ChangeKind = 'added' | 'changed' | 'deleted'
-
-export type ChangeCounts = Record<ChangeKind, number>
-
-/**
- * The start of a value on one line. If `isDescription` is set, `text` describes the value instead,
- * as in `gzip` or `secret`.
- */
-export interface Preview {
-  text: string
-  isDescription: boolean
-}
-
-export interface ValueDetails {
-  key: string
-  /** The type of the value, such as `JSON`, `text`, `v1 ConfigMap` or `PNG image`. */
-  kind: string
-  size: number
-  /** The revision at which the key was created. */
-  createRevision: number
-  /** The revision of the key's last change. */
-  revision: number
-  version: number
-  lease: { id: string } | undefined
-  /**
-   * The decoded, multi-line form of a structured value, or undefined if it would add nothing to
-   * `stored`.
-   */
-  decoded: string | undefined
-  /** The stored text, or a dump of the bytes of a binary value. */
-  stored: string
-  /** Whether writing `stored` back produces the same bytes, so that the value can be edited. */
-  isText: boolean
-  /** Whether `stored` has only the start of the value. `decoded` is always complete. */
-  isTruncated: boolean
-  /**
-   * Whether the value is withheld because it is a secret. A request with `isRevealed` returns the
-   * value.
-   */
-  isMasked: boolean
-  /** For an object that only Kubernetes should change, the kubectl command that changes it. */
-  kubectlHint: string | undefined
-  /** The value as a `data:` URL, if it is an image. */
-  imageUrl: string | undefined
-}
-
 export interface KeyHistory {
   /** The changes, newest first. */
   changes: KeyChange[]
@@ -365,231 +274,6 @@ export interface KeyChange {
   isDeletion: boolean
   /** A one-line summary of the change, such as `burst 400 → 1200`. */
   summary: string
-}
-
-export interface ValueComparison {
-  lines: { mark: ' ' | '+' | '-'; text: string }[]
-  /** The mod revision of the key on the old side, or 0 if the key does not exist on that side. */
-  from: number
-  /** The mod revision of the key on the new side, or 0 if the key does not exist on that side. */
-  to: number
-}
-
-export interface SpaceUsage {
-  /** The entries of the directory, largest first. */
-  entries: Usage[]
-  /** The sum of the entries that are too small to be listed. */
-  rest: Usage
-  total: Usage
-}
-
-export interface DatabaseFile {
-  size: number
-  inUse: number
-  quota: number | undefined
-  /** The copy that can be downloaded, or undefined if no member can provide one now. */
-  copy: DatabaseCopy | undefined
-}
-
-/**
- * A copy of a member's database. Only a complete database shows which keys the old revisions belong
- * to.
- */
-export interface DatabaseCopy {
-  memberName: string
-  /** The member's role: `follower`, or `leader` if no follower is available. */
-  role: string
-  /** The number of bytes that are downloaded and stored temporarily on this machine. */
-  size: number
-  /** The revision of the copy, or undefined if it has not been downloaded yet. */
-  revision: number | undefined
-}
-
-export interface Usage {
-  /**
-   * The full path. It is empty if this `Usage` is the sum of the entries that are too small to
-   * show.
-   */
-  name: string
-  keyCount: number
-  bytes: number
-  /** The size of old revisions, or undefined if only current values are known. */
-  pastBytes: number | undefined
-  /** The largest entries of this directory, followed by the sum of the rest. */
-  children?: Usage[]
-}
-
-export interface ClusterHealth {
-  /** A short summary of the cluster's health, for display. */
-  verdict: string
-  state: 'good' | 'worse' | 'bad'
-  members: MemberHealth[]
-  /** The results of polling the cluster since the UI started, oldest first. */
-  samples: HealthSample[]
-}
-
-export interface MemberHealth {
-  name: string
-  address: string
-  /** The member's ID in decimal. */
-  id: string
-  role: string | undefined
-  version: string | undefined
-  size: number | undefined
-  inUse: number | undefined
-  quota: number | undefined
-  raftLag: number | undefined
-  // The member's response time. If it is undefined but the other metrics are set, the member is
-  // responding slowly and those metrics are from an earlier poll.
-  roundTripMs: number | undefined
-  // Problems of a member that does respond, such as no leader, a full disk or alarms.
-  warnings: string[]
-  /** The reason why the member's status is unavailable. */
-  problem: string | undefined
-}
-
-/**
- * The metrics from one poll. `members` is keyed by member name, and has null for a member that did
- * not respond.
- */
-export interface HealthSample {
-  time: number
-  revision: number | null
-  members: Record<string, { roundTripMs: number; raftLag: number; size: number } | null>
-}
-
-export interface ClusterActivity {
-  samples: ActivitySample[]
-  /** The length of the period that `prefixes` and `findings` describe. It is 0 at first. */
-  seconds: number
-  prefixes: PrefixActivity[]
-  findings: { message: string; remedy?: string | undefined }[]
-}
-
-/** One second of the members' metrics. A figure is undefined if it could not be measured. */
-export interface ActivitySample {
-  time: number
-  members: {
-    name: string
-    readsPerSecond: number | undefined
-    fsyncP99Ms: number | undefined
-    commitP99Ms: number | undefined
-    watchers: number | undefined
-  }[]
-}
-
-export interface PrefixActivity {
-  /** It is undefined in the row that sums up all other prefixes. */
-  prefix: string | undefined
-  writesPerSecond: number
-  bytesPerSecond: number
-  keys: number
-  isKeyCountExact: boolean
-  unchangedPercent: number | undefined
-  /** One rate for each second of the period. */
-  recentBytesPerSecond: number[]
-}
-
-/** The result of one check of `tsctl doctor`. */
-export interface Finding {
-  /** The name of the check. */
-  step: string
-  result: 'ok' | 'warning' | 'failure'
-  /** What the check observed. */
-  seen: string
-  remedy: string | undefined
-}
-
-export interface AccessOverview {
-  /**
-   * Whether authentication is enabled, or undefined if the user may not see that or the source does
-   * not report it.
-   */
-  isEnabled: boolean | undefined
-  /** The error message if the users and roles cannot be read. */
-  problem: string | undefined
-  users: { name: string; roles: string[] }[]
-  roles: { name: string; grants: Grant[] }[]
-  leases: LeaseSummary[]
-  /** Whether some users, roles or leases were omitted because there are too many. */
-  isTruncated: boolean
-}
-
-/** A role's permission on a key range. */
-export interface Grant {
-  canRead: boolean
-  canWrite: boolean
-  /** The range as text, such as `/app/` or `/a to /b`. It is empty for all keys. */
-  range: string
-  key: string
-  /**
-   * The `range_end`, as in an etcd request: empty for a single key, and NUL for all keys from `key`
-   * on.
-   */
-  end: string
-}
-
-export interface LeaseSummary {
-  id: string
-  secondsLeft: number
-  secondsGranted: number
-  keys: string[]
-  /** Whether the lease has more keys than `keys` lists. */
-  isTruncated: boolean
-}
-
-/** A change that the user wants to make. The `plan` method turns it into a `Plan`. */
-export type ChangeIntent =
-  /** `revision` is the mod revision that the user saw, or 0 if the key must not exist. */
-  | { what: 'put'; key: string; value: string; revision: number }
-  | { what: 'delete'; key: string }
-  | { what: 'deleteLevel'; prefix: string }
-  /** Restores a key or a directory to its state at a moment. */
-  | { what: 'restore'; key: string | undefined; prefix: string; at: string }
-  /** Restores the given deleted keys below a prefix, or all of them if `keys` is undefined. */
-  | { what: 'undelete'; prefix: string; keys: string[] | undefined }
-  | { what: 'undo'; write: number }
-
-/** The preview of a prepared change. */
-export interface Plan {
-  /** The ID to pass to `write`. */
-  id: number
-  title: string
-  /** The planned changes. For a large plan, only the first ones are listed. */
-  items: PlanItem[]
-  /** The diff of the value, if the plan changes a single key. */
-  lines: ValueComparison['lines']
-  /** The number of keys that the plan creates or changes. */
-  writtenCount: number
-  /** How many of those keys it creates. */
-  addedCount: number
-  deletedCount: number
-  /** Notes on which keys stay unchanged, and why. */
-  notes: string[]
-  /** The reason why the plan cannot be executed, if there is one. */
-  refusal: string | undefined
-  /** The equivalent tsctl command. */
-  command: string
-}
-
-export interface PlanItem {
-  key: string
-  mark: ChangeKind
-  summary: string
-}
-
-export interface WriteResult {
-  /** The ID to pass in an `undo` intent. */
-  id: number
-  title: string
-  /** The number of keys that were created or changed. */
-  writtenCount: number
-  deletedCount: number
-  revision: number
-  /**
-   * The keys that were skipped because another client changed them or the user may not write them.
-   */
-  skippedKeys: { key: string; reason: 'changed' | 'denied' }[]
 }
 
 /** One batch of search results, with the number of keys scanned so far. */

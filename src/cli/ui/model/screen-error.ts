@@ -25,3 +25,7 @@ const isRejection = (error: unknown): boolean =>
   error instanceof EtcdError
     ? rejectionStatuses.has(error.status)
     : error instanceof Error && isRejection(error.cause)
+
+export function rejectRequest(problem: string): never {
+  throw new ScreenError(problem)
+}

@@ -1,10 +1,10 @@
 // This module is the entry point of the web UI (`tsctl ui`). It owns the shared state and renders
 // the header, the cluster's health, one of the four views, the timeline, and a footer with the
 // equivalent tsctl command.
-import { formatCount } from '../../../platform/plural.js'
 import './bootstrap.js'
 import { type JSX, render } from 'preact'
 import { useCallback, useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
+import { formatWriteResult } from '../model/editing/write-message.js'
 import { equivalentCommand } from '../model/equivalent-command.js'
 import { escapeInvisible } from '../model/format.js'
 import {
@@ -273,17 +273,6 @@ function App({ sessionInfo, openSource }: AppProps): JSX.Element {
       </div>
     </AppContext.Provider>
   )
-}
-
-function formatWriteResult({ writtenCount, deletedCount, skippedKeys }: WriteResult): string {
-  const changedCount = writtenCount + deletedCount
-  const skippedNote =
-    skippedKeys.length === 0
-      ? ''
-      : `; ${formatCount(skippedKeys.length, 'key')} skipped (changed concurrently or not writable)`
-  const verb = writtenCount === 0 ? 'deleted' : 'written'
-  if (changedCount === 0) return `Nothing was written${skippedNote}`
-  return `${formatCount(changedCount, 'key')} ${verb}${skippedNote}. Press u to undo`
 }
 
 function CurrentView(): JSX.Element {

@@ -13,20 +13,13 @@ import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
 import { EtcdError } from '../../../../protocol/etcd/rpc-errors.js'
 import { argToBytes } from '../../../framework/arguments/argument.js'
 import type { CommandContext } from '../../../framework/command.js'
-import { openDestination } from '../../../framework/sources/destination.js'
 import { currentClusterOf } from '../../../framework/sources/sources.js'
 import {
   formatSuggestedCommand,
   localShell,
 } from '../../../framework/suggested/suggested-command.js'
-import type { ValueDecoder } from '../../../output/text/decode.js'
-import { loadAccessOverview } from '../cluster/access.js'
-import { createBackupMonitor } from '../cluster/backup-monitor.js'
-import { HealthMonitor, type HealthPoll } from '../cluster/health-monitor.js'
-import { OldRevisionReader } from '../cluster/old-revision-reader.js'
-import { loadSpaceUsage } from '../cluster/space.js'
-import type { Planner } from '../editing/planner.js'
-import type { UndoableWrite } from '../editing/undo-summary.js'
+import { type ClusterDeps, createClusterHandlers } from '../cluster/handlers.js'
+import { createEditingHandlers, type EditingDeps } from '../editing/handlers.js'
 import { splitKey } from '../format.js'
 import { countChangesBelow } from '../history/change-counts.js'
 import { listDeletedKeys } from '../history/deleted-rows.js'
@@ -42,8 +35,8 @@ import {
   loadValueDetails,
 } from '../keys/value.js'
 import type {
-  ClusterActivity,
-  Finding,
+  ClusterMethods,
+  EditingMethods,
   Methods,
   Moment,
   ReloadHint,
@@ -53,10 +46,11 @@ import type {
   StreamMethods,
 } from '../protocol.js'
 import { ScreenError } from '../screen-error.js'
+import type { Handlers } from './handler-types.js'
 import { LiveFeed } from './live-feed.js'
 import { SourceCache } from './source-cache.js'
 
-export interface SessionDeps {
+export interface SessionDeps extends ClusterDeps, EditingDeps {
   /** The command context. If the source is a cluster, the context targets that cluster. */
   readonly ctx: CommandContext
   /**
@@ -70,33 +64,11 @@ export interface SessionDeps {
   readonly at: Moment
   readonly version: string
   readonly canWrite: boolean
-  /** Returns the decoder for values, which is loaded when the first value is shown. */
-  loadDecoder(): Promise<ValueDecoder>
-  /** Receives each write, with the command that undoes it. */
-  onUndoableWrite(write: UndoableWrite): void
-  /** Creates a function that polls the status of the members each time it is called. */
-  createHealthPoller(ctx: CommandContext): () => Promise<HealthPoll>
-  /** Creates the source of the figures of `tsctl top`. */
-  createActivityFeed(ctx: CommandContext): Promise<ActivitySource>
-  /** Runs the checks of `tsctl doctor`. */
-  runDoctorChecks(ctx: CommandContext): Promise<readonly Finding[]>
   /** Lists the other sources that the UI can switch to. */
   listSources(): Promise<SourceList>
 }
 
-interface ActivitySource {
-  read(): Promise<ClusterActivity>
-  close(): void
-}
-
-/** One handler for each request/response method of the UI protocol. */
-export type MethodHandlers = {
-  /** `signal` is aborted when the caller no longer needs the result. */
-  readonly [Q in keyof Methods]: (
-    params: Methods[Q]['params'],
-    signal?: AbortSignal,
-  ) => Promise<Methods[Q]['result']>
-}
+export type MethodHandlers = Handlers<Methods>
 
 /** One handler for each streaming method of the UI protocol. */
 export type StreamHandlers = {
@@ -126,16 +98,17 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
   const { ctx, file } = deps
   const isCluster = file === undefined
   const live = new LiveFeed(ctx.clock)
-  const health = isCluster ? new HealthMonitor(deps.createHealthPoller(ctx), ctx.clock) : undefined
-  const hasNoQuorum = (): boolean => health?.hasNoQuorum ?? false
-  const cache = new SourceCache({ ctx, spec: file, live, path: deps.path, hasNoQuorum })
+  const cluster = createClusterHandlers(deps, { isCluster, openAt: (at) => cache.at(at) })
+  const { hasNoQuorum } = cluster
+  const cache: SourceCache = new SourceCache({
+    ctx,
+    spec: file,
+    live,
+    path: deps.path,
+    hasNoQuorum,
+  })
   const folder = isCluster ? ctx.settings.context?.backupLocation : file.path
   const timeline = new TimelineLoader(ctx, { isCluster, folder, live, path: deps.path })
-  const oldRevisionReader =
-    health && new OldRevisionReader(ctx, async () => (await health.getHealth()).members)
-  let planner: Promise<Planner> | undefined
-  let activityFeed: Promise<ActivitySource> | undefined
-  const openActivityFeed = () => (activityFeed ??= deps.createActivityFeed(ctx))
   let initialInfo: Promise<InitialInfo> | undefined
   const start = async (): Promise<SessionInfo> => {
     const isFirst = initialInfo === undefined
@@ -151,8 +124,13 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
     // The first call to `start` reuses the revision that `loadInitialInfo` has just read, because
     // the UI shows nothing until that call returns.
     const revision = isFirst ? info.revision : await (await cache.at(undefined)).revision()
-    return { ...info, revision, writes: (await planner)?.undoableWrites() ?? [] }
+    return { ...info, revision, writes: await editing.listUndoableWrites() }
   }
+  const editing = createEditingHandlers(deps, {
+    canWrite: deps.canWrite && isCluster,
+    cache,
+    start,
+  })
   const keyMethods = withReopenRetry(cache, keyHandlers(cache, timeline, deps))
   const keyStreams = keyStreamHandlers(ctx, cache, keyMethods)
   return {
@@ -177,28 +155,16 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
           assert(page !== undefined, 'the stream of changes ends with a complete page')
           return page
         }),
-      async space({ prefix, at }) {
-        // Prefer the database copy if there is one: unlike the cluster's API, it shows the size of
-        // old revisions.
-        const copy = at === undefined ? await oldRevisionReader?.source : undefined
-        return loadSpaceUsage(copy ?? (await cache.at(at)), prefix)
-      },
-      ...(health && oldRevisionReader
-        ? clusterHandlers(deps, { health, oldRevisionReader, openActivityFeed })
-        : fileHandlers),
-      ...(deps.canWrite && isCluster
-        ? writeHandlers(() => (planner ??= loadPlanner(deps, cache)), { start, cache })
-        : readOnlyHandlers),
+      ...cluster.methods,
+      ...editing.methods,
     }),
     streams: {
       ...keyStreams,
       live: (_, signal) => live.subscribe(signal),
     },
     async close() {
-      health?.close()
-      await activityFeed?.then((feed) => feed.close())
       live.close()
-      await oldRevisionReader?.close()
+      await cluster.close()
       await cache.close()
     },
   }
@@ -225,20 +191,13 @@ function keyStreamHandlers(
   }
 }
 
-type HandlersFor<Q extends keyof Methods> = Pick<MethodHandlers, Q>
-
 function keyHandlers(
   cache: SourceCache,
   timeline: TimelineLoader,
   { ctx: { clock }, file, loadDecoder }: SessionDeps,
 ): Omit<
   MethodHandlers,
-  | 'start'
-  | 'sources'
-  | 'space'
-  | 'changedRows'
-  | keyof typeof fileHandlers
-  | keyof typeof readOnlyHandlers
+  'start' | 'sources' | 'changedRows' | keyof ClusterMethods | keyof EditingMethods
 > {
   const openLatest = (): Promise<Source> => cache.at(undefined)
   return {
@@ -379,105 +338,6 @@ function wrapHandlers<A extends Partial<MethodHandlers>>(
   })
   // The cast is safe because wrapping does not change the signature of a handler.
   return Object.fromEntries(entries) as A
-}
-
-interface ClusterReaders {
-  readonly health: HealthMonitor
-  readonly oldRevisionReader: OldRevisionReader
-  openActivityFeed(): Promise<ActivitySource>
-}
-
-function clusterHandlers(
-  { ctx, runDoctorChecks }: SessionDeps,
-  { health, oldRevisionReader, openActivityFeed }: ClusterReaders,
-): HandlersFor<keyof typeof fileHandlers> {
-  const callOptions = { deadlineMs: ctx.globals.commandTimeoutMs }
-  return {
-    cluster: () => health.getHealth(),
-    activity: async () => (await openActivityFeed()).read(),
-    backup: createBackupMonitor(ctx),
-    findings: async () => ({ findings: [...(await runDoctorChecks(ctx))] }),
-    access: async () => loadAccessOverview(await ctx.connect(), callOptions),
-    async file() {
-      const { maintenance } = await ctx.connect()
-      const { dbSize, dbSizeInUse, dbSizeQuota } = await maintenance.status(callOptions)
-      const quota = Number(dbSizeQuota)
-      return {
-        size: Number(dbSize),
-        inUse: Number(dbSizeInUse),
-        quota: quota > 0 ? quota : undefined,
-        copy: await oldRevisionReader.describeCopy(),
-      }
-    },
-    async oldRevisions() {
-      await oldRevisionReader.download()
-      return { revision: (await oldRevisionReader.describeCopy())?.revision ?? 0 }
-    },
-  }
-}
-
-const fileHandlers = {
-  cluster: async () => rejectRequest('a file has no members'),
-  activity: async () => rejectRequest('only a cluster has metrics'),
-  backup: async () => undefined,
-  findings: async () => ({ findings: [] }),
-  access: async () => rejectRequest('only a cluster has users and permissions'),
-  file: async () => undefined,
-  oldRevisions: async () =>
-    rejectRequest('the sizes shown for a file already include old revisions'),
-}
-
-/** A read-only session gets these handlers, so it has no code path that writes. */
-const readOnlyHandlers = {
-  plan: async () => rejectRequest('this session is read-only'),
-  write: async () => rejectRequest('this session is read-only'),
-}
-
-/**
- * Loads the planner, which previews and executes writes. It is loaded only when the user makes the
- * first change, so that it does not delay showing the first keys.
- */
-async function loadPlanner(
-  { ctx, onUndoableWrite, loadDecoder }: SessionDeps,
-  cache: SourceCache,
-): Promise<Planner> {
-  const [{ Planner: PlannerClass }, { createUndoRecorder }] = await Promise.all([
-    import('../editing/planner.js'),
-    import('../../../framework/plans/undo.js'),
-  ])
-  return new PlannerClass({
-    decoder: await loadDecoder(),
-    destination: await openDestination(ctx),
-    openLatest: () => cache.reopenLatest(),
-    openAt: (at) => cache.at(at),
-    withLatest: (read) => cache.withLatest(read),
-    createUndoRecorder: (report) => createUndoRecorder(ctx, { report }),
-    onUndoableWrite,
-    formatCommand: (args) => formatSuggestedCommand(args, ctx),
-  })
-}
-
-function writeHandlers(
-  planner: () => Promise<Planner>,
-  { start, cache }: { start(): Promise<SessionInfo>; cache: SourceCache },
-): HandlersFor<'plan' | 'write'> {
-  return {
-    async plan(intent) {
-      const { canWrite, refusal } = await start()
-      return canWrite
-        ? (await planner()).plan(intent)
-        : rejectRequest(refusal ?? 'this session is read-only')
-    },
-    async write({ plan }) {
-      const writeResult = await (await planner()).write(plan)
-      await cache.reopenLatest()
-      return writeResult
-    },
-  }
-}
-
-function rejectRequest(problem: string): never {
-  throw new ScreenError(problem)
 }
 
 type InitialInfo = Omit<SessionInfo, 'writes' | 'rows'>

@@ -1,0 +1,104 @@
+// This module implements the methods of the UI protocol behind the Space, Cluster and Access views.
+import type { Source } from '../../../../data/keyspace/sources/source.js'
+import type { CommandContext } from '../../../framework/command.js'
+import type { ClusterActivity, ClusterMethods, Finding, Moment } from '../protocol.js'
+import { rejectRequest } from '../screen-error.js'
+import type { Handlers } from '../session/handler-types.js'
+import { loadAccessOverview } from './access.js'
+import { createBackupMonitor } from './backup-monitor.js'
+import { HealthMonitor, type HealthPoll } from './health-monitor.js'
+import { OldRevisionReader } from './old-revision-reader.js'
+import { loadSpaceUsage } from './space.js'
+
+export interface ClusterDeps {
+  readonly ctx: CommandContext
+  /** Creates a function that polls the status of the members each time it is called. */
+  createHealthPoller(ctx: CommandContext): () => Promise<HealthPoll>
+  /** Creates the source of the figures of `tsctl top`. */
+  createActivityFeed(ctx: CommandContext): Promise<ActivitySource>
+  /** Runs the checks of `tsctl doctor`. */
+  runDoctorChecks(ctx: CommandContext): Promise<readonly Finding[]>
+}
+
+interface ActivitySource {
+  read(): Promise<ClusterActivity>
+  close(): void
+}
+
+export function createClusterHandlers(
+  deps: ClusterDeps,
+  { isCluster, openAt }: { isCluster: boolean; openAt(at: Moment): Promise<Source> },
+) {
+  const { ctx } = deps
+  const health = isCluster ? new HealthMonitor(deps.createHealthPoller(ctx), ctx.clock) : undefined
+  const oldRevisionReader =
+    health && new OldRevisionReader(ctx, async () => (await health.getHealth()).members)
+  let activityFeed: Promise<ActivitySource> | undefined
+  const openActivityFeed = () => (activityFeed ??= deps.createActivityFeed(ctx))
+  const methods: Handlers<ClusterMethods> = {
+    async space({ prefix, at }) {
+      // Prefer the database copy if there is one: unlike the cluster's API, it shows the size of
+      // old revisions.
+      const copy = at === undefined ? await oldRevisionReader?.source : undefined
+      return loadSpaceUsage(copy ?? (await openAt(at)), prefix)
+    },
+    ...(health && oldRevisionReader
+      ? clusterHandlers(deps, { health, oldRevisionReader, openActivityFeed })
+      : fileHandlers),
+  }
+  return {
+    methods,
+    hasNoQuorum: (): boolean => health?.hasNoQuorum ?? false,
+    async close(): Promise<void> {
+      health?.close()
+      await activityFeed?.then((feed) => feed.close())
+      await oldRevisionReader?.close()
+    },
+  }
+}
+
+interface ClusterReaders {
+  readonly health: HealthMonitor
+  readonly oldRevisionReader: OldRevisionReader
+  openActivityFeed(): Promise<ActivitySource>
+}
+
+function clusterHandlers(
+  { ctx, runDoctorChecks }: ClusterDeps,
+  { health, oldRevisionReader, openActivityFeed }: ClusterReaders,
+): Omit<Handlers<ClusterMethods>, 'space'> {
+  const callOptions = { deadlineMs: ctx.globals.commandTimeoutMs }
+  return {
+    cluster: () => health.getHealth(),
+    activity: async () => (await openActivityFeed()).read(),
+    backup: createBackupMonitor(ctx),
+    findings: async () => ({ findings: [...(await runDoctorChecks(ctx))] }),
+    access: async () => loadAccessOverview(await ctx.connect(), callOptions),
+    async file() {
+      const { maintenance } = await ctx.connect()
+      const { dbSize, dbSizeInUse, dbSizeQuota } = await maintenance.status(callOptions)
+      const quota = Number(dbSizeQuota)
+      return {
+        size: Number(dbSize),
+        inUse: Number(dbSizeInUse),
+        quota: quota > 0 ? quota : undefined,
+        copy: await oldRevisionReader.describeCopy(),
+      }
+    },
+    async oldRevisions() {
+      await oldRevisionReader.download()
+      return { revision: (await oldRevisionReader.describeCopy())?.revision ?? 0 }
+    },
+  }
+}
+
+const fileHandlers = {
+  cluster: async () => rejectRequest('a file has no members'),
+  activity: async () => rejectRequest('only a cluster has metrics'),
+  backup: async () => undefined,
+  findings: async () => ({ findings: [] }),
+  access: async () => rejectRequest('only a cluster has users and permissions'),
+  file: async () => undefined,
+  oldRevisions: async () =>
+    rejectRequest('the sizes shown for a file already include old revisions'),
+}

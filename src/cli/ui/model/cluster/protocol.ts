@@ -1,0 +1,191 @@
+// This module declares the part of the UI protocol behind the Space, Cluster and Access views.
+import type { Moment } from '../keys/protocol.js'
+
+export interface ClusterMethods {
+  /** Returns the space that each entry of a directory uses. */
+  space: { params: { prefix: string; at: Moment }; result: SpaceUsage }
+  /** Describes a member's database file. The result is undefined if the source is not a cluster. */
+  file: { params: object; result: DatabaseFile | undefined }
+  /**
+   * Downloads a copy of a member's database (see `DatabaseCopy`). After that, `space` also reports
+   * the size of old revisions.
+   */
+  oldRevisions: { params: object; result: { revision: number } }
+  cluster: { params: object; result: ClusterHealth }
+  /** Returns the figures of `tsctl top`. They are collected only while this is called regularly. */
+  activity: { params: object; result: ClusterActivity }
+  /** Reports on the backup of the cluster's context. The result is undefined if there is none. */
+  backup: { params: object; result: BackupReport | undefined }
+  findings: { params: object; result: { findings: Finding[] } }
+  access: { params: object; result: AccessOverview }
+}
+
+export interface BackupReport {
+  /** A few words for a header, such as `backup stopped`. It is undefined if all is well. */
+  warning: string | undefined
+  /** A sentence that says how far the backup reaches, and what is wrong with it. */
+  summary: string
+}
+
+export interface SpaceUsage {
+  /** The entries of the directory, largest first. */
+  entries: Usage[]
+  /** The sum of the entries that are too small to be listed. */
+  rest: Usage
+  total: Usage
+}
+
+export interface DatabaseFile {
+  size: number
+  inUse: number
+  quota: number | undefined
+  /** The copy that can be downloaded, or undefined if no member can provide one now. */
+  copy: DatabaseCopy | undefined
+}
+
+/**
+ * A copy of a member's database. Only a complete database shows which keys the old revisions belong
+ * to.
+ */
+export interface DatabaseCopy {
+  memberName: string
+  /** The member's role: `follower`, or `leader` if no follower is available. */
+  role: string
+  /** The number of bytes that are downloaded and stored temporarily on this machine. */
+  size: number
+  /** The revision of the copy, or undefined if it has not been downloaded yet. */
+  revision: number | undefined
+}
+
+export interface Usage {
+  /**
+   * The full path. It is empty if this `Usage` is the sum of the entries that are too small to
+   * show.
+   */
+  name: string
+  keyCount: number
+  bytes: number
+  /** The size of old revisions, or undefined if only current values are known. */
+  pastBytes: number | undefined
+  /** The largest entries of this directory, followed by the sum of the rest. */
+  children?: Usage[]
+}
+
+export interface ClusterHealth {
+  /** A short summary of the cluster's health, for display. */
+  verdict: string
+  state: 'good' | 'worse' | 'bad'
+  members: MemberHealth[]
+  /** The results of polling the cluster since the UI started, oldest first. */
+  samples: HealthSample[]
+}
+
+export interface MemberHealth {
+  name: string
+  address: string
+  /** The member's ID in decimal. */
+  id: string
+  role: string | undefined
+  version: string | undefined
+  size: number | undefined
+  inUse: number | undefined
+  quota: number | undefined
+  raftLag: number | undefined
+  // The member's response time. If it is undefined but the other metrics are set, the member is
+  // responding slowly and those metrics are from an earlier poll.
+  roundTripMs: number | undefined
+  // Problems of a member that does respond, such as no leader, a full disk or alarms.
+  warnings: string[]
+  /** The reason why the member's status is unavailable. */
+  problem: string | undefined
+}
+
+/**
+ * The metrics from one poll. `members` is keyed by member name, and has null for a member that did
+ * not respond.
+ */
+export interface HealthSample {
+  time: number
+  revision: number | null
+  members: Record<string, { roundTripMs: number; raftLag: number; size: number } | null>
+}
+
+export interface ClusterActivity {
+  samples: ActivitySample[]
+  /** The length of the period that `prefixes` and `findings` describe. It is 0 at first. */
+  seconds: number
+  prefixes: PrefixActivity[]
+  findings: { message: string; remedy?: string | undefined }[]
+}
+
+/** One second of the members' metrics. A figure is undefined if it could not be measured. */
+export interface ActivitySample {
+  time: number
+  members: {
+    name: string
+    readsPerSecond: number | undefined
+    fsyncP99Ms: number | undefined
+    commitP99Ms: number | undefined
+    watchers: number | undefined
+  }[]
+}
+
+export interface PrefixActivity {
+  /** It is undefined in the row that sums up all other prefixes. */
+  prefix: string | undefined
+  writesPerSecond: number
+  bytesPerSecond: number
+  keys: number
+  isKeyCountExact: boolean
+  unchangedPercent: number | undefined
+  /** One rate for each second of the period. */
+  recentBytesPerSecond: number[]
+}
+
+/** The result of one check of `tsctl doctor`. */
+export interface Finding {
+  /** The name of the check. */
+  step: string
+  result: 'ok' | 'warning' | 'failure'
+  /** What the check observed. */
+  seen: string
+  remedy: string | undefined
+}
+
+export interface AccessOverview {
+  /**
+   * Whether authentication is enabled, or undefined if the user may not see that or the source does
+   * not report it.
+   */
+  isEnabled: boolean | undefined
+  /** The error message if the users and roles cannot be read. */
+  problem: string | undefined
+  users: { name: string; roles: string[] }[]
+  roles: { name: string; grants: Grant[] }[]
+  leases: LeaseSummary[]
+  /** Whether some users, roles or leases were omitted because there are too many. */
+  isTruncated: boolean
+}
+
+/** A role's permission on a key range. */
+export interface Grant {
+  canRead: boolean
+  canWrite: boolean
+  /** The range as text, such as `/app/` or `/a to /b`. It is empty for all keys. */
+  range: string
+  key: string
+  /**
+   * The `range_end`, as in an etcd request: empty for a single key, and NUL for all keys from `key`
+   * on.
+   */
+  end: string
+}
+
+export interface LeaseSummary {
+  id: string
+  secondsLeft: number
+  secondsGranted: number
+  keys: string[]
+  /** Whether the lease has more keys than `keys` lists. */
+  isTruncated: boolean
+}
