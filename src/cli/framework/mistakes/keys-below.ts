@@ -19,17 +19,20 @@ export async function describeKeysBelow(
   return count ? formatKeysBelow(count, directory) : undefined
 }
 
-/**
- * Throws for a check or a deletion that has found nothing, if there are keys below its argument.
- * `job:1` is below `job:`, which ends with punctuation, but `/jobs/10` is not below `/jobs/1`.
- */
+/** `job:1` is below `job:`, which ends with punctuation, but `/jobs/10` is not below `/jobs/1`. */
+export const endsWithPunctuation = (prefix: Buffer): boolean =>
+  /[\p{P}\p{S}]$/u.test(`${prefix}`.replaceAll('\ufffd', 'x'))
+
+/** Throws for a check or a deletion that has found nothing, if there are keys below its argument. */
 export async function refuseKeysBelow(
   source: Pick<Source, 'countKeys'>,
   { prefix, separator }: KeyDirectory,
   advise: (prefixBelow: Buffer) => string,
 ): Promise<void> {
-  const isPunctuated = /[\p{P}\p{S}]$/u.test(`${prefix}`.replaceAll('\ufffd', 'x'))
-  const directory = { prefix, separator: isPunctuated ? prefix.subarray(-1) : separator }
+  const directory = {
+    prefix,
+    separator: endsWithPunctuation(prefix) ? prefix.subarray(-1) : separator,
+  }
   const keysBelow = await describeKeysBelow(source, directory)
   if (keysBelow === undefined) return
   const message = `${displayText(prefix)} selects no key, but ${keysBelow}`

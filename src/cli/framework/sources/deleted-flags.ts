@@ -16,6 +16,7 @@ import { formatCount } from '../../../platform/plural.js'
 import { displayText } from '../../output/text/display-text.js'
 import { ValueError } from '../arguments/flag-values.js'
 import { type CommandContext, CommandError, UsageError } from '../command.js'
+import { endsWithPunctuation } from '../mistakes/keys-below.js'
 import { suggestSeparator } from '../suggested/suggested-command.js'
 import { printNotices } from './sources.js'
 
@@ -57,10 +58,17 @@ export async function openDeletedKeys(
   )
   const fullQuery = { ...query, now: ctx.clock.wall() }
   const deleted = await findDeletedKeys(source, fullQuery)
+  const adjacentKeys = await findAdjacentDeletedKeys(source, fullQuery)
+  const omissions = describeAdjacentKeys(adjacentKeys, query.directory)
+  const { prefix } = query.directory
+  if (ctx.out.plan.expectedCount === 0 && adjacentKeys?.count && endsWithPunctuation(prefix)) {
+    const advice = `write ${displayText(childPrefix(query.directory))} if that is meant`
+    throw new CommandError(`${omissions}, or ${advice}`, { code: 'unsupportedValue' })
+  }
   printNotices(ctx, [
     ...deleted.warnings,
     ...(await describeUnsearchedRevisions(source, deleted, query)),
-    ...describeAdjacentKeys(await findAdjacentDeletedKeys(source, fullQuery), query.directory),
+    ...omissions,
   ])
   return deleted
 }

@@ -6,7 +6,7 @@ import { UnsupportedFormatError } from '../result.js'
 import { type Equality, isWord, itemsOf } from './condition.js'
 import { fieldText } from './field-text.js'
 import { separatorPattern } from './other-readings.js'
-import { isMistyped, isSameWord } from './other-spelling.js'
+import { booleanSynonyms, isMistyped, isSameWord } from './other-spelling.js'
 import type { Evidence, RowTest } from './row-tests.js'
 
 interface ExclusionDeps<Row> {
@@ -25,9 +25,11 @@ export function guardExclusion<Row>(
   const problem = describeImpossibleText({ column, bytes }) ?? (!isLiteral && describeList(text))
   if (problem) throw new UnsupportedFormatError(`nothing deleted: ${problem}`)
   const keepsObjects = isWord(text)
+  const synonyms = booleanSynonyms(text)
   const word = text.replace(/^[[({~"']+|[\])}"']+$/g, '')
   const isMeant = (actual: string): boolean =>
     isMistyped(actual, word) ||
+    (text.includes('*') && word.split(/\.?\*/).every((part) => actual.includes(part))) ||
     (actual !== '' &&
       text.startsWith(actual) &&
       nextConditionPattern.test(text.slice(actual.length)))
@@ -48,7 +50,7 @@ export function guardExclusion<Row>(
       for (const item of itemsOf(value, column) ?? [value]) {
         const actual = `${fieldText(item)}`
         // A similar text is another word if some key has the exact one.
-        const isSame = isSameWord(actual, text)
+        const isSame = isSameWord(actual, text) || synonyms.includes(actual.toLowerCase())
         if (!isSame && (evidence.hasEqualRow || !isMeant(actual))) continue
         const selected = `${column.name}!=${text} also selects ${quoteGoString(actual)}`
         const finding = { text: selected, severity: 'likelyMistake' } as const

@@ -34,6 +34,17 @@ export function isMistyped(first: string, second: string): boolean {
   return isInside && short.slice(at + 1) === long.slice(at + 1)
 }
 
+const booleanWords = [
+  ['true', 'yes', 'y', 'on', '1'],
+  ['false', 'no', 'n', 'off', '0'],
+]
+
+/** Returns the words for `true` or `false`, or the boolean for one of those words. */
+export const booleanSynonyms = (text: string): readonly string[] =>
+  booleanWords.flatMap(([name = '', ...words]) =>
+    text.toLowerCase() === name ? words : words.includes(text.toLowerCase()) ? name : [],
+  )
+
 export type NearMatch = 'letter case' | 'a final newline' | 'letter case and a final newline'
 
 type FindNearMatch = (stored: string | Uint8Array) => NearMatch | undefined

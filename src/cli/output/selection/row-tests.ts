@@ -7,10 +7,10 @@ import type { Finding, Verdict } from '../columns/query-types.js'
 import type { Value } from '../columns/value.js'
 import { displayText } from '../text/display-text.js'
 import type { Comparison } from './comparison.js'
-import { type Equality, isWord, itemsOf } from './condition.js'
+import { createEquality, type Equality, isWord, itemsOf } from './condition.js'
 import { fieldText, isEmptyField } from './field-text.js'
 import { createReadingFinder } from './other-readings.js'
-import { createNearMatchFinder, isSameWord } from './other-spelling.js'
+import { booleanSynonyms, createNearMatchFinder, isSameWord } from './other-spelling.js'
 
 /** What the rows have shown about one condition. It outlasts a filter, of which a run has many. */
 export interface Evidence {
@@ -86,6 +86,9 @@ function createNearMatchCheck({ column, bytes, wantsEqual }: Equality<never>) {
   const { name } = column
   const typed = `${bytes}`
   const findNearMatch = createNearMatchFinder(typed)
+  const synonyms = (column.isStoredValue ? booleanSynonyms(typed) : []).map((it) =>
+    createEquality(column, { operator: '=', typed: Buffer.from(it) }),
+  )
   const hasForms = typed.normalize('NFC') !== typed.normalize('NFD') || /^-?\d+\.0+$/.test(typed)
   // `isSameWord()` is too slow for every row. A scalar that stays `JsonText` is a number like 1.0.
   const mayHaveOtherForm = (value: Value): boolean =>
@@ -107,6 +110,7 @@ function createNearMatchCheck({ column, bytes, wantsEqual }: Equality<never>) {
       (typeof value === 'string'
         ? findNearMatch(value)
         : typeof value === 'object' && findInItems(value)) ||
+      (synonyms.some((it) => it.isEqual(value)) && 'its spelling') ||
       (mayHaveOtherForm(value) && isSameWord(`${fieldText(value)}`, typed) && 'its spelling')
     if (!difference) return undefined
     const text = `${name} of a row differs from ${displayText(bytes)} only by ${difference}`

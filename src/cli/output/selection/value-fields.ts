@@ -3,6 +3,7 @@
 
 import { isEncrypted } from '../../../data/kubernetes/encryption-header.js'
 import { JsonText } from '../../../data/values/json-text.js'
+import { isBinary } from '../../../data/values/value-kind.js'
 import { bufferView, quoteGoString } from '../../../protocol/etcd/quote.js'
 import type { Column, StoredValue } from '../columns/column.js'
 import type { FieldUse, Finding } from '../columns/query-types.js'
@@ -154,11 +155,7 @@ export class FieldReader {
     const { key, value } = stored
     const document = this.#decode(value, key)
     if (typeof document !== 'object') {
-      if (document !== undefined) this.#lastProblem = `is unreadable (${document})`
-      else if (
-        objectStartPattern.test(bufferView(value).toString('latin1', 0, objectStartBytesMax))
-      )
-        this.#lastProblem = 'is not valid JSON'
+      this.#lastProblem = document ? `is unreadable (${document})` : describeUndecoded(value)
       if (this.#lastProblem) this.#firstUnreadable ??= `${displayText(key)} ${this.#lastProblem}`
       return undefined
     }
@@ -171,6 +168,13 @@ export class FieldReader {
     }
     return document
   }
+}
+
+/** Plain text has no fields, but a compressed value or a record of another format may have them. */
+function describeUndecoded(value: Uint8Array): string | undefined {
+  const start = bufferView(value).toString('latin1', 0, objectStartBytesMax)
+  if (objectStartPattern.test(start)) return 'is not valid JSON'
+  return isBinary(value) ? 'has a binary value' : undefined
 }
 
 /** Returns an object or an array as `JsonText`, because a list would be joined with commas. */

@@ -1,4 +1,5 @@
 // Tests each way in which a condition can fail a command, beside the nearest line that is correct.
+import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import { startBackedUpCluster } from '../../../support/backups/backed-up-cluster.js'
@@ -17,10 +18,11 @@ afterAll(async () => {
   await server[Symbol.asyncDispose]()
 })
 
-/** Stores each value under /j/1, /j/2 and so on. A value that is no string is stored as JSON. */
+/** Stores each value under /j/1, /j/2 and so on. Only strings and bytes are not stored as JSON. */
 async function store(values: readonly unknown[], prefix = '/j/'): Promise<void> {
   await etcd.deletePrefix({ from: '' })
-  const textOf = (value: unknown) => (typeof value === 'string' ? value : JSON.stringify(value))
+  const textOf = (value: unknown) =>
+    typeof value === 'string' || Buffer.isBuffer(value) ? value : JSON.stringify(value)
   await Promise.all(values.map((value, index) => etcd.put(prefix + (index + 1), textOf(value))))
 }
 
@@ -89,6 +91,49 @@ describe('a text that a row has in another form', () => {
     [`${get} --where key=/j/2 --require value.x!=a`, '0'],
     [`${get} --where key=/j/4 --require value.x<1`, /^7 .*; \/j\/4 has text that is not an int/],
   ])
+})
+
+describe('another word for a boolean', () => {
+  const refused = /^4 .*--literal/
+  check(withField([true, false]), [
+    ...['yes', 'Y', 'on', '1', 'no', '0'].map((it) => [
+      `${del} --where value.x!=${it}`,
+      refused,
+      '1 2',
+    ]),
+    [`${get} --where value.x=yes --expect-count 0`, refused],
+    [`${get} --require value.x!=off`, refused],
+    [`${get} --where value.x=yes`, /^0 .*only by its spelling/],
+    [`${get} --where value.x=unknown --expect-count 0`, '0'],
+    [`${del} --where value.x!=true`, '0 | 1', '1'],
+    [`${del} --where value.x!=yes --literal`, '0 | 2'],
+  ])
+  check(withField([true, 'yes', false]), [
+    [`${del} --where value.x!=yes`, refused, '1 2 3'],
+    [`${del} --where value.x!=true`, refused, '1 2 3'],
+    [`${del} --where value.x!=true --where value.x!=yes`, '0 | 1', '1 2'],
+  ])
+  check(['true', 'false'], [[`${del} --where value!=yes`, refused, '1 2']])
+  check(withField(['on', 1]), [[`${get} --where value.x=yes --expect-count 0`, '0']])
+})
+
+describe('del with != and a star', () => {
+  check(withField(['done', 'new']), [
+    ...['*', '**', '.*', '*ne', 'd*e'].map((it) => [
+      `${del} --where value.x!=${it}`,
+      /^4 .*nothing deleted.*--literal/,
+      '1 2',
+    ]),
+    [`${del} --where value.x!=*.example.com`, '0 | 2'],
+    [`${del} --where value.x!=* --literal`, '0 | 2'],
+  ])
+  check(withField(['done', '*']), [[`${del} --where value.x!=*`, '0 | 1', '2']])
+})
+
+describe('a value that is not UTF-8', () => {
+  const none = `${get} --where value.x=a --expect-count 0`
+  check([gzipSync('{"x":"a"}')], [[none, /^4 .*\/j\/1 has a binary value/]])
+  check([Buffer.from('Z\u00fcrich', 'latin1'), '', { x: 'b' }], [[none, '0']])
 })
 
 describe('a comparison that meets another kind', () => {
@@ -245,6 +290,16 @@ describe('a missing key with keys below it', () => {
   ])('beside %s1, `%s` gives %s', async (prefix, line, expected) => {
     await store(['a'], prefix)
     expect(await tsctl(line)).toEqual(matching(expected))
+  })
+  test.each([
+    ['task: --expect-count 0', /^4 .*task:1.*--separator/],
+    ['task: --expect-count 1 --separator :', /^0 \| task:1/],
+    ['task:/ --expect-count 0', /^0/],
+    ['task --expect-count 0', /^0/],
+  ])('after task:1 was deleted, `find --deleted %s` gives %s', async (line, expected) => {
+    await store(['a'], 'task:')
+    await store([])
+    expect(await tsctl(`find --deleted ${line}`)).toMatch(expected)
   })
 })
 
