@@ -18,6 +18,12 @@ const initialBytes = 512
 /** Up to this size, copying with a loop is faster than a native copy. */
 const maxLoopCopyBytes = 128
 
+/**
+ * The busiest loops first check the types of their inputs, which cannot fail. Only then does the
+ * executable's compiler know the types, which makes the loop up to eight times as fast.
+ */
+const typeError = (): Error => new Error('internal error: unexpected type of output')
+
 export interface OutputBufferOptions {
   hex: boolean
   /**
@@ -92,17 +98,17 @@ export class OutputBuffer {
    * `write()`.
    */
   ascii(text: string): this {
-    this.#reserve(text.length)
-    const buffer = this.#buffer
+    const { length } = text
+    const buffer = this.#reserve(length)
+    if (!(typeof text === 'string' && buffer instanceof Uint8Array)) throw typeError()
     let end = this.#sizeBytes
-    for (let i = 0; i < text.length; i++) buffer[end++] = text.charCodeAt(i)
+    for (let i = 0; i < length; i++) buffer[end++] = text.charCodeAt(i)
     this.#sizeBytes = end
     return this
   }
 
   spaces(count: number): this {
-    this.#reserve(count)
-    const buffer = this.#buffer
+    const buffer = this.#reserve(count)
     const end = this.#sizeBytes + count
     if (count > maxLoopCopyBytes) buffer.fill(space, this.#sizeBytes, end)
     else for (let offset = this.#sizeBytes; offset < end; offset++) buffer[offset] = space
@@ -122,8 +128,7 @@ export class OutputBuffer {
    * keys are so short that a loop is faster than a native copy.
    */
   range(bytes: Buffer, from: number, to: number): this {
-    this.#reserve(to - from)
-    const buffer = this.#buffer
+    const buffer = this.#reserve(to - from)
     let end = this.#sizeBytes
     if (to - from > maxLoopCopyBytes) end += bytes.copy(buffer, end, from, to)
     else for (let offset = from; offset < to; offset++) buffer[end++] = bytes[offset] ?? 0
@@ -133,15 +138,12 @@ export class OutputBuffer {
 
   /** Appends bytes between double quotes, and doubles each quote in them, as CSV requires. */
   quoted(bytes: Uint8Array): this {
-    this.#reserve(2 * bytes.length + 2)
-    const buffer = this.#buffer
-    // The executable's compiler needs this check to know the types. The loop is then eight times
-    // as fast.
-    if (!(bytes instanceof Uint8Array && buffer instanceof Uint8Array))
-      throw new Error('internal error: not bytes')
+    const { length } = bytes
+    const buffer = this.#reserve(2 * length + 2)
+    if (!(bytes instanceof Uint8Array && buffer instanceof Uint8Array)) throw typeError()
     let end = this.#sizeBytes
     buffer[end++] = quote
-    for (let i = 0; i < bytes.length; i++) {
+    for (let i = 0; i < length; i++) {
       const byte = bytes[i] ?? 0
       if (byte === quote) buffer[end++] = quote
       buffer[end++] = byte
@@ -225,11 +227,13 @@ export class OutputBuffer {
     return this
   }
 
-  #reserve(bytes: number): void {
+  /** Returns the buffer, with space for `bytes` more. */
+  #reserve(bytes: number): Buffer {
+    const buffer = this.#buffer
     const requiredBytes = this.#sizeBytes + bytes
-    if (requiredBytes <= this.#buffer.length) return
-    const grownBuffer = Buffer.allocUnsafe(Math.max(requiredBytes, this.#buffer.length * 2))
-    this.#buffer.copy(grownBuffer, 0, 0, this.#sizeBytes)
-    this.#buffer = grownBuffer
+    if (requiredBytes <= buffer.length) return buffer
+    this.#buffer = Buffer.allocUnsafe(Math.max(requiredBytes, buffer.length * 2))
+    buffer.copy(this.#buffer, 0, 0, this.#sizeBytes)
+    return this.#buffer
   }
 }

@@ -58,21 +58,26 @@ function containerEnd(text: string, at: number, depthMax: number, children?: Chi
   if (text.charCodeAt(offset) === close) return offset + 1
   for (;;) {
     const nameEnd = open === openBrace ? stringEnd(text, offset) : offset
-    const start = open === openBrace ? afterColon(text, nameEnd) : offset
+    const start = open === openBrace ? afterSeparator(text, nameEnd, colon) : offset
     const end = start === invalid ? invalid : valueEnd(text, start, depthMax - 1)
     if (end === invalid) return invalid
     children?.push({ nameStart: offset, nameEnd, start, end })
-    const next = skipSpace(text, end)
-    const separator = text.charCodeAt(next)
-    if (separator !== comma) return separator === close ? next + 1 : invalid
-    offset = skipSpace(text, next + 1)
+    offset = afterSeparator(text, end, comma)
+    if (offset !== invalid) continue
+    const last = skipSpace(text, end)
+    return text.charCodeAt(last) === close ? last + 1 : invalid
   }
 }
 
-function afterColon(text: string, nameEnd: number): number {
-  if (nameEnd === invalid) return invalid
-  const offset = skipSpace(text, nameEnd)
-  return text.charCodeAt(offset) === colon ? skipSpace(text, offset + 1) : invalid
+/** Most JSON has no white space here, so each side is tested before `skipSpace()` is called. */
+function afterSeparator(text: string, at: number, separator: number): number {
+  if (at === invalid) return invalid
+  let offset = at
+  if (text.charCodeAt(offset) !== separator) {
+    offset = skipSpace(text, offset)
+    if (text.charCodeAt(offset) !== separator) return invalid
+  }
+  return text.charCodeAt(offset + 1) > space ? offset + 1 : skipSpace(text, offset + 1)
 }
 
 const literalPattern = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y
@@ -105,7 +110,7 @@ function matchEnd(pattern: RegExp, text: string, start: number): number {
 
 export function skipSpace(text: string, start: number): number {
   let offset = start
-  while (offset < text.length && isSpace(text.charCodeAt(offset))) offset++
+  while (isSpace(text.charCodeAt(offset))) offset++
   return offset
 }
 

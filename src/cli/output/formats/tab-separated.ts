@@ -40,11 +40,11 @@ export function createTabSeparatedFormat({ hex }: FormatSettings): RowFormat {
   })
 }
 
-/** Matches printable ASCII without a backslash. */
-const plainTextPattern = /^[\x20-\x5b\x5d-\x7e]*$/
+/** Matches a backslash, and anything but printable ASCII. */
+const specialPattern = /[^\x20-\x5b\x5d-\x7e]/
 
 const writeText = (out: OutputBuffer, text: string): OutputBuffer =>
-  plainTextPattern.test(text) ? out.ascii(text) : out.rendered(escapeText(text))
+  specialPattern.test(text) ? out.rendered(escapeText(text)) : out.ascii(text)
 
 /** Escapes backslashes and control characters, in the forms that `printf %b` reverses. */
 const escapeText = (text: string): string =>

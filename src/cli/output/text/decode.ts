@@ -103,6 +103,8 @@ function decodeStored(
   kv: { key: Uint8Array; value: Uint8Array },
   keys: EncryptionKeys,
 ): Decoded | undefined {
+  const stored = classifyValue(kv.value)
+  if (stored.kind !== 'kubernetes') return stored.kind === 'json' ? stored.json : undefined
   if (keys.length === 0 && isEncrypted(kv.value)) {
     const { provider, version, keyName } = describeEncryptionHeader(kv.value)
     return `encrypted by Kubernetes: provider ${provider} ${version}, key ${keyName}`

@@ -6,7 +6,7 @@
 import { eastAsianWidth } from 'get-east-asian-width'
 import stringWidth from 'string-width'
 
-export const isAscii = (text: string): boolean => /^[\x20-\x7e]*$/.test(text)
+export const isAscii = (text: string): boolean => !/[^\x20-\x7e]/.test(text)
 
 /** Each of these characters is a grapheme cluster by itself, and has its East Asian width. */
 const simpleRanges: readonly string[] = [
@@ -38,12 +38,12 @@ const chunkLength = 512
 
 const firstWideCode = 0x1100
 
-/** Matches the simple text whose characters are all below `firstWideCode`. */
-const narrowPattern = /^[ -~\xa0-\xac\xae-\u02ff\u0370-\u0482\u048a-\u052f]*$/
+/** Matches all but the simple characters below `firstWideCode`. */
+const notNarrowPattern = /[^ -~\xa0-\xac\xae-\u02ff\u0370-\u0482\u048a-\u052f]/
 
 /** Returns the number of terminal columns that the text occupies. */
 export function textWidth(text: string): number {
-  if (narrowPattern.test(text)) return text.length
+  if (!notNarrowPattern.test(text)) return text.length
   let width = 0
   if (isSimpleText(text)) {
     for (let index = 0; index < text.length; index++) {

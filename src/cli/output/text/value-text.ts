@@ -28,8 +28,8 @@ export function displayCellValue(value: Uint8Array): string {
 }
 
 function displayValueText(text: string): string {
-  // Most values have only Latin letters, for which the first test is twice as fast as the second.
-  const isVisible = /^[ -~\xc0-\u024f]*$/.test(text) || text.search(invisiblePattern) < 0
+  // Most values have only Latin letters, for which the first test is much faster than the second.
+  const isVisible = !/[^ -~\xc0-\u024f]/.test(text) || text.search(invisiblePattern) < 0
   const isPlain = isVisible && text === text.trim() && !text.startsWith('"')
   return isPlain ? text : `"${escapeLine(text.replace(/["\\]/g, '\\$&'))}"`
 }
