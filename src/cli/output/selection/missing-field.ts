@@ -27,9 +27,6 @@ interface Correction {
 /** The items of a list are usually alike, so a search of the first ones is enough. */
 const searchedChildrenMax = 100
 
-/** A search of nested lists is slow, so it ends after this many values that lack the path. */
-const partialFindsMax = 10
-
 /** A remembered name keeps its value in memory. */
 const comparedNamesMax = 1000
 
@@ -48,7 +45,6 @@ export class MissingField {
   readonly #comparedNames: Set<string>[] = []
   #spelling: string | undefined
   #found: Correction | undefined
-  #partialFindCount = 0
   /** The largest numbers of names of `path` that have led to an object, and to a list. */
   #objectDepth = -1
   #listDepth = -1
@@ -75,10 +71,9 @@ export class MissingField {
     return this.#spelling
   }
 
-  /** Of the corrections, only a missing index is likely. The others are guesses at a syntax. */
   get severity(): Finding['severity'] {
-    const { lacksIndex, isPartial } = this.#correction ?? {}
-    const isLikely = this.#spelling !== undefined || (lacksIndex && !isPartial && !this.#mayBeGone)
+    const { lacksIndex, isPartial = true } = this.#correction ?? {}
+    const isLikely = this.#spelling !== undefined || !(isPartial || (lacksIndex && this.#mayBeGone))
     return isLikely ? 'likelyMistake' : 'warning'
   }
 
@@ -89,43 +84,39 @@ export class MissingField {
 
   /** Looks for the intended field in a value that lacks the path. */
   search(document: Value): void {
-    this.searchSpelling(document)
-    this.#recordDepths(document)
-    if (this.#found?.isPartial === false || this.#partialFindCount >= partialFindsMax) return
+    const { parent, depth } = this.#findLastParent(document)
+    const hasNewName = this.#compareNames(parent, depth)
     const { steps, brokenRule } = this.#foreignPath
-    const found = findPath(document, steps)
+    // Most values are objects with the same names, which need no further search.
+    const isKnown = !hasNewName && containerType(parent) === 'object' && brokenRule === undefined
+    const found =
+      isKnown || this.#found?.isPartial === false ? undefined : findPath(document, steps)
     if (found === undefined) return
-    if (found.isPartial) this.#partialFindCount++
     const hasEscapeProblem = found.names.some((name) => /[.\\]/.test(name))
-    const isOnlyMisspelled = !found.lacksIndex && brokenRule === undefined && !hasEscapeProblem
-    if (!isOnlyMisspelled) this.#found = found
+    if (found.lacksIndex || brokenRule !== undefined || hasEscapeProblem) this.#found = found
   }
 
-  /** This part of `search()` is fast enough for every value. */
-  searchSpelling(document: Value): void {
-    if (this.#spelling !== undefined) return
-    const { path } = this
-    const depth = path.findIndex((_, at) => fieldAt(document, path.slice(0, at + 1)) === undefined)
-    const name = path[depth] ?? ''
+  /** Returns the field in which the path ends early, and the number of names that lead to it. */
+  #findLastParent(parent: Value, depth = 0): { parent: Value; depth: number } {
+    const type = containerType(parent)
+    if (type === 'object') this.#objectDepth = Math.max(this.#objectDepth, depth)
+    if (type === 'array') this.#listDepth = Math.max(this.#listDepth, depth)
+    const child = fieldAt(parent, [this.path[depth] ?? ''])
+    return child === undefined ? { parent, depth } : this.#findLastParent(child, depth + 1)
+  }
+
+  /** Looks for a similar name in `parent`. Returns whether it has a name that is new. */
+  #compareNames(parent: Value, depth: number): boolean {
     const compared = this.#comparedNames[depth] ?? new Set()
     this.#comparedNames[depth] = compared
-    for (const it of childrenOf(fieldAt(document, path.slice(0, depth))).keys()) {
-      if (compared.has(it)) continue
-      if (compared.size < comparedNamesMax) compared.add(it)
-      // The path may also have a wildcard, an index in brackets, or a dot without its backslash.
-      const isMeant = name === '*' || it === path.slice(depth).join('.')
-      if (isMeant || isMistyped(name.replace(/\[.*/, ''), it)) this.#spelling ??= it
+    const names = [...childrenOf(parent).keys()].filter((it) => !compared.has(it))
+    for (const name of names) {
+      if (compared.size < comparedNamesMax) compared.add(name)
+      // The path may also have a wildcard, or an index in brackets.
+      const typed = this.path[depth]?.replace(/\[.*/, '') ?? ''
+      if (typed === '*' || isMistyped(typed, name)) this.#spelling ??= name
     }
-  }
-
-  #recordDepths(document: Value): void {
-    let field = document
-    for (const [depth, name] of this.path.entries()) {
-      const type = containerType(field)
-      if (type === 'object') this.#objectDepth = Math.max(this.#objectDepth, depth)
-      if (type === 'array') this.#listDepth = Math.max(this.#listDepth, depth)
-      field = fieldAt(field, [name])
-    }
+    return names.length > 0
   }
 
   describeMalformed(): string {

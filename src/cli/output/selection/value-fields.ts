@@ -14,9 +14,6 @@ import { childrenOf, type FieldPath, fieldAt, parseFieldPath } from './field-pat
 import { describeMissingFields, MissingField } from './missing-field.js'
 import { isPathOf } from './select-rows.js'
 
-/** Unless a result depends on it, only the first values are searched for a misspelled field. */
-const searchedDocumentsMax = 1000
-
 /** Values with more names than this are maps, whose table would have mostly empty cells. */
 const expandedColumnsMax = 1000
 
@@ -29,7 +26,6 @@ type FieldSource<Row> = (row: Row) => StoredValue | undefined
 /** Reads the fields of values for one run of a command. It decodes each row's value once. */
 export class FieldReader {
   readonly #decode: Decode
-  readonly #searchesAllValues: boolean
   /** The requested fields that no value has had yet, by column name. */
   readonly #unseenFields = new Map<string, MissingField>()
   readonly #requestedNames = new Set<string>()
@@ -40,9 +36,8 @@ export class FieldReader {
   #lastDocument: Value
   #lastProblem: string | undefined
 
-  constructor(decode: Decode, { searchesAllValues = false } = {}) {
+  constructor(decode: Decode) {
     this.#decode = decode
-    this.#searchesAllValues = searchesAllValues
   }
 
   /** Returns the column for a name such as `value.host`, or undefined for any other name. */
@@ -163,8 +158,7 @@ export class FieldReader {
     if (this.#unseenFields.size === 0) return document
     for (const [name, field] of this.#unseenFields) {
       if (fieldAt(document, field.path) !== undefined) this.#unseenFields.delete(name)
-      else if (this.#documentCount <= searchedDocumentsMax) field.search(document)
-      else if (this.#searchesAllValues) field.searchSpelling(document)
+      else field.search(document)
     }
     return document
   }

@@ -95,14 +95,14 @@ test.each([
 test.each([
   ['/app', 'value.tags[0]', '1'],
   ['/app', 'value.pods.image', '1'],
+  ['/app', 'value.labels.a.b.c', '1'],
+  ['/app', 'value.pods.[0].id', '1'],
   // The field may be missing only today.
+  ['/app', 'value.labels.a.b.d', '0'],
   ['/app', 'value.pods.color', '0'],
   ['/app', 'value.tags.1', '0'],
   ['/mixed/', 'value.db.host', '0'],
   ['/mixed/', 'value.color', '0'],
-  // These are only guesses at a syntax.
-  ['/app', 'value.labels.a.b.c', '0'],
-  ['/app', 'value.pods.[0].id', '0'],
 ])('a strict count of %s with %s exits with %s', async (prefix, field, code) => {
   const line = `get ${prefix} --prefix --where ${field}=a --count-only --strict=all`
   expect((await tsctl(line)).split(' ')[0]).toBe(code)

@@ -357,6 +357,18 @@ describe('a field that no row has', () => {
     for (const line of [`${get} --expect-count 0`, 'find /j --exit-code', `${wait} --deleted`, del])
       expect(await tsctl(`${line} ${where}`), line).toMatch(/^4 .*but one has "state"/)
   })
+
+  test.each([
+    ['value.errors.code', { errors: [{ code: 5 }] }],
+    ['value.labels.app.io/name', { labels: { app: 'a', 'app.io/name': 5 } }],
+    ['value.labels.tier.io/name', { labels: { app: 'a', 'tier.io/name': 5 } }],
+  ])('a check of %s fails if only a late value shows the mistake', async (field, last) => {
+    await store(Array.from({ length: 1100 }, () => ({ errors: [], labels: { app: 'a' } })))
+    const line = `${get} --where ${field}=5 --expect-count 0`
+    expect(await tsctl(line)).toMatch(warned)
+    await etcd.put('/j/last', JSON.stringify(last))
+    expect(await tsctl(line)).toMatch(/^4 .*but one has '?value/)
+  })
 })
 
 describe('--require', () => {
