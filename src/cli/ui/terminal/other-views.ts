@@ -6,6 +6,7 @@ import { formatDuration } from '../../../platform/time/durations.js'
 import { fitColumns } from '../../output/tables/fitting.js'
 import type { TextStyle } from '../../output/text/colors.js'
 import { humanSize } from '../../output/text/numbers.js'
+import { formatUsage } from '../model/cluster/space-summary.js'
 import { writesPerSecond } from '../model/cluster/write-rate.js'
 import type {
   AccessOverview,
@@ -18,11 +19,11 @@ import { fitKeys, fitToWidth, type StyledLine, widestText, wrapWords } from './s
 import { cachedResult, type State } from './state.js'
 
 export function renderOtherView(state: State): readonly StyledLine[] {
-  const { prefix, at, size: terminalSize } = state
+  const { prefix, at } = state
   switch (state.view) {
     case 'space':
       return renderResult(cachedResult(state, 'space', { prefix, at }), (space) =>
-        renderSpaceUsage(space, prefix, terminalSize.columns),
+        renderSpaceUsage(state, space),
       )
     case 'cluster': {
       const lines = renderResult(cachedResult(state, 'cluster', {}), (health) =>
@@ -83,19 +84,22 @@ export const renderParagraph = (state: State, text: string, style: TextStyle): S
 const barColumns = 20
 
 function renderSpaceUsage(
-  { entries, total, rest: { keyCount: remainingKeys } }: SpaceUsage,
-  prefix: string,
-  columns: number,
+  state: State,
+  { entries, total, revision, rest: { keyCount: remainingKeys } }: SpaceUsage,
 ): StyledLine[] {
   const largest = Math.max(1, ...entries.map(({ bytes }) => bytes))
-  const names = entries.map(({ name }) => name.slice(prefix.length))
+  const names = entries.map(({ label }) => label)
   const demands = [
     { name: 'name', width: Math.max(12, widestText(names)), minWidth: 12 },
     { name: 'size', width: 8 },
     { name: 'keys', width: 15 },
     { name: 'bar', width: barColumns },
   ]
-  const { shown } = fitColumns(demands, { width: columns - 1, gap: 2, minorNames: ['bar', 'keys'] })
+  const { shown } = fitColumns(demands, {
+    width: state.size.columns - 1,
+    gap: 2,
+    minorNames: ['bar', 'keys'],
+  })
   const labels = fitKeys(names, shown[0]?.width ?? 0)
   const lines = entries.map(({ keyCount, bytes }, row): StyledLine => {
     const cells: StyledLine = [
@@ -110,8 +114,15 @@ function renderSpaceUsage(
     remainingKeys === 0
       ? []
       : [[` and ${formatCount(remainingKeys, 'key')} under smaller prefixes`]]
-  const heading = `${humanSize(total.bytes)} in ${formatCount(total.keyCount, 'key')}`
-  return [[' ', ['heading', heading]], [], ...lines, ...rest]
+  const isOutdated = state.at === undefined && revision < state.revision
+  const note = isOutdated ? `As of revision ${revision}. Press 2 to measure again.` : ''
+  return [
+    ...renderParagraph(state, formatUsage(total), 'heading'),
+    ...renderParagraph(state, note, 'changed'),
+    [],
+    ...lines,
+    ...rest,
+  ]
 }
 
 export const healthStyles = { good: 'good', worse: 'changed', bad: 'bad' } as const

@@ -6,166 +6,137 @@ import { useEffect, useRef, useState } from 'preact/hooks'
 import { formatNumber } from '../../../platform/plural.js'
 import { shortenKeyAmong } from '../../output/tables/fitting.js'
 import { humanSize } from '../../output/text/numbers.js'
+import { divideDatabaseFile, type FilePart, formatUsage } from '../model/cluster/space-summary.js'
 import { escapeInvisible, splitKey } from '../model/format.js'
-import type {
-  DatabaseCopy,
-  DatabaseFile,
-  SpaceUsage as SpaceResult,
-  Usage,
-} from '../model/protocol.js'
+import type { DatabaseCopy, SpaceUsage as SpaceResult, Usage } from '../model/protocol.js'
 import { callMethod } from './api-client.js'
 import { Breadcrumbs, ErrorMessage, formatKeyCount } from './components.js'
+import { currentResult } from './current-result.js'
 import { useApp, useQuery } from './hooks.js'
 import { layOutTreemap, type Rectangle } from './treemap.js'
 import { useShortKeys } from './use-short-keys.js'
 
 const totalBytes = ({ bytes, pastBytes = 0 }: Usage): number => bytes + pastBytes
 
+/** The view is measured again only on request, because that reads every value below the prefix. */
 export function SpaceView(): JSX.Element {
-  const { route } = useApp()
-  /**
-   * The revision of the database copy that shows the size of old revisions, or undefined if none
-   * was downloaded.
-   */
-  const [copyRevision, setCopyRevision] = useState<number>()
+  const { route, sessionInfo } = useApp()
+  const [refreshCount, setRefreshCount] = useState(0)
   const params = { prefix: route.in, at: route.at }
-  const { result, error, isSlow } = useQuery('space', params, copyRevision)
-  const { result: file } = useQuery('file', {}, copyRevision)
-  if (error !== undefined) {
-    return (
-      <main>
-        <ErrorMessage error={error} />
-      </main>
-    )
-  }
-  const hasOldRevisions = result?.total.pastBytes !== undefined
+  const query = useQuery('space', params, refreshCount)
+  const usage = currentResult(query, params)
+  // The file is read again with each measurement, because the bar subtracts one from the other.
+  const fileQuery = useQuery('file', {}, query.result)
+  const file = currentResult(fileQuery)
   return (
     <main class="space">
-      {file !== undefined && result !== undefined && (
-        <DatabaseFileBar file={file} keyBytes={result.total.bytes} />
+      {file !== undefined && usage !== undefined && (
+        <DatabaseFileBar parts={divideDatabaseFile(file, { ...params, ...usage })} />
+      )}
+      {fileQuery.error !== undefined && usage !== undefined && (
+        <p class="file dim wrap">
+          The size of the database file is unknown: {escapeInvisible(fileQuery.error.message)}
+        </p>
       )}
       <div class="bar">
         <Breadcrumbs prefix={route.in} />
         <span class="grow" />
-        {isSlow && <span class="late">Adding up the sizes…</span>}
-        {file?.copy !== undefined && (
-          <OldRevisionsButton copy={file.copy} onDownloaded={setCopyRevision} />
-        )}
-        {hasOldRevisions && (
+        {query.isSlow && <span class="late">Adding up the sizes…</span>}
+        {usage?.total.pastBytes !== undefined && (
           <span class="shares dim">
             <i />
             <i />
             <i /> share of old revisions
           </span>
         )}
-        {result !== undefined && (
+        {usage !== undefined && (
           <span class="dim">
-            {humanSize(totalBytes(result.total))} in {formatKeyCount(result.total.keyCount)}
+            {formatUsage(usage.total)}
+            {usage.revision > 0 && `, as of revision ${usage.revision}`}
           </span>
         )}
+        {sessionInfo.kind === 'cluster' && route.at === undefined && (
+          <MeasureButtons
+            copy={file?.copy}
+            isFromCopy={query.result?.isFromCopy ?? false}
+            refresh={() => setRefreshCount((count) => count + 1)}
+          />
+        )}
       </div>
-      {result !== undefined && <Treemap result={result} />}
-      {result !== undefined && <UsageList result={result} />}
+      {query.error !== undefined && <ErrorMessage error={query.error} />}
+      {usage !== undefined && <Treemap result={usage} />}
+      {usage !== undefined && <UsageList result={usage} />}
     </main>
   )
 }
 
 /**
- * Renders the button that downloads a copy of a member's database, which is needed to show the size
- * of old revisions. The copy can be large, so it is never downloaded automatically and the label
- * states its size.
+ * Renders the buttons that measure the latest state, or a copy of a member's database, which is
+ * needed to show the size of old revisions. The copy can be large, so it is never downloaded
+ * automatically and the label states its size.
  */
-function OldRevisionsButton({
-  copy: { memberName, role, size: bytes, revision },
-  onDownloaded,
+function MeasureButtons({
+  copy,
+  isFromCopy,
+  refresh,
 }: {
-  copy: DatabaseCopy
-  onDownloaded(revision: number): void
+  copy: DatabaseCopy | undefined
+  isFromCopy: boolean
+  refresh(): void
 }): JSX.Element {
   const { showToast } = useApp()
   const [isDownloading, setDownloading] = useState(false)
-  const download = (): void => {
-    setDownloading(true)
-    callMethod('oldRevisions', {})
-      .then(
-        (result) => onDownloaded(result.revision),
-        (error: Error) => showToast(error.message),
-      )
-      .finally(() => setDownloading(false))
+  const callAndRefresh = (method: 'oldRevisions' | 'discardCopy'): void => {
+    setDownloading(method === 'oldRevisions')
+    callMethod(method, {})
+      .catch((error: Error) => showToast(error.message))
+      .finally(() => {
+        setDownloading(false)
+        refresh()
+      })
   }
-  const article = role === 'leader' ? 'the' : 'a'
-  const member = `${escapeInvisible(memberName)}, ${article} ${role}`
-  const downloadText = `${humanSize(bytes)} from ${member}`
-  const action = revision === undefined ? 'Measure old revisions' : 'Refresh'
+  const action = isFromCopy ? 'Measure again' : 'Measure old revisions'
   return (
     <>
-      {revision !== undefined && <span class="dim">as of revision {revision}</span>}
       <button
         type="button"
         disabled={isDownloading}
-        title="Downloads a member's database to measure the old revisions of each prefix"
-        onClick={download}
+        onClick={isFromCopy ? () => callAndRefresh('discardCopy') : refresh}
       >
-        {isDownloading ? `Reading ${downloadText}…` : `${action} (reads ${downloadText})`}
+        {isFromCopy ? 'Show current sizes' : 'Refresh'}
       </button>
+      {copy !== undefined && (
+        <button
+          type="button"
+          disabled={isDownloading}
+          title="Downloads a member's database to measure the old revisions of each prefix"
+          onClick={() => callAndRefresh('oldRevisions')}
+        >
+          {isDownloading ? `Reading ${formatCopy(copy)}…` : `${action} (reads ${formatCopy(copy)})`}
+        </button>
+      )}
     </>
   )
 }
 
-/**
- * Renders a bar that divides the database file into used and free space. The legend names the
- * operation that reclaims old revisions (compaction) and free pages (defrag).
- */
-function DatabaseFileBar({
-  file,
-  keyBytes,
-}: {
-  file: DatabaseFile
-  keyBytes: number
-}): JSX.Element {
-  const { route } = useApp()
-  const { inUse, quota } = file
-  const isRoot = route.in === ''
-  const currentBytes = isRoot ? Math.min(keyBytes, inUse) : 0
-  const segments = [
-    ...(isRoot ? [['keys', currentBytes, 'Current data', ''] as const] : []),
-    isRoot
-      ? ([
-          'old',
-          inUse - currentBytes,
-          'Old revisions and overhead',
-          '(compaction frees the old revisions)',
-        ] as const)
-      : (['old', inUse, 'In use', ''] as const),
-    ['free', file.size - inUse, 'Free pages', '(defrag releases them)'] as const,
-    // Servers before etcd 3.6 do not report their quota, so the remaining capacity is omitted for
-    // them.
-    ...(quota === undefined
-      ? []
-      : [
-          [
-            'room',
-            Math.max(0, quota - file.size),
-            `Remaining of the ${humanSize(quota)} quota`,
-            '',
-          ] as const,
-        ]),
-  ]
+function formatCopy({ memberName, role, size }: DatabaseCopy): string {
+  const article = role === 'leader' ? 'the' : 'a'
+  return `${humanSize(size)} from ${escapeInvisible(memberName)}, ${article} ${role}`
+}
+
+function DatabaseFileBar({ parts }: { parts: readonly FilePart[] }): JSX.Element {
   return (
     <section class="file" aria-label="The database file">
       <div class="whole" aria-hidden="true">
-        {segments.map(([kind, bytes]) => (
-          <i
-            key={kind}
-            class={kind}
-            style={{ width: `${(100 * bytes) / (quota ?? file.size)}%` }}
-          />
+        {parts.map(({ kind, bytes }) => (
+          <i key={kind} class={kind} style={{ flexGrow: bytes }} />
         ))}
       </div>
       <p class="legend">
-        {segments.map(([kind, bytes, name, hint]) => (
+        {parts.map(({ kind, label, bytes, hint }) => (
           <span key={kind}>
-            <i class={kind} /> {name}: {humanSize(bytes)} <span class="dim">{hint}</span>
+            <i class={kind} /> {label}: {humanSize(bytes)}{' '}
+            {hint !== undefined && <span class="dim">({hint})</span>}
           </span>
         ))}
       </p>
@@ -173,10 +144,10 @@ function DatabaseFileBar({
   )
 }
 
-function useOpenEntry(): (name: string) => void {
+function useOpenEntry(): (entry: Usage) => void {
   const { navigate } = useApp()
-  return (name) => {
-    if (name.endsWith('/')) navigate({ in: name }, true)
+  return ({ name, isDirectory }) => {
+    if (isDirectory) navigate({ in: name }, true)
     else navigate({ view: 'keys', in: splitKey(name)[0], key: name }, true)
   }
 }
@@ -194,7 +165,8 @@ const tilePaddingPx = 12
 
 /** Returns the last path segment of `usage`, shortened so that it differs from its siblings. */
 function tileLabel(usage: Usage, siblings: readonly Usage[], widthPx: number): string {
-  const nameOf = ({ name }: Usage): string => escapeInvisible(splitKey(name)[1].replace(/\/$/, ''))
+  const nameOf = ({ label, isDirectory }: Usage): string =>
+    escapeInvisible(isDirectory ? label.slice(0, -1) : label)
   const columns = Math.floor((widthPx - tilePaddingPx) / tileCharacterPx)
   return shortenKeyAmong(nameOf(usage), siblings.map(nameOf), columns)
 }
@@ -240,8 +212,8 @@ function Treemap({ result: { entries, rest } }: { result: SpaceResult }): JSX.El
         <button
           type="button"
           tabIndex={isInner ? -1 : 0}
-          title={tileTooltip(usage)}
-          onClick={() => openEntry(usage.name)}
+          title={`${escapeInvisible(usage.name)}\n${formatUsage(usage)}`}
+          onClick={() => openEntry(usage)}
         >
           {label !== '' && <b class="mono">{label}</b>}
           {label !== '' && fitsSize && <span> {size}</span>}
@@ -265,17 +237,10 @@ function Treemap({ result: { entries, rest } }: { result: SpaceResult }): JSX.El
   )
 }
 
-function tileTooltip({ name, bytes, keyCount, pastBytes }: Usage): string {
-  const oldRevisionsText = pastBytes ? `\n${humanSize(pastBytes)} in old revisions` : ''
-  const sizeText = `${humanSize(bytes)} in ${formatKeyCount(keyCount)}`
-  return `${escapeInvisible(name)}\n${sizeText}${oldRevisionsText}`
-}
-
 function UsageList({ result: { entries, rest } }: { result: SpaceResult }): JSX.Element {
-  const { route } = useApp()
   const openEntry = useOpenEntry()
   const shorten = useShortKeys('.usage .mono')
-  const labels = shorten(entries.map(({ name }) => name.slice(route.in.length)))
+  const labels = shorten(entries.map(({ label }) => label))
   const largest = Math.max(1, ...entries.map(totalBytes))
   const hasOldRevisions = entries.some(({ pastBytes }) => pastBytes !== undefined)
   return (
@@ -287,7 +252,7 @@ function UsageList({ result: { entries, rest } }: { result: SpaceResult }): JSX.
         <span class="figure">Size</span>
       </div>
       {entries.map((usage, index) => (
-        <button type="button" class="name" key={usage.name} onClick={() => openEntry(usage.name)}>
+        <button type="button" class="name" key={usage.name} onClick={() => openEntry(usage)}>
           <i style={{ width: `${(100 * totalBytes(usage)) / largest}%` }} />
           <span class="mono">{labels[index]}</span>
           <span class="figure dim">{formatNumber(usage.keyCount)}</span>

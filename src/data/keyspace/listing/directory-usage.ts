@@ -6,10 +6,12 @@ import { childPrefix, type KeyDirectory, segmentEnd, startsWith } from '../key-d
 import type { KeyUsage, Source } from '../sources/source.js'
 
 export interface EntryUsage {
-  /**
-   * The path relative to the directory. It ends with the separator if the entry is a subdirectory.
-   */
+  /** The path relative to the directory. That of a subdirectory ends with the separator. */
   readonly path: Buffer
+  /** The offset in `path` at which the entry's own name starts. Its parent's path precedes that. */
+  readonly nameOffset: number
+  /** A key can also end with the separator, and then has the same path as its directory. */
+  readonly isDirectory: boolean
   keyCount: number
   bytes: number
   /**
@@ -52,7 +54,7 @@ export async function measureDirectory(
   { depthMax, entriesMax = entriesMaxDefault, compare, isWanted }: UsageOptions,
 ): Promise<DirectoryUsage> {
   const base = childPrefix(directory)
-  const total = emptyUsage(base)
+  const total = emptyUsage(base, { nameOffset: 0, isDirectory: true })
   const largest = new LargestEntries(entriesMax, { compare, isWanted })
   /**
    * The subdirectories that contain the last key, outermost first, each with its full key prefix.
@@ -73,7 +75,10 @@ export async function measureDirectory(
       let at = ancestors.at(-1)?.prefix.length ?? base.length
       while (ancestors.length < depthMax) {
         const end = segmentEnd(key, at, directory.separator)
-        const usage = emptyUsage(Buffer.from(key.subarray(base.length, end)))
+        const usage = emptyUsage(Buffer.from(key.subarray(base.length, end)), {
+          nameOffset: at - base.length,
+          isDirectory: end !== undefined,
+        })
         if (end === undefined) {
           largest.add(addUsage(usage, keys, from, to))
           break
@@ -107,8 +112,13 @@ function endOfPrefix(keys: readonly KeyUsage[], first: number, prefix: Buffer): 
   return end
 }
 
-const emptyUsage = (path: Buffer): EntryUsage => ({
+const emptyUsage = (
+  path: Buffer,
+  { nameOffset, isDirectory }: Pick<EntryUsage, 'nameOffset' | 'isDirectory'>,
+): EntryUsage => ({
   path,
+  nameOffset,
+  isDirectory,
   keyCount: 0,
   bytes: 0,
   pastBytes: undefined,

@@ -40,7 +40,8 @@ export function createClusterHandlers(
       // Prefer the database copy if there is one: unlike the cluster's API, it shows the size of
       // old revisions.
       const copy = at === undefined ? await oldRevisionReader?.source : undefined
-      return loadSpaceUsage(copy ?? (await openAt(at)), prefix)
+      const usage = await loadSpaceUsage(copy ?? (await openAt(at)), prefix)
+      return { ...usage, isFromCopy: copy !== undefined }
     },
     ...(health && oldRevisionReader
       ? clusterHandlers(deps, { health, oldRevisionReader, openActivityFeed })
@@ -86,8 +87,12 @@ function clusterHandlers(
       }
     },
     async oldRevisions() {
-      await oldRevisionReader.download()
-      return { revision: (await oldRevisionReader.describeCopy())?.revision ?? 0 }
+      const copy = await oldRevisionReader.download()
+      return { revision: await copy.revision() }
+    },
+    async discardCopy() {
+      await oldRevisionReader.discard()
+      return undefined
     },
   }
 }
@@ -99,6 +104,7 @@ const fileHandlers = {
   findings: async () => ({ findings: [] }),
   access: async () => rejectRequest('only a cluster has users and permissions'),
   file: async () => undefined,
+  discardCopy: async () => undefined,
   oldRevisions: async () =>
     rejectRequest('the sizes shown for a file already include old revisions'),
 }

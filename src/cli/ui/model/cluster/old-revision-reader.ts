@@ -27,32 +27,34 @@ export class OldRevisionReader {
     return this.#source
   }
 
-  /**
-   * Describes the copy that `download()` would fetch or has fetched. Returns undefined if no member
-   * can provide one.
-   */
+  /** Describes the copy that `download()` would fetch, or returns undefined if there is none. */
   async describeCopy(): Promise<DatabaseCopy | undefined> {
-    const member = chooseMember(await this.#members())
-    const { name, size, role = '' } = member ?? {}
-    const revision = await (await this.#source?.catch(() => undefined))?.revision()
-    return name === undefined || size === undefined
-      ? undefined
-      : { memberName: name, role, size, revision }
+    const { name, size, role = '' } = chooseMember(await this.#members()) ?? {}
+    return name === undefined || size === undefined ? undefined : { memberName: name, role, size }
   }
 
-  /** Downloads a new copy and closes the previous one. */
-  async download(): Promise<void> {
-    const previousCopy = this.#source
+  /** Downloads a new copy, which replaces the previous one. */
+  async download(): Promise<Source> {
+    const discarding = this.discard()
     const copy = this.#fetchCopy()
     this.#source = copy
-    copy.catch(() => (this.#source = undefined))
-    await (await previousCopy?.catch(() => undefined))?.close()
-    await copy
+    copy.catch(() => {
+      if (this.#source === copy) this.#source = undefined
+    })
+    await discarding
+    return copy
   }
 
-  async close(): Promise<void> {
+  /** Closes the copy, which deletes its file. */
+  async discard(): Promise<void> {
+    const copy = this.#source
+    this.#source = undefined
+    await (await copy?.catch(() => undefined))?.close()
+  }
+
+  close(): Promise<void> {
     this.#abortController.abort()
-    await (await this.#source?.catch(() => undefined))?.close()
+    return this.discard()
   }
 
   async #fetchCopy(): Promise<Source> {

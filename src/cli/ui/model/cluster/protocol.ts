@@ -7,10 +7,12 @@ export interface ClusterMethods {
   /** Describes a member's database file. The result is undefined if the source is not a cluster. */
   file: { params: object; result: DatabaseFile | undefined }
   /**
-   * Downloads a copy of a member's database (see `DatabaseCopy`). After that, `space` also reports
-   * the size of old revisions.
+   * Downloads a copy of a member's database (see `DatabaseCopy`). After that, `space` measures the
+   * copy instead of the latest state, and also reports the size of old revisions.
    */
   oldRevisions: { params: object; result: { revision: number } }
+  /** Deletes that copy, so that `space` measures the latest state again. */
+  discardCopy: { params: object; result: undefined }
   cluster: { params: object; result: ClusterHealth }
   /** Returns the figures of `tsctl top`. They are collected only while this is called regularly. */
   activity: { params: object; result: ClusterActivity }
@@ -33,6 +35,10 @@ export interface SpaceUsage {
   /** The sum of the entries that are too small to be listed. */
   rest: Usage
   total: Usage
+  /** The revision that was measured, or 0 if the source has no revisions. */
+  revision: number
+  /** Whether the figures are those of the `DatabaseCopy`, which does not follow the cluster. */
+  isFromCopy: boolean
 }
 
 export interface DatabaseFile {
@@ -53,8 +59,6 @@ export interface DatabaseCopy {
   role: string
   /** The number of bytes that are downloaded and stored temporarily on this machine. */
   size: number
-  /** The revision of the copy, or undefined if it has not been downloaded yet. */
-  revision: number | undefined
 }
 
 export interface Usage {
@@ -63,6 +67,9 @@ export interface Usage {
    * show.
    */
   name: string
+  /** The last segment of the path, or the full path of a key that is named like its directory. */
+  label: string
+  isDirectory: boolean
   keyCount: number
   bytes: number
   /** The size of old revisions, or undefined if only current values are known. */

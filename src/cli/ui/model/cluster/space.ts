@@ -8,7 +8,6 @@ import {
 } from '../../../../data/keyspace/listing/directory-usage.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import { argToBytes, bytesToArg } from '../../../framework/arguments/argument.js'
-import { splitKey } from '../format.js'
 import type { SpaceUsage, Usage } from '../protocol.js'
 
 /** The maximum number of top-level entries. Smaller ones would be too small to see. */
@@ -21,33 +20,46 @@ const maxChildren = 80
  */
 const maxDepth = 5
 
+/** The maximum number of entries of all depths together. The smallest ones are dropped. */
+const maxMeasuredEntries = 50_000
+
 type UsageTree = Usage & { children: UsageTree[] }
 
 export async function loadSpaceUsage(
-  source: Pick<Source, 'usage'>,
+  source: Pick<Source, 'usage' | 'revision'>,
   prefix: string,
-): Promise<SpaceUsage> {
+): Promise<Omit<SpaceUsage, 'isFromCopy'>> {
   const directory = { prefix: argToBytes(prefix), separator: Buffer.from('/') }
-  const base = bytesToArg(childPrefix(directory))
   const measured = await measureDirectory(source, directory, {
     depthMax: maxDepth,
-    entriesMax: 50_000,
+    entriesMax: maxMeasuredEntries,
   })
-  const toTree = ({ path, ...sizes }: EntryUsage): UsageTree => {
-    const { keyCount, bytes: size, pastBytes } = sizes
-    return { name: base + bytesToArg(path), keyCount, bytes: size, pastBytes, children: [] }
+  const trees = buildTrees(measured.entries, bytesToArg(childPrefix(directory)))
+  const entries = trees.slice(0, maxEntries).map(pruneTree)
+  const total = { ...toUsage(measured.total, ''), name: prefix }
+  return { entries, rest: remainingUsage(total, entries), total, revision: await source.revision() }
+}
+
+/** Puts each entry below its directory, and returns the top-level entries in their given order. */
+function buildTrees(entries: readonly EntryUsage[], base: string): UsageTree[] {
+  const childrenByDirectory = new Map<string, UsageTree[]>()
+  const childrenOf = (path: Buffer): UsageTree[] => {
+    const id = path.toString('latin1')
+    const children = childrenByDirectory.get(id) ?? []
+    childrenByDirectory.set(id, children)
+    return children
   }
-  const trees = new Map(
-    measured.entries.map((entry) => [base + bytesToArg(entry.path), toTree(entry)]),
-  )
-  const topLevel: UsageTree[] = []
-  for (const tree of trees.values()) {
-    const parent = trees.get(splitKey(tree.name)[0])
-    ;(parent?.children ?? topLevel).push(tree)
+  for (const entry of entries) {
+    const { path, nameOffset, isDirectory } = entry
+    const children = isDirectory ? childrenOf(path) : []
+    childrenOf(path.subarray(0, nameOffset)).push({ ...toUsage(entry, base), children })
   }
-  const names = topLevel.slice(0, maxEntries).map(pruneTree)
-  const total = { ...toTree(measured.total), name: prefix }
-  return { entries: names, rest: remainingUsage(total, names), total }
+  return childrenOf(Buffer.alloc(0))
+}
+
+function toUsage({ path, nameOffset, ...figures }: EntryUsage, base: string): Usage {
+  const name = base + bytesToArg(path)
+  return { ...figures, name, label: bytesToArg(path.subarray(nameOffset)) || name }
 }
 
 /** Returns the usage that remains of `total` after subtracting `entries`. */
@@ -56,6 +68,8 @@ function remainingUsage(total: Usage, entries: readonly Usage[]): Usage {
     entries.reduce((sum, entry) => sum - metric(entry), metric(total))
   return {
     name: '',
+    label: '',
+    isDirectory: false,
     keyCount: remainder(({ keyCount }) => keyCount),
     bytes: remainder(({ bytes: size }) => size),
     pastBytes: total.pastBytes && remainder(({ pastBytes = 0 }) => pastBytes),
