@@ -3,15 +3,14 @@
 //     + role shop: read /shared/
 //     ~ user shop: + role shop
 //     - user old
-import { toRangeNotation } from '../../../data/access/access-document.js'
 import type { AccessChange } from '../../../data/access/access-plan.js'
-import type { Grant } from '../../../data/access/access-state.js'
 import type { CommandContext } from '../../framework/command.js'
 import { type ChangeMark, noChanges } from '../../output/changes/change-rows.js'
 import type { Column } from '../../output/columns/column.js'
 import { UnsupportedFormatError } from '../../output/result.js'
 import { diffLineSpan } from '../../output/text/colors.js'
 import { displayText } from '../../output/text/display-text.js'
+import { formatGrant } from '../../output/text/grant-text.js'
 
 /** Public format: a row of `auth export` in the formats that have columns. */
 export interface AccessRow {
@@ -43,19 +42,6 @@ export const changeColumns: readonly Column<ChangeRow>[] = [
 ]
 
 export const displayName = (name: string): string => displayText(Buffer.from(name))
-
-export function formatGrant(grant: Grant): string {
-  const { access } = grant
-  const range = toRangeNotation(grant)
-  if (typeof range === 'string') return `${access} ${displayName(range)}`
-  if ('key' in range) return `${access} key ${displayText(range.key)}`
-  if ('prefix' in range) {
-    const keys = range.prefix.length === 0 ? 'all keys' : `prefix ${displayText(range.prefix)}`
-    return `${access} ${keys}`
-  }
-  const end = range.to === undefined ? '' : ` to ${displayText(range.to)}`
-  return `${access} from ${displayText(range.from)}${end}`
-}
 
 function toChangeRow(change: AccessChange): ChangeRow {
   switch (change.kind) {

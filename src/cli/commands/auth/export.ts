@@ -16,7 +16,8 @@ import { resolveStoredLocation } from '../../framework/sources/location.js'
 import { printNotices } from '../../framework/sources/sources.js'
 import { formatJson } from '../../output/columns/value.js'
 import { formatYaml } from '../../output/formats/yaml.js'
-import { type AccessRow, accessColumns, displayName, formatGrant } from './access-rows.js'
+import { formatGrant } from '../../output/text/grant-text.js'
+import { type AccessRow, accessColumns, displayName } from './access-rows.js'
 
 export async function exportAccess(
   ctx: CommandContext,

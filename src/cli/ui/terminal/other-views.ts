@@ -6,14 +6,18 @@ import { formatDuration } from '../../../platform/time/durations.js'
 import { fitColumns } from '../../output/tables/fitting.js'
 import type { TextStyle } from '../../output/text/colors.js'
 import { humanSize } from '../../output/text/numbers.js'
+import { formatListedCount } from '../model/cluster/listed-count.js'
 import { formatUsage } from '../model/cluster/space-summary.js'
 import { writesPerSecond } from '../model/cluster/write-rate.js'
 import type {
   AccessOverview,
   ClusterHealth,
   HealthSample,
+  LeaseList,
   MemberHealth,
+  PermissionTable,
   SpaceUsage,
+  Unknown,
 } from '../model/protocol.js'
 import { fitKeys, fitToWidth, type StyledLine, widestText, wrapWords } from './spans.js'
 import { cachedResult, type State } from './state.js'
@@ -251,41 +255,55 @@ function renderFindings(state: State): StyledLine[] {
   )
 }
 
-function renderAccessOverview(
+const renderAccessOverview = (
   state: State,
-  { isEnabled, problem, users, roles, leases }: AccessOverview,
-): StyledLine[] {
-  const authStatus = isEnabled === undefined ? 'unknown' : isEnabled ? 'on' : 'off'
-  const grantText = (grant: AccessOverview['roles'][number]['grants'][number]): string => {
-    const permission = grant.canRead ? (grant.canWrite ? 'read and write' : 'read') : 'write'
-    return `${permission} ${grant.range === '' ? 'all keys' : grant.range}`
-  }
-  return [
-    [' ', ['heading', `Authentication is ${authStatus}`]],
-    ...renderParagraph(state, problem ?? '', 'bad'),
-    [],
-    [' ', ['heading', formatCount(users.length, 'user')]],
-    ...renderNamedLists(
-      state,
-      users.map(({ name, roles: held }) => [name, held.join(', ')]),
-    ),
-    [],
-    [' ', ['heading', formatCount(roles.length, 'role')]],
-    ...renderNamedLists(
-      state,
-      roles.map(({ name, grants }) => [name, grants.map(grantText).join('; ')]),
-    ),
-    [],
-    [' ', ['heading', formatCount(leases.length, 'lease')]],
-    ...renderNamedLists(
-      state,
-      leases.map(({ id, secondsLeft, keys }) => [
-        id,
-        `${formatDuration(secondsLeft)}  ${keys.join(', ')}`,
-      ]),
-    ),
-  ]
-}
+  { permissions, leases }: AccessOverview,
+): StyledLine[] => [
+  ...('problem' in permissions
+    ? renderUnknown(state, 'Users and roles are unknown', permissions)
+    : renderPermissions(state, permissions)),
+  [],
+  ...('problem' in leases
+    ? renderUnknown(state, 'Leases are unknown', leases)
+    : renderLeases(state, leases)),
+]
+
+const renderUnknown = (state: State, heading: string, { problem }: Unknown): StyledLine[] => [
+  [' ', ['heading', heading]],
+  ...renderParagraph(state, problem, 'bad'),
+]
+
+const renderPermissions = (
+  state: State,
+  { isEnabled, users, userCount, roles }: PermissionTable,
+): StyledLine[] => [
+  [' ', ['heading', `Authentication is ${isEnabled ? 'on' : 'off'}`]],
+  [],
+  [' ', ['heading', formatCount(userCount, 'user')]],
+  ...renderParagraph(state, formatListedCount(users, userCount, 'user'), 'changed'),
+  ...renderNamedLists(
+    state,
+    users.map(({ name, roles: held }) => [name, held.join(', ')]),
+  ),
+  [],
+  [' ', ['heading', formatCount(roles.length, 'role')]],
+  ...renderNamedLists(
+    state,
+    roles.map(({ name, grants }) => [name, grants.join('; ')]),
+  ),
+]
+
+const renderLeases = (state: State, { listed, count }: LeaseList): StyledLine[] => [
+  [' ', ['heading', formatCount(count, 'lease')]],
+  ...renderParagraph(state, formatListedCount(listed, count, 'lease'), 'changed'),
+  ...renderNamedLists(
+    state,
+    listed.map(({ id, secondsLeft, keys, keyCount }) => {
+      const rest = keyCount > keys.length ? ` and ${formatNumber(keyCount - keys.length)} more` : ''
+      return [id, `${formatDuration(secondsLeft)}  ${keys.join(', ')}${rest}`]
+    }),
+  ),
+]
 
 const nameColumns = 24
 

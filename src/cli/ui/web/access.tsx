@@ -2,72 +2,88 @@
 // with their keys.
 
 import type { JSX } from 'preact'
+import { formatNumber } from '../../../platform/plural.js'
 import { formatDuration } from '../../../platform/time/durations.js'
-import { escapeInvisible, splitKey } from '../model/format.js'
-import { compareKeys } from '../model/keys/listing.js'
-import type { AccessOverview as AccessResult, Grant, LeaseSummary } from '../model/protocol.js'
+import { formatListedCount } from '../model/cluster/listed-count.js'
+import { escapeInvisible, formatTime, splitKey } from '../model/format.js'
+import type {
+  AccessOverview,
+  AllowedUser,
+  LeaseList,
+  LeaseSummary,
+  PermissionTable,
+  Unknown,
+} from '../model/protocol.js'
 import { ErrorMessage, Icon, ScrollArea } from './components.js'
+import { currentResult } from './current-result.js'
 import { useApp, useQuery } from './hooks.js'
+import { usePolledQuery } from './use-polled-query.js'
+
+const pollIntervalMs = 2000
 
 export function AccessView(): JSX.Element {
-  const { result: overview, error } = useQuery('access', {})
+  const query = usePolledQuery('access', {}, pollIntervalMs)
+  const overview = currentResult(query)
   return (
     <main class="access">
       <section>
-        <h1>Permissions</h1>
-        {error !== undefined && <ErrorMessage error={error} />}
+        <h1>
+          Permissions{' '}
+          {overview !== undefined && (
+            <span class="dim">as of {formatTime(overview.readAt, Date.now())}</span>
+          )}
+        </h1>
+        {query.error !== undefined && <ErrorMessage error={query.error} />}
         {overview !== undefined && <Permissions overview={overview} />}
       </section>
-      {overview !== undefined && <LeaseTable leases={overview.leases} />}
+      {overview !== undefined && (
+        <section>
+          <h2>
+            Leases <span class="dim">keys are deleted when their lease expires</span>
+          </h2>
+          <Leases leases={overview.leases} />
+        </section>
+      )}
     </main>
   )
 }
 
-/**
- * Returns whether the range of a grant contains `targetKey`. As in etcd, an empty end means a
- * single key, and NUL means all keys from `key` on.
- */
-function grantContains({ key, end }: Grant, targetKey: string): boolean {
-  if (end === '') return key === targetKey
-  const isAtOrAfterStart = key === '\0' || compareKeys(targetKey, key) >= 0
-  return isAtOrAfterStart && (end === '\0' || compareKeys(targetKey, end) < 0)
-}
+const Warning = ({ text }: { text: string }): JSX.Element | null =>
+  text === '' ? null : (
+    <p class="notice warning">
+      <Icon name="warning" /> {escapeInvisible(text)}
+    </p>
+  )
 
-function Permissions({ overview }: { overview: AccessResult }): JSX.Element {
-  if (overview.problem !== undefined)
-    return <p class="notice warning">{escapeInvisible(overview.problem)}</p>
+function Permissions({ overview }: { overview: AccessOverview }): JSX.Element {
+  const { permissions, readAt } = overview
+  if ('problem' in permissions) return <Warning text={permissions.problem} />
+  const { isEnabled, users, userCount, ranges, rangeCount } = permissions
   return (
     <>
-      {overview.isEnabled === false && (
-        <p class="notice warning">
-          <Icon name="warning" /> Authentication is off: every client that can reach the cluster has
-          full access.
-        </p>
+      {!isEnabled && (
+        <Warning text="Authentication is off: every client that can reach the cluster has full access." />
       )}
-      <PermissionQuery overview={overview} />
-      {overview.users.length > 0 && <PermissionTable overview={overview} />}
+      <PermissionQuery isEnabled={isEnabled} readAt={readAt} />
+      <Warning text={formatListedCount(users, userCount, 'user')} />
+      <Warning text={formatListedCount(ranges, rangeCount, 'range')} />
+      {users.length > 0 && <UserTable table={permissions} />}
     </>
   )
 }
 
-/** Returns the grants of the named roles, each with the name of its role. */
-const grantsOfRoles = ({ roles }: AccessResult, names: readonly string[]) =>
-  roles
-    .filter(({ name }) => names.includes(name))
-    .flatMap(({ name: role, grants }) => grants.map((grant) => ({ role, grant })))
-
-function PermissionQuery({ overview }: { overview: AccessResult }): JSX.Element {
+function PermissionQuery({
+  isEnabled,
+  readAt,
+}: {
+  isEnabled: boolean
+  readAt: number
+}): JSX.Element {
   const { route, navigate } = useApp()
   const { who = '', may = 'read' } = route
-  const allows = ({ canRead, canWrite }: Grant): boolean => (may === 'read' ? canRead : canWrite)
-  const allowedUsers = overview.users.flatMap(({ name, roles }) => {
-    const grantedBy = grantsOfRoles(overview, roles).filter(
-      ({ grant }) => grantContains(grant, who) && allows(grant),
-    )
-    return grantedBy.length === 0
-      ? []
-      : [{ name, by: [...new Set(grantedBy.map(({ role }) => role))] }]
-  })
+  const params = { operation: may, key: who }
+  const query = useQuery('whoCan', who === '' ? undefined : params, readAt)
+  const allowedUsers = currentResult(query, params)
   return (
     <>
       <p class="asking">
@@ -91,92 +107,66 @@ function PermissionQuery({ overview }: { overview: AccessResult }): JSX.Element 
           onInput={({ currentTarget }) => navigate({ who: currentTarget.value })}
         />
       </p>
+      <Warning text={query.error?.message ?? ''} />
       {who !== '' && (
         <p class="allowed">
-          {overview.isEnabled === false && 'Every client.'}
-          {overview.isEnabled !== false && allowedUsers.length === 0 && 'No user.'}
-          {allowedUsers.map(({ name, by: grantedBy }) => (
-            <span key={name}>
-              <b>{escapeInvisible(name)}</b>{' '}
-              <span class="dim">by {grantedBy.map(escapeInvisible).join(', ')}</span>
-            </span>
-          ))}
+          {!isEnabled && 'Every client.'}
+          {isEnabled && allowedUsers?.length === 0 && 'No user.'}
+          {allowedUsers?.map(renderAllowedUser)}
         </p>
       )}
     </>
   )
 }
 
+const renderAllowedUser = ({ name, roles }: AllowedUser): JSX.Element => (
+  <span key={name}>
+    <b>{escapeInvisible(name)}</b>{' '}
+    <span class="dim">by {roles.map(escapeInvisible).join(', ')}</span>
+  </span>
+)
+
+/** Writing is bold, because it matters most when reviewing access. */
+const accessLabels = { read: 'read', write: <b>write</b>, readwrite: <b>read, write</b> }
+
 /** Renders a table with a row for each user and a column for each range that a role refers to. */
-function PermissionTable({ overview }: { overview: AccessResult }): JSX.Element {
-  const allGrants = overview.roles.flatMap(({ grants }) => grants)
-  const ranges = [...new Map(allGrants.map((grant) => [grant.range, grant])).values()]
-  ranges.sort((a, b) => (a.range < b.range ? -1 : 1))
-  return (
-    <ScrollArea label="Permissions of users">
-      <table>
-        <thead>
-          <tr>
-            <th>User</th>
-            {ranges.map(({ range }) => (
-              <th class="mono" key={range}>
-                {escapeInvisible(range) || 'all keys'}
-              </th>
+const UserTable = ({ table: { ranges, users } }: { table: PermissionTable }): JSX.Element => (
+  <ScrollArea label="Permissions of users">
+    <table>
+      <caption class="dim">A cell shows what the user may do with every key of the range.</caption>
+      <thead>
+        <tr>
+          <th>User</th>
+          {ranges.map((range, column) => (
+            <th class="mono" key={column}>
+              {escapeInvisible(range)}
+            </th>
+          ))}
+        </tr>
+      </thead>
+      <tbody>
+        {users.map(({ name, roles, access }) => (
+          <tr key={name}>
+            <td>
+              <b>{escapeInvisible(name)}</b>{' '}
+              <span class="dim">{roles.map(escapeInvisible).join(', ')}</span>
+            </td>
+            {access.map((type, column) => (
+              <td key={column}>{type === null ? '–' : accessLabels[type]}</td>
             ))}
           </tr>
-        </thead>
-        <tbody>
-          {overview.users.map(({ name, roles }) => (
-            <tr key={name}>
-              <td>
-                <b>{escapeInvisible(name)}</b>{' '}
-                <span class="dim">{roles.map(escapeInvisible).join(', ')}</span>
-              </td>
-              {ranges.map((range) => (
-                <td key={range.range}>
-                  {renderPermissions(permissionsOnRange(range, grantsOfRoles(overview, roles)))}
-                </td>
-              ))}
-            </tr>
-          ))}
-        </tbody>
-      </table>
-    </ScrollArea>
-  )
-}
+        ))}
+      </tbody>
+    </table>
+  </ScrollArea>
+)
 
-/**
- * Shows permissions in bold if they include writing, because that matters most when reviewing
- * access.
- */
-const renderPermissions = (permissions: string): JSX.Element | string =>
-  permissions.includes('write') ? <b>{permissions}</b> : permissions
-
-/** Returns the permissions that `grants` give on the whole range of `target`, as text. */
-function permissionsOnRange(target: Grant, grants: readonly { grant: Grant }[]): string {
-  const coveringGrants = grants.filter(({ grant }) => {
-    const coversEnd =
-      grant.end === '\0' || (target.end !== '\0' && compareKeys(target.end, grant.end) <= 0)
-    return (
-      grantContains(grant, target.key === '\0' ? '' : target.key) &&
-      (target.end === '' || coversEnd)
-    )
-  })
-  const permissions = [
-    ...(coveringGrants.some(({ grant }) => grant.canRead) ? ['read'] : []),
-    ...(coveringGrants.some(({ grant }) => grant.canWrite) ? ['write'] : []),
-  ]
-  return permissions.join(', ') || '–'
-}
-
-const LeaseTable = ({ leases }: { leases: readonly LeaseSummary[] }): JSX.Element => (
-  <section>
-    <h2>
-      Leases <span class="dim">keys are deleted when their lease expires</span>
-    </h2>
-    {leases.length === 0 ? (
-      <p class="dim">No leases.</p>
-    ) : (
+function Leases({ leases }: { leases: LeaseList | Unknown }): JSX.Element {
+  if ('problem' in leases) return <Warning text={leases.problem} />
+  if (leases.count === 0) return <p class="dim">No leases.</p>
+  return (
+    <>
+      <Warning text={formatListedCount(leases.listed, leases.count, 'lease')} />
       <ScrollArea label="Leases">
         <table>
           <thead>
@@ -187,18 +177,18 @@ const LeaseTable = ({ leases }: { leases: readonly LeaseSummary[] }): JSX.Elemen
             </tr>
           </thead>
           <tbody>
-            {leases.map((lease) => (
+            {leases.listed.map((lease) => (
               <LeaseRow key={lease.id} lease={lease} />
             ))}
           </tbody>
         </table>
       </ScrollArea>
-    )}
-  </section>
-)
+    </>
+  )
+}
 
 function LeaseRow({
-  lease: { id, secondsLeft, secondsGranted, keys, isTruncated },
+  lease: { id, secondsLeft, secondsGranted, keys, keyCount },
 }: {
   lease: LeaseSummary
 }): JSX.Element {
@@ -226,7 +216,7 @@ function LeaseRow({
             {escapeInvisible(key)}
           </button>
         ))}
-        {isTruncated && 'and more'}
+        {keyCount > keys.length && `and ${formatNumber(keyCount - keys.length)} more`}
       </td>
       <td class="mono dim">{id}</td>
     </tr>

@@ -1,7 +1,10 @@
 // Tests `auth who-can`: it lists exactly the users and roles that have a permission, with the
 // grants that provide it.
 import { expect, test } from 'vitest'
-import { loadAccessOverview } from '../../../../src/cli/ui/model/cluster/access.js'
+import {
+  buildPermissionTable,
+  readEffectiveAccess,
+} from '../../../../src/cli/ui/model/cluster/access.js'
 import { liveTsctl } from '../../../support/cli/live-tsctl.js'
 import { run } from '../../../support/cli/run.js'
 import { connected } from '../../../support/clients/connecting.js'
@@ -66,9 +69,8 @@ test('the role root gives full access, whether it is missing or has a narrow per
     expect(await tsctl('auth', 'who-can', 'write', '/app/key')).toContain(
       'user admin, role root: readwrite of all keys',
     )
-    expect((await loadAccessOverview(connection, {})).roles).toMatchObject([
-      { name: 'root', grants: [{ canRead: true, canWrite: true, range: '' }] },
-    ])
+    const { roles } = buildPermissionTable(await readEffectiveAccess(connection, {}))
+    expect(roles).toEqual([{ name: 'root', grants: ['readwrite all keys'] }])
   }
   await tsctl('user', 'add', 'admin:pw')
   await tsctl('user', 'grant-role', 'admin', 'root')

@@ -1,116 +1,91 @@
-// This module loads what the UIs' access view shows about a cluster: its users, its roles with
-// their permissions, and its leases with their keys.
+// This module computes who may read and write which keys, for the UIs' access view. It reads the
+// users and roles as `auth export` does, and judges them as `auth who-can` does.
 
 import type { Connection } from '../../../../connection/connect.js'
 import type { CallOptions } from '../../../../connection/contracts/calls.js'
-import { effectiveRoles } from '../../../../data/access/access-state.js'
-import { errorMessage } from '../../../../platform/error-message.js'
-import { type Permission, Permission_Type } from '../../../../protocol/etcd/gen/auth.js'
-import { hexId } from '../../../../protocol/etcd/ids.js'
-import { isOpenEnd } from '../../../../protocol/etcd/key-order.js'
-import { isEtcdError } from '../../../../protocol/etcd/rpc-errors.js'
-import { bytesToArg } from '../../../framework/arguments/argument.js'
-import { isPrefixPermission } from '../../../output/formats/response-text.js'
-import type { AccessOverview, Grant, LeaseSummary } from '../protocol.js'
+import {
+  type AccessType,
+  effectiveRoles,
+  mergeGrants,
+  permissionTypes,
+  toGrants,
+} from '../../../../data/access/access-state.js'
+import { readClusterAccess } from '../../../../data/access/cluster-access.js'
+import { findCoveringGrants } from '../../../../data/access/covering-grants.js'
+import type { Permission } from '../../../../protocol/etcd/gen/auth.js'
+import { type KeyRange, rangesOverlap } from '../../../../protocol/etcd/key-range.js'
+import { argToBytes } from '../../../framework/arguments/argument.js'
+import { formatGrant, formatGrantedRange } from '../../../output/text/grant-text.js'
+import type { AllowedUser, Methods, PermissionTable } from '../protocol.js'
 
-/** The maximum number of users, of roles and of leases to load. Each one takes a separate RPC. */
-const maxItems = 500
-const maxKeysPerLease = 20
+/** The maximum number of users and of ranges in the table. Each pair of them is a cell. */
+const maxTableSize = 500
 
-/**
- * Loads users, roles and leases. A failure to read users or roles is reported in `problem` instead
- * of being thrown.
- */
-export async function loadAccessOverview(
-  connection: Connection,
-  callOptions: CallOptions,
-): Promise<AccessOverview> {
-  const [authOverview, leases] = await Promise.all([
-    loadAuthOverview(connection, callOptions),
-    loadLeases(connection, callOptions),
-  ])
-  return { ...authOverview, ...leases, isTruncated: authOverview.isTruncated || leases.isTruncated }
+/** All users and roles of a cluster. Unlike the stored roles, these include what root may do. */
+export interface EffectiveAccess {
+  readonly isEnabled: boolean
+  readonly users: ReadonlyMap<string, readonly string[]>
+  readonly roles: ReadonlyMap<string, readonly Permission[]>
 }
 
-type AuthOverview = Omit<AccessOverview, 'leases'>
-
-async function loadAuthOverview(
+export async function readEffectiveAccess(
   { auth }: Connection,
   callOptions: CallOptions,
-): Promise<AuthOverview> {
-  const emptyOverview = { users: [], roles: [], isTruncated: false }
-  try {
-    // etcd 3.4 has no AuthStatus RPC, so errors other than a denied permission are ignored and
-    // `isEnabled` stays undefined.
-    const status = await auth.authStatus(callOptions).catch((error) => {
-      if (isEtcdError(error, 'permissionDenied')) throw error
-      return undefined
-    })
-    const [{ users }, { roles }] = await Promise.all([
-      auth.userList(callOptions),
-      auth.roleList(callOptions),
-    ])
-    const listedUsers = users.slice(0, maxItems)
-    const rolesOfUsers = await Promise.all(
-      listedUsers.map((name) => auth.userGet({ name }, callOptions)),
+): Promise<EffectiveAccess> {
+  const { isEnabled, users, roles } = await readClusterAccess(auth, callOptions)
+  const stored = new Map<string, Permission[]>()
+  for (const [role, grants] of roles) {
+    stored.set(
+      role,
+      grants.map(({ access, ...range }) => ({ permType: permissionTypes[access], ...range })),
     )
-    const stored = await Promise.all(
-      roles
-        .slice(0, maxItems)
-        .map(async (role) => [role, (await auth.roleGet({ role }, callOptions)).perm] as const),
-    )
-    const grantedRoles = rolesOfUsers.flatMap((user) => user.roles)
-    return {
-      isEnabled: status?.enabled,
-      problem: undefined,
-      users: listedUsers.map((name, index) => ({ name, roles: rolesOfUsers[index]?.roles ?? [] })),
-      roles: Array.from(effectiveRoles(new Map(stored), grantedRoles), ([name, permissions]) => ({
-        name,
-        grants: permissions.map(toGrant),
-      })),
-      isTruncated: users.length > maxItems || roles.length > maxItems,
-    }
-  } catch (error) {
-    const isDenied = isEtcdError(error, 'permissionDenied')
-    const message = errorMessage(error)
-    const problem = isDenied
-      ? 'Viewing users and their permissions requires the root role'
-      : message
-    return { ...emptyOverview, isEnabled: undefined, problem }
   }
+  return { isEnabled, users, roles: effectiveRoles(stored, [...users.values()].flat()) }
 }
 
-function toGrant(permission: Permission): Grant {
-  const { key, range_end: end, permType } = permission
-  const coversAllKeys = isOpenEnd(end) && (key.length === 0 || isOpenEnd(key))
-  const [from, to] = [bytesToArg(key), bytesToArg(end)]
-  const intervalText = isOpenEnd(end) ? `${from} and later` : `${from} to ${to}`
-  const range = end.length === 0 || isPrefixPermission(permission) ? from : intervalText
-  return {
-    canRead: permType !== Permission_Type.WRITE,
-    canWrite: permType !== Permission_Type.READ,
-    range: coversAllKeys ? '' : range,
-    key: from,
-    end: to,
-  }
-}
-
-async function loadLeases({ lease }: Connection, callOptions: CallOptions) {
-  const { leases } = await lease.leaseLeases(callOptions).catch(() => ({ leases: [] }))
-  const summaries = await Promise.all(
-    leases.slice(0, maxItems).map(async ({ ID }): Promise<LeaseSummary | undefined> => {
-      const { TTL, grantedTTL, keys } = await lease.leaseTimeToLive({ ID, keys: true }, callOptions)
-      if (Number(TTL) <= 0) return undefined
-      return {
-        id: hexId(ID),
-        secondsLeft: Number(TTL),
-        secondsGranted: Number(grantedTTL),
-        keys: keys.slice(0, maxKeysPerLease).map(bytesToArg),
-        isTruncated: keys.length > maxKeysPerLease,
-      }
-    }),
+export function buildPermissionTable({
+  isEnabled,
+  users,
+  roles,
+}: EffectiveAccess): PermissionTable {
+  // etcd 3.4 stores a range that ends before its start, although it contains no key.
+  const allRanges = [...mergeGrants(toGrants([...roles.values()].flat())).values()].filter(
+    (range) => rangesOverlap(range, range),
   )
-  const activeLeases = summaries.filter((summary) => summary !== undefined)
-  activeLeases.sort((summary, other) => summary.secondsLeft - other.secondsLeft)
-  return { leases: activeLeases, isTruncated: leases.length > maxItems }
+  const ranges = allRanges.slice(0, maxTableSize)
+  const accessTo = (range: KeyRange, names: readonly string[]): AccessType | null => {
+    const canRead = findCoveringGrants(roles, names, { operation: 'read', range }) !== undefined
+    const canWrite = findCoveringGrants(roles, names, { operation: 'write', range }) !== undefined
+    if (canRead) return canWrite ? 'readwrite' : 'read'
+    return canWrite ? 'write' : null
+  }
+  return {
+    isEnabled,
+    ranges: ranges.map(formatGrantedRange),
+    rangeCount: allRanges.length,
+    users: [...users].slice(0, maxTableSize).map(([name, names]) => ({
+      name,
+      roles: [...names],
+      access: ranges.map((range) => accessTo(range, names)),
+    })),
+    userCount: users.size,
+    roles: Array.from(roles, ([name, permissions]) => ({
+      name,
+      grants: toGrants(permissions).map(formatGrant),
+    })),
+  }
+}
+
+export function findAllowedUsers(
+  { users, roles }: EffectiveAccess,
+  { operation, key }: Methods['whoCan']['params'],
+): AllowedUser[] {
+  const range = { key: argToBytes(key), range_end: Buffer.alloc(0) }
+  return [...users].flatMap(([name, names]) => {
+    // One grant is enough to cover a single key, so each role is checked by itself.
+    const allowingRoles = names.filter((role) =>
+      findCoveringGrants(roles, [role], { operation, range }),
+    )
+    return allowingRoles.length === 0 ? [] : [{ name, roles: allowingRoles }]
+  })
 }

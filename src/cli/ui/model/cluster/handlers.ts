@@ -4,7 +4,7 @@ import type { CommandContext } from '../../../framework/command.js'
 import type { ClusterActivity, ClusterMethods, Finding, Moment } from '../protocol.js'
 import { rejectRequest } from '../screen-error.js'
 import type { Handlers } from '../session/handler-types.js'
-import { loadAccessOverview } from './access.js'
+import { createAccessMonitor } from './access-monitor.js'
 import { createBackupMonitor } from './backup-monitor.js'
 import { HealthMonitor, type HealthPoll } from './health-monitor.js'
 import { OldRevisionReader } from './old-revision-reader.js'
@@ -74,7 +74,7 @@ function clusterHandlers(
     activity: async () => (await openActivityFeed()).read(),
     backup: createBackupMonitor(ctx),
     findings: async () => ({ findings: [...(await runDoctorChecks(ctx))] }),
-    access: async () => loadAccessOverview(await ctx.connect(), callOptions),
+    ...createAccessMonitor(ctx, callOptions),
     async file() {
       const { maintenance } = await ctx.connect()
       const { dbSize, dbSizeInUse, dbSizeQuota } = await maintenance.status(callOptions)
@@ -103,6 +103,7 @@ const fileHandlers = {
   backup: async () => undefined,
   findings: async () => ({ findings: [] }),
   access: async () => rejectRequest('only a cluster has users and permissions'),
+  whoCan: async () => rejectRequest('only a cluster has users and permissions'),
   file: async () => undefined,
   discardCopy: async () => undefined,
   oldRevisions: async () =>

@@ -19,7 +19,10 @@ export interface ClusterMethods {
   /** Reports on the backup of the cluster's context. The result is undefined if there is none. */
   backup: { params: object; result: BackupReport | undefined }
   findings: { params: object; result: { findings: Finding[] } }
+  /** Returns the users, roles and leases. No live update reports their changes, so a UI polls. */
   access: { params: object; result: AccessOverview }
+  /** Lists the users whose roles allow an operation on one key, including those not in the table. */
+  whoCan: { params: { operation: 'read' | 'write'; key: string }; result: AllowedUser[] }
 }
 
 export interface BackupReport {
@@ -160,39 +163,54 @@ export interface Finding {
 }
 
 export interface AccessOverview {
-  /**
-   * Whether authentication is enabled, or undefined if the user may not see that or the source does
-   * not report it.
-   */
-  isEnabled: boolean | undefined
-  /** The error message if the users and roles cannot be read. */
-  problem: string | undefined
-  users: { name: string; roles: string[] }[]
-  roles: { name: string; grants: Grant[] }[]
-  leases: LeaseSummary[]
-  /** Whether some users, roles or leases were omitted because there are too many. */
-  isTruncated: boolean
+  permissions: PermissionTable | Unknown
+  leases: LeaseList | Unknown
+  /** The time of the read, in milliseconds since the Unix epoch. */
+  readAt: number
 }
 
-/** A role's permission on a key range. */
-export interface Grant {
-  canRead: boolean
-  canWrite: boolean
-  /** The range as text, such as `/app/` or `/a to /b`. It is empty for all keys. */
-  range: string
-  key: string
-  /**
-   * The `range_end`, as in an etcd request: empty for a single key, and NUL for all keys from `key`
-   * on.
-   */
-  end: string
+/** Stands for data that could not be read. */
+export interface Unknown {
+  problem: string
+}
+
+export interface PermissionTable {
+  /** Whether authentication is enabled. */
+  isEnabled: boolean
+  /** The first of the `rangeCount` ranges that roles refer to, such as `/app/` or `key /app/`. */
+  ranges: string[]
+  rangeCount: number
+  /** The first of the `userCount` users. */
+  users: UserAccess[]
+  userCount: number
+  /** The roles, with grants such as `read /app/`. */
+  roles: { name: string; grants: string[] }[]
+}
+
+export interface UserAccess {
+  name: string
+  roles: string[]
+  /** For each of the table's ranges, what the user may do with every key in it. */
+  access: ('read' | 'write' | 'readwrite' | null)[]
+}
+
+export interface AllowedUser {
+  name: string
+  /** Those of the user's roles that allow the operation. */
+  roles: string[]
+}
+
+export interface LeaseList {
+  /** Some or all of the `count` leases, ordered by their remaining time. */
+  listed: LeaseSummary[]
+  count: number
 }
 
 export interface LeaseSummary {
   id: string
   secondsLeft: number
   secondsGranted: number
+  /** The first of the lease's `keyCount` keys. */
   keys: string[]
-  /** Whether the lease has more keys than `keys` lists. */
-  isTruncated: boolean
+  keyCount: number
 }
