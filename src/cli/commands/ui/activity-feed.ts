@@ -6,7 +6,8 @@ import { loadDiagnoses } from '../../../connection/diagnosis/load-diagnoses.js'
 import { finiteBoundMs } from '../../../health/metrics/histogram.js'
 import { pause } from '../../../platform/time/pause.js'
 import { bytesToArg, type CommandContext } from '../../framework/command.js'
-import type { ActivitySample, ClusterActivity } from '../../ui/model/protocol.js'
+import type { ActivitySample, ClusterActivity, PrefixOrder } from '../../ui/model/protocol.js'
+import { describeWrites } from '../top/coverage.js'
 import { toSentence } from '../top/findings/finding.js'
 import {
   type Activity,
@@ -23,7 +24,7 @@ const idleTimeoutMs = 10_000
 /** The charts show five minutes. */
 const sampleCountMax = 300
 
-const ranking = { order: 'bytes', limit: 8 } as const
+const prefixCountMax = 8
 
 const allKeys = { directory: { prefix: Buffer.alloc(0), separator: Buffer.from('/') }, depth: 2 }
 
@@ -41,21 +42,23 @@ export class ActivityFeed {
   }
 
   /** Returns what has been observed so far. Rejects if the cluster cannot be reached. */
-  async read(): Promise<ClusterActivity> {
+  async read(order: PrefixOrder): Promise<ClusterActivity> {
     this.#requestedAtMs = this.#ctx.clock.now()
     this.#started ??= this.#start()
     await this.#started
     const total = sumActivities(this.#activities)
-    if (total === undefined) return { samples: [], seconds: 0, prefixes: [], findings: [] }
-    const { prefixes, findings, durationMs } = buildReport(this.#ctx, total, ranking)
+    if (total === undefined) return { samples: [], seconds: 0, prefixes: undefined, findings: [] }
+    const ranking = { order, limit: prefixCountMax }
+    const { prefixes, findings, durationMs, examined } = buildReport(this.#ctx, total, ranking)
+    const rows = prefixes.map(({ prefix, ...figures }) => ({
+      ...figures,
+      prefix: prefix && bytesToArg(prefix),
+      recentRates: prefix === undefined ? [] : this.#recentRates(prefix, order),
+    }))
     return {
       samples: this.#samples,
       seconds: Math.round(durationMs / 1000),
-      prefixes: prefixes.map(({ prefix, ...figures }) => ({
-        ...figures,
-        prefix: prefix && bytesToArg(prefix),
-        recentBytesPerSecond: prefix === undefined ? [] : this.#recentRates(prefix),
-      })),
+      prefixes: rows.length > 0 || examined.includes(describeWrites(total)) ? rows : undefined,
       // The view already shows the findings that `top` shares with `doctor`, but only as they were
       // when it was opened. Load comes and goes, so it is shown here too.
       findings: findings
@@ -68,9 +71,9 @@ export class ActivityFeed {
     this.#closing.abort()
   }
 
-  #recentRates(prefix: Buffer): number[] {
+  #recentRates(prefix: Buffer, order: PrefixOrder): number[] {
     return this.#activities.map(({ writes: { tally, durationMs } }) =>
-      perSecond(tally.get(prefix.toString('latin1'))?.bytes ?? 0, durationMs),
+      perSecond(tally.get(prefix.toString('latin1'))?.[order] ?? 0, durationMs),
     )
   }
 

@@ -9,12 +9,14 @@ import { humanSize } from '../../output/text/numbers.js'
 import { formatListedCount } from '../model/cluster/listed-count.js'
 import { formatUsage } from '../model/cluster/space-summary.js'
 import { writesPerSecond } from '../model/cluster/write-rate.js'
+import { formatTime } from '../model/format.js'
 import type {
   AccessOverview,
   ClusterHealth,
   HealthSample,
   LeaseList,
   MemberHealth,
+  Methods,
   PermissionTable,
   SpaceUsage,
   Unknown,
@@ -33,7 +35,10 @@ export function renderOtherView(state: State): readonly StyledLine[] {
       const lines = renderResult(cachedResult(state, 'cluster', {}), (health) =>
         renderClusterHealth(state, health),
       )
-      return [...lines, ...renderBackup(state), ...renderFindings(state)]
+      const findings = renderResult(cachedResult(state, 'findings', {}), (report) =>
+        renderFindings(state, report),
+      )
+      return [...lines, ...renderBackup(state), ...findings]
     }
     case 'access':
       return renderResult(cachedResult(state, 'access', {}), (access) =>
@@ -144,7 +149,9 @@ function renderClusterHealth(state: State, health: ClusterHealth): StyledLine[] 
 }
 
 function renderBackup(state: State): StyledLine[] {
-  const { result } = cachedResult(state, 'backup', {})
+  const { result, problem } = cachedResult(state, 'backup', {})
+  if (problem !== undefined)
+    return [...renderParagraph(state, `The state of the backup is unknown: ${problem}`, 'bad'), []]
   if (result === undefined) return []
   const style = result.warning === undefined ? 'good' : 'bad'
   return [...renderParagraph(state, result.summary, style), ...renderBackupLosses(state), []]
@@ -245,14 +252,18 @@ const findingSymbols = {
   failure: ['bad', '✗'],
 } as const
 
-function renderFindings(state: State): StyledLine[] {
-  const { result: report } = cachedResult(state, 'findings', {})
+function renderFindings(
+  state: State,
+  { findings, checkedAt }: Methods['findings']['result'],
+): StyledLine[] {
   const wrap = (text = ''): string[] => wrapWords(text, state.size.columns - 3)
-  return (report?.findings ?? []).flatMap(({ step, result, seen, remedy }) =>
+  const lines = findings.flatMap(({ step, result, seen, remedy }) =>
     [...wrap(`${step}: ${seen}`), ...(remedy ?? '').split('\n').flatMap(wrap)].map(
       (line, index): StyledLine => [' ', index === 0 ? findingSymbols[result] : ' ', ` ${line}`],
     ),
   )
+  const note = `Checked at ${formatTime(checkedAt, state.now)}. Press 3 to check again.`
+  return [...renderParagraph(state, note, 'faint'), ...lines]
 }
 
 const renderAccessOverview = (

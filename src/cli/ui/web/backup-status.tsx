@@ -23,7 +23,13 @@ export function BackupWarning(): JSX.Element | null {
 }
 
 export function BackupSummary(): JSX.Element | null {
-  const { result } = useApp().backup
+  const { result, error } = useApp().backup
+  if (error !== undefined)
+    return (
+      <p class="backup bad wrap">
+        The state of the backup is unknown: {escapeInvisible(error.message)}
+      </p>
+    )
   if (result === undefined) return null
   return (
     <section class="backup" aria-label="Backup">

@@ -2,7 +2,7 @@
 import type { JSX } from 'preact'
 import { humanSize } from '../../output/text/numbers.js'
 import { escapeInvisible, formatKeyCount, formatRate, parentDirectory } from '../model/format.js'
-import type { ClusterActivity, PrefixActivity } from '../model/protocol.js'
+import type { ClusterActivity, PrefixActivity, PrefixOrder } from '../model/protocol.js'
 import { CopyableCommand, ErrorMessage, Icon, ScrollArea } from './components.js'
 import { useApp } from './hooks.js'
 import { formatRoute } from './route.js'
@@ -10,22 +10,42 @@ import { formatRoute } from './route.js'
 interface BusiestPrefixesProps {
   activity: ClusterActivity | undefined
   error: Error | undefined
+  order: PrefixOrder
+  setOrder(order: PrefixOrder): void
 }
 
 const figureTitles = ['Writes/s', 'Bytes/s', 'Keys', 'Unchanged']
 
-export function BusiestPrefixes({ activity, error }: BusiestPrefixesProps): JSX.Element {
+export function BusiestPrefixes({
+  activity,
+  error,
+  order,
+  setOrder,
+}: BusiestPrefixesProps): JSX.Element {
   const { sessionInfo } = useApp()
-  const { seconds = 0, prefixes = [], findings = [] } = activity ?? {}
+  const { seconds = 0, prefixes, findings = [] } = activity ?? {}
   return (
     <section class="busiest">
       <h2>
-        Busiest prefixes
-        <span class="dim">{seconds === 0 ? 'measuring…' : `last ${seconds} s`}</span>
+        Busiest prefixes by
+        <select
+          aria-label="Rank the prefixes by"
+          value={order}
+          onChange={({ currentTarget: { value } }) =>
+            setOrder(value === 'writes' ? 'writes' : 'bytes')
+          }
+        >
+          <option>bytes</option>
+          <option>writes</option>
+        </select>
+        {error === undefined && (
+          <span class="dim">{seconds === 0 ? 'measuring…' : `last ${seconds} s`}</span>
+        )}
       </h2>
       {error !== undefined && <ErrorMessage error={error} />}
-      {seconds > 0 && prefixes.length === 0 && <p class="dim">No writes were seen.</p>}
-      {prefixes.length > 0 && (
+      {seconds > 0 && prefixes === undefined && <p class="dim">The writes are unknown.</p>}
+      {prefixes?.length === 0 && <p class="dim">No writes were seen.</p>}
+      {prefixes !== undefined && prefixes.length > 0 && (
         <ScrollArea label="Busiest prefixes">
           <table>
             <thead>
@@ -59,7 +79,9 @@ export function BusiestPrefixes({ activity, error }: BusiestPrefixesProps): JSX.
           ))}
         </div>
       ))}
-      <CopyableCommand text={`${sessionInfo.command} top`} />
+      <CopyableCommand
+        text={`${sessionInfo.command} top${order === 'bytes' ? '' : ` --sort-by ${order}`}`}
+      />
     </section>
   )
 }
@@ -74,7 +96,7 @@ function PrefixRow({ row }: { row: PrefixActivity }): JSX.Element {
       <td class="figure">{formatKeyCount(row)}</td>
       <td class="figure">{unchangedPercent === undefined ? '–' : `${unchangedPercent} %`}</td>
       <td>
-        <Sparkline values={row.recentBytesPerSecond} />
+        <Sparkline values={row.recentRates} />
       </td>
     </tr>
   )

@@ -2,29 +2,38 @@
 // metrics, the busiest prefixes, and the findings of `tsctl doctor`.
 
 import type { JSX } from 'preact'
-import { useEffect, useState } from 'preact/hooks'
+import { useState } from 'preact/hooks'
 import { formatCount } from '../../../platform/plural.js'
 import { humanSize } from '../../output/text/numbers.js'
 import { writesPerSecond } from '../model/cluster/write-rate.js'
-import { escapeInvisible } from '../model/format.js'
+import { escapeInvisible, formatTime } from '../model/format.js'
 import type {
   ActivitySample,
   ClusterActivity,
   ClusterHealth as ClusterResult,
   Finding,
   MemberHealth,
+  PrefixOrder,
 } from '../model/protocol.js'
 import { BackupSummary } from './backup-status.js'
 import { BusiestPrefixes } from './busiest-prefixes.js'
 import { CopyableCommand, ErrorMessage, Icon, ScrollArea } from './components.js'
+import { currentResult } from './current-result.js'
 import { memberState } from './health-bar.js'
 import { useApp, useQuery } from './hooks.js'
 import { type Plot, Plots } from './plots.js'
+import { usePolledQuery } from './use-polled-query.js'
+
+const activityPollIntervalMs = 1000
 
 export function ClusterView(): JSX.Element {
-  const { result: health, error } = useApp().cluster
-  const { activity, error: activityError } = useActivity()
+  const { cluster } = useApp()
+  const health = currentResult(cluster)
+  const [order, setOrder] = useState<PrefixOrder>('bytes')
+  const activityQuery = usePolledQuery('activity', { order }, activityPollIntervalMs)
+  const activity = currentResult(activityQuery)
   if (health === undefined) {
+    const { error } = cluster
     return <main class="cluster">{error !== undefined && <ErrorMessage error={error} />}</main>
   }
   const names = health.members.map(({ name }) => name)
@@ -38,7 +47,12 @@ export function ClusterView(): JSX.Element {
         <BackupSummary />
       </section>
       <div class="activity">
-        <BusiestPrefixes activity={activity} error={activityError} />
+        <BusiestPrefixes
+          activity={activity}
+          error={activityQuery.error}
+          order={order}
+          setOrder={setOrder}
+        />
         <Plots
           title="Activity"
           plots={activity === undefined ? [] : buildActivityPlots(activity, names)}
@@ -111,7 +125,9 @@ function MemberRow({ member }: { member: MemberHealth }): JSX.Element {
           <td class="figure">{humanSize(bytes)}</td>
           <td class="figure">{humanSize(inUse)}</td>
           <td class="figure">
-            {quotaPercent !== undefined && (
+            {quotaPercent === undefined ? (
+              '–'
+            ) : (
               <>
                 <span class="meter">
                   <i
@@ -202,28 +218,12 @@ function buildActivityPlots(
   ]
 }
 
-const activityPollIntervalMs = 1000
-
-/** Polls while the tab is visible. A slow response is awaited before the next request. */
-function useActivity(): { activity: ClusterActivity | undefined; error: Error | undefined } {
-  const [pollCount, setPollCount] = useState(0)
-  const { result: activity, error } = useQuery('activity', {}, pollCount)
-  useEffect(() => {
-    if (activity === undefined && error === undefined) return undefined
-    const timer = setInterval(() => {
-      if (document.hidden) return
-      clearInterval(timer)
-      setPollCount((count) => count + 1)
-    }, activityPollIntervalMs)
-    return () => clearInterval(timer)
-  }, [activity, error])
-  return { activity, error }
-}
-
 function Findings(): JSX.Element {
   const [runCount, setRunCount] = useState(0)
   const { sessionInfo } = useApp()
-  const { result: report, error, isSlow } = useQuery('findings', {}, runCount)
+  const query = useQuery('findings', {}, runCount)
+  const { error, isSlow } = query
+  const report = currentResult(query)
   const findings = report?.findings ?? []
   const problems = findings.filter(({ result }) => result !== 'ok')
   const passedChecks = findings.filter(({ result }) => result === 'ok')
@@ -232,7 +232,7 @@ function Findings(): JSX.Element {
       <h2>
         Findings
         {report !== undefined && (
-          <span class="dim">{formatCount(passedChecks.length, 'check')} passed</span>
+          <span class="dim">as of {formatTime(report.checkedAt, Date.now())}</span>
         )}
         <span class="grow" />
         <button type="button" class="quiet" onClick={() => setRunCount(runCount + 1)}>
@@ -251,7 +251,7 @@ function Findings(): JSX.Element {
       ))}
       {passedChecks.length > 0 && (
         <details>
-          <summary>All checks</summary>
+          <summary>{formatCount(passedChecks.length, 'check')} passed</summary>
           <dl>
             {passedChecks.map(({ step, seen }) => [
               <dt key={`${step}${seen}`}>{step}</dt>,

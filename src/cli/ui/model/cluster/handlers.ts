@@ -1,7 +1,7 @@
 // This module implements the methods of the UI protocol behind the Space, Cluster and Access views.
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import type { CommandContext } from '../../../framework/command.js'
-import type { ClusterActivity, ClusterMethods, Finding, Moment } from '../protocol.js'
+import type { ClusterActivity, ClusterMethods, Finding, Moment, PrefixOrder } from '../protocol.js'
 import { rejectRequest } from '../screen-error.js'
 import type { Handlers } from '../session/handler-types.js'
 import { createAccessMonitor } from './access-monitor.js'
@@ -21,7 +21,7 @@ export interface ClusterDeps {
 }
 
 interface ActivitySource {
-  read(): Promise<ClusterActivity>
+  read(order: PrefixOrder): Promise<ClusterActivity>
   close(): void
 }
 
@@ -71,9 +71,13 @@ function clusterHandlers(
   const callOptions = { deadlineMs: ctx.globals.commandTimeoutMs }
   return {
     cluster: () => health.getHealth(),
-    activity: async () => (await openActivityFeed()).read(),
+    activity: async ({ order }) =>
+      (await openActivityFeed()).read(order === 'writes' ? order : 'bytes'),
     backup: createBackupMonitor(ctx),
-    findings: async () => ({ findings: [...(await runDoctorChecks(ctx))] }),
+    findings: async () => ({
+      findings: [...(await runDoctorChecks(ctx))],
+      checkedAt: ctx.clock.wall(),
+    }),
     ...createAccessMonitor(ctx, callOptions),
     async file() {
       const { maintenance } = await ctx.connect()
@@ -101,7 +105,7 @@ const fileHandlers = {
   cluster: async () => rejectRequest('a file has no members'),
   activity: async () => rejectRequest('only a cluster has metrics'),
   backup: async () => undefined,
-  findings: async () => ({ findings: [] }),
+  findings: async () => rejectRequest('only a cluster can be checked'),
   access: async () => rejectRequest('only a cluster has users and permissions'),
   whoCan: async () => rejectRequest('only a cluster has users and permissions'),
   file: async () => undefined,

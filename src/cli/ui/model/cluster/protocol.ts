@@ -15,10 +15,11 @@ export interface ClusterMethods {
   discardCopy: { params: object; result: undefined }
   cluster: { params: object; result: ClusterHealth }
   /** Returns the figures of `tsctl top`. They are collected only while this is called regularly. */
-  activity: { params: object; result: ClusterActivity }
+  activity: { params: { order: PrefixOrder }; result: ClusterActivity }
   /** Reports on the backup of the cluster's context. The result is undefined if there is none. */
   backup: { params: object; result: BackupReport | undefined }
-  findings: { params: object; result: { findings: Finding[] } }
+  /** Runs the checks of `tsctl doctor`. `checkedAt` is in milliseconds since the Unix epoch. */
+  findings: { params: object; result: { findings: Finding[]; checkedAt: number } }
   /** Returns the users, roles and leases. No live update reports their changes, so a UI polls. */
   access: { params: object; result: AccessOverview }
   /** Lists the users whose roles allow an operation on one key, including those not in the table. */
@@ -120,11 +121,15 @@ export interface HealthSample {
   members: Record<string, { roundTripMs: number; raftLag: number; size: number } | null>
 }
 
+/** The figure by which the busiest prefixes are chosen and ordered. */
+export type PrefixOrder = 'bytes' | 'writes'
+
 export interface ClusterActivity {
   samples: ActivitySample[]
   /** The length of the period that `prefixes` and `findings` describe. It is 0 at first. */
   seconds: number
-  prefixes: PrefixActivity[]
+  /** The busiest prefixes, or undefined if no writes could be watched in the period. */
+  prefixes: PrefixActivity[] | undefined
   findings: { message: string; remedy?: string | undefined }[]
 }
 
@@ -148,8 +153,8 @@ export interface PrefixActivity {
   keys: number
   isKeyCountExact: boolean
   unchangedPercent: number | undefined
-  /** One rate for each second of the period. */
-  recentBytesPerSecond: number[]
+  /** For each second of the period, the rate by which the prefixes are ordered. */
+  recentRates: number[]
 }
 
 /** The result of one check of `tsctl doctor`. */
