@@ -55,15 +55,16 @@ const Warning = ({ text }: { text: string }): JSX.Element | null =>
     </p>
   )
 
+const authOffWarning =
+  'Authentication is off: every client that can reach the cluster has full access.'
+
 function Permissions({ overview }: { overview: AccessOverview }): JSX.Element {
   const { permissions, readAt } = overview
   if ('problem' in permissions) return <Warning text={permissions.problem} />
   const { isEnabled, users, userCount, ranges, rangeCount } = permissions
   return (
     <>
-      {!isEnabled && (
-        <Warning text="Authentication is off: every client that can reach the cluster has full access." />
-      )}
+      {!isEnabled && <Warning text={authOffWarning} />}
       <PermissionQuery isEnabled={isEnabled} readAt={readAt} />
       <Warning text={formatListedCount(users, userCount, 'user')} />
       <Warning text={formatListedCount(ranges, rangeCount, 'range')} />

@@ -22,7 +22,7 @@ export interface ClusterMethods {
   findings: { params: object; result: { findings: Finding[]; checkedAt: number } }
   /** Returns the users, roles and leases. No live update reports their changes, so a UI polls. */
   access: { params: object; result: AccessOverview }
-  /** Lists the users whose roles allow an operation on one key, including those not in the table. */
+  /** Lists all users whose roles allow an operation on one key, even if the table omits them. */
   whoCan: { params: { operation: 'read' | 'write'; key: string }; result: AllowedUser[] }
 }
 
