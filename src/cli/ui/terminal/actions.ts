@@ -15,7 +15,12 @@ import {
   restoreIntent,
   toggleDeletedKey,
 } from './restore-views.js'
-import { withCursor, withFailuresRetried, withPreviewsReloaded } from './results.js'
+import {
+  withCursor,
+  withFailuresRetried,
+  withPreviewsReloaded,
+  withQueryReloaded,
+} from './results.js'
 import {
   cachedResult,
   draftOfPlan,
@@ -230,8 +235,8 @@ const actions: Readonly<Record<string, (state: State) => Transition>> = {
   left: leavePane,
   backspace: leavePane,
   '1': (state) => withView(state, 'keys'),
-  '2': (state) => withView(state, 'space'),
-  '3': (state) => withView(state, 'cluster'),
+  '2': (state) => withView(withQueryReloaded(state, 'space'), 'space'),
+  '3': (state) => withView(withQueryReloaded(state, 'findings'), 'cluster'),
   '4': (state) => withView(state, 'access'),
   x: (state) =>
     state.view === 'deleted'

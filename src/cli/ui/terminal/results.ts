@@ -256,13 +256,14 @@ const withoutPaths = (
 const polledMethods: ReadonlySet<Query['method']> = new Set([
   'cluster',
   'backup',
+  'access',
   'timeline',
   'ttl',
 ])
 
 /**
- * Updates the current time. It also marks transient failures, TTLs and the health of the members
- * and of the backup as stale, because no live update causes those to be reloaded.
+ * Updates the current time. It also marks transient failures and the results of `polledMethods` as
+ * stale, because no live update causes those to be reloaded.
  */
 export const withTick = (state: State, now: number): State => ({
   ...markStaleWhere(
@@ -290,6 +291,10 @@ export const withPreviewsReloaded = (state: State): State =>
 /** Reloads the slow queries without their delay, so that the user's own write shows at once. */
 export const withSlowQueriesReloaded = (state: State): State =>
   markStaleWhere(state, ({ query }) => query.method === 'deleted' || query.method === 'changedRows')
+
+/** Repeats a query that is too expensive to follow changes, at the user's request. */
+export const withQueryReloaded = (state: State, method: 'space' | 'findings'): State =>
+  markStaleWhere(state, ({ query }) => query.method === method)
 
 function markStaleWhere(state: State, shouldReload: (cached: CachedResult) => boolean): State {
   const results = new Map(state.results)

@@ -3,8 +3,10 @@
 import { expect, test } from 'vitest'
 import { noPaint } from '../../../../src/cli/output/text/colors.js'
 import type { SessionInfo } from '../../../../src/cli/ui/model/protocol.js'
-import { withFailure, withResult } from '../../../../src/cli/ui/terminal/results.js'
+import { pendingQueries } from '../../../../src/cli/ui/terminal/queries.js'
+import { withFailure, withResult, withTick } from '../../../../src/cli/ui/terminal/results.js'
 import { initialState, type State } from '../../../../src/cli/ui/terminal/state.js'
+import { update } from '../../../../src/cli/ui/terminal/update.js'
 import { renderFrame } from '../../../../src/cli/ui/terminal/view.js'
 
 const sessionInfo: SessionInfo = {
@@ -55,4 +57,26 @@ test('Access does not count the users and leases that it could not read', () => 
 test.each(['findings', 'backup'] as const)('Cluster reports that the query %s failed', (method) => {
   const failure = { query: { method, params: {} }, problem: 'timed out', isTransient: true }
   expect(screenOf(withFailure(stateOf('cluster'), failure))).toContain('timed out')
+})
+
+const pendingMethods = (state: State) => pendingQueries(state).map(({ method }) => method)
+
+const checkedState = withResult(stateOf('cluster'), {
+  query: { method: 'findings', params: {} },
+  result: { findings: [], checkedAt: 0 },
+})
+
+test.each([
+  { key: '2', method: 'space', state: spaceState },
+  { key: '3', method: 'findings', state: checkedState },
+])('the key $key repeats the query $method', ({ key, method, state }) => {
+  expect(pendingMethods(state)).not.toContain(method)
+  expect(pendingMethods(update(state, { what: 'key', key }) as State)).toContain(method)
+})
+
+test('Access is polled', () => {
+  const result = { permissions: { problem: '' }, leases: { listed: [], count: 0 }, readAt: 0 }
+  const state = withResult(stateOf('access'), { query: { method: 'access', params: {} }, result })
+  expect(pendingMethods(state)).not.toContain('access')
+  expect(pendingMethods(withTick(state, 2000))).toContain('access')
 })

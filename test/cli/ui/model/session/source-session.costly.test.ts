@@ -513,12 +513,10 @@ test('a user restricted to one prefix sees only that prefix, and no result conta
   }
   {
     await using own = await startWebUiServer(['ui'], root)
-    const { roles } = await own.call('access', {})
+    const { permissions } = await own.call('access', {})
     // etcd does not list this implicit permission of the root role.
-    const all = { canRead: true, canWrite: true, range: '' }
-    expect(roles.find(({ name }) => name === 'root')?.grants).toEqual([
-      expect.objectContaining(all),
-    ])
+    const rootRole = { name: 'root', grants: ['readwrite all keys'] }
+    expect(permissions).toMatchObject({ roles: expect.arrayContaining([rootRole]) })
   }
   await using eva = await startWebUiServer(['ui', '/app/'], as('eva:hunter2'))
   const all = { after: undefined, at: now }
@@ -534,7 +532,7 @@ test('a user restricted to one prefix sees only that prefix, and no result conta
     command: expect.stringContaining('--user eva'),
   })
   expect(results[1].rows.map(({ key }) => key)).toEqual(['/app/mode'])
-  expect(results[3].problem).toContain('root role')
+  expect(results[3].permissions).toEqual({ problem: expect.stringContaining('root role') })
   expect(JSON.stringify(results)).not.toMatch(/hunter/)
   // Status 502 would mean that the request can be retried.
   const expectedError = { status: 409, message: expect.stringContaining('eva') }
