@@ -1,6 +1,7 @@
 // `browse [key|prefix]` opens the terminal UI for viewing, editing and restoring keys and their
 // history. Every change is previewed first and can be undone.
 
+import { bytesToArg } from '../framework/arguments/argument.js'
 import { argToBytes, CommandError, defineCommand } from '../framework/command.js'
 import { fromFlag } from '../framework/sources/sources.js'
 import { UndoSummary } from '../ui/model/editing/undo-summary.js'
@@ -45,13 +46,13 @@ export const browseCommand = defineCommand({
           ctx.input.withTerminalReleased = withTerminalReleased
         },
         async edit({ key, value }, save) {
-          const text = { key: argToBytes(key), value: Buffer.from(value), isDecoded: true }
+          const text = { key: argToBytes(key), value: argToBytes(value), isDecoded: false }
           const { editValue } = await import('./edit.js')
-          return editValue(ctx, text, (edited) => save(edited.toString()))
+          return editValue(ctx, text, (edited) => save(bytesToArg(edited)))
         },
         async keepEdit({ key, value }) {
           const { createDraft } = await import('./edit/draft.js')
-          const content = { key: argToBytes(key), value: Buffer.from(value), extension: undefined }
+          const content = { key: argToBytes(key), value: argToBytes(value), extension: undefined }
           const { file } = await createDraft(ctx, content)
           ctx.warning(`your edit of ${key} was not written; it is kept in ${file}`)
         },

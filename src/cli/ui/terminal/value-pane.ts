@@ -6,7 +6,7 @@ import { fitColumns, shortenKey } from '../../output/tables/fitting.js'
 import { humanSize } from '../../output/text/numbers.js'
 import { wrapText } from '../../output/text/text-width.js'
 import { formatTime } from '../model/format.js'
-import { type DiffLine, toDiffLines } from '../model/history/diff-lines.js'
+import { type DiffLine, describeHiddenChange, toDiffLines } from '../model/history/diff-lines.js'
 import type {
   KeyChange,
   KeyHistory,
@@ -154,17 +154,22 @@ function renderDiff(
   if (result === undefined) return []
   return cachedLines(result, columns, () => [
     [['faint', formatDiffHeading(result)]],
-    ...toDiffLines(result.lines).flatMap((line) => renderDiffLine(line, columns)),
+    ...renderDiffLines(result.lines, columns),
   ])
 }
 
-function formatDiffHeading({ from, to }: ValueComparison): string {
+export const renderDiffLines = (lines: ValueComparison['lines'], columns: number): StyledLine[] =>
+  toDiffLines(lines).flatMap((line) => renderDiffLine(line, columns))
+
+function formatDiffHeading(comparison: ValueComparison): string {
+  const { from, to } = comparison
   if (from === to)
     return from === 0 ? 'The key did not exist at either revision' : `No change: revision ${from}`
   const [older, newer] = [from, to].map((revision) =>
     revision === 0 ? 'did not exist' : `revision ${revision}`,
   )
-  return `${older} → ${newer}`
+  const note = from > 0 && to > 0 ? describeHiddenChange(comparison) : undefined
+  return `${older} → ${newer}${note === undefined ? '' : `: ${note}`}`
 }
 
 /** A changed line that would take more rows than this shows only its differences, or its start. */

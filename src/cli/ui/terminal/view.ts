@@ -30,7 +30,7 @@ import {
   wrapWords,
 } from './spans.js'
 import { cachedResult, type Prompt, type State, selectedKey, showsPanes } from './state.js'
-import { renderValuePane } from './value-pane.js'
+import { renderDiffLines, renderValuePane } from './value-pane.js'
 
 /**
  * A part of a line that is redrawn independently, so that a small change produces little output.
@@ -112,6 +112,7 @@ function renderPlan(state: State, plan: Plan): StyledLine[] {
     ...items.map(({ mark, summary }, row): StyledLine => {
       return [' ', changeSymbols[mark], ` ${labels[row]?.trimEnd()}`, ['faint', `  ${summary}`]]
     }),
+    ...renderDiffLines(plan.lines, columns - 1).map((line): StyledLine => [' ', ...line]),
     ...(omittedCount > 0 ? [[`   and ${formatNumber(omittedCount)} more`]] : []),
     ...(items.length === 0 ? [[' Nothing would change.']] : []),
     [],

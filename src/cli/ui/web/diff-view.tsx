@@ -3,7 +3,7 @@
 import type { JSX } from 'preact'
 import { useRef } from 'preact/hooks'
 import { escapeInvisible } from '../model/format.js'
-import { toDiffLines, toSideBySide } from '../model/history/diff-lines.js'
+import { describeHiddenChange, toDiffLines, toSideBySide } from '../model/history/diff-lines.js'
 import { revisionTime } from '../model/history/revision-times.js'
 import { formatRevisionTime } from '../model/history/timeline-scale.js'
 import type { ValueComparison } from '../model/protocol.js'
@@ -19,11 +19,8 @@ const maxLines = 2000
 /** The minimum width in pixels for the side-by-side layout. */
 const minSideBySideWidth = 760
 
-export function DiffView({
-  difference: { lines, from, to },
-}: {
-  difference: ValueComparison
-}): JSX.Element {
+export function DiffView({ difference }: { difference: ValueComparison }): JSX.Element {
+  const { lines, from, to, isChanged } = difference
   const { timeline } = useApp()
   const container = useRef<HTMLDivElement>(null)
   const isWide = useWidth(container) >= minSideBySideWidth
@@ -32,15 +29,15 @@ export function DiffView({
     const time = timeline && revisionTime(timeline.observations, revision)
     return `revision ${revision}${time ? ` (${formatRevisionTime(time, Date.now())})` : ''}`
   }
-  const isUnchanged = lines.every(({ mark }) => mark === ' ')
+  const note = isChanged ? describeHiddenChange(difference) : 'unchanged'
   return (
     <div ref={container}>
       <p class="ends">
         {from === 0 ? 'did not exist' : revisionLabel(from)} <span class="dim">→</span>{' '}
         {to === 0 ? 'did not exist' : revisionLabel(to)}
-        {isUnchanged && from > 0 && to > 0 && ': unchanged'}
+        {note !== undefined && from > 0 && to > 0 && `: ${note}`}
       </p>
-      {isWide && !isUnchanged ? (
+      {isWide && note === undefined ? (
         <SideBySideDiff lines={diffLines} />
       ) : (
         <UnifiedDiff lines={diffLines} />

@@ -1,7 +1,8 @@
-// This module renders the web UI's value editor. Text that the user has typed is never discarded
-// without a question, and a concurrent change is shown before the user decides what to keep.
+// This module renders the web UI's value editor. It shows the stored text, and writes exactly what
+// it shows. Text that the user has typed is never discarded without a question, and a concurrent
+// change is shown before the user decides what to keep.
 import type { JSX } from 'preact'
-import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks'
 import { indentForEditing } from '../../../data/values/json-layout.js'
 import { JsonText } from '../../../data/values/json-text.js'
 import { normalizeLineEndings, restoreLineEndings } from '../model/editing/line-endings.js'
@@ -13,16 +14,6 @@ import { PlanActions, PlanItems, RejectionNotice } from './plan.js'
 
 /** The delay between the last keystroke and the request for a plan. */
 const planDebounceMs = 250
-
-/**
- * Returns the text to edit, and the function that converts it back. Single-line JSON is indented,
- * and line endings are converted, only for editing.
- */
-const layOutForEditing = (stored: string) =>
-  indentForEditing(stored) ?? {
-    text: normalizeLineEndings(stored),
-    toStored: (text: string): string => restoreLineEndings(text, stored),
-  }
 
 /** A value and its mod revision, which is 0 if the key does not exist. */
 type Version = Pick<ValueDetails, 'revision' | 'stored' | 'isText'>
@@ -45,12 +36,13 @@ function useDraft({ value, isDeleted }: EditorProps) {
   const [initialName] = useState(value?.key ?? route.in)
   const [name, setName] = useState(initialName)
   const latest = isDeleted ? missingVersion : (value ?? missingVersion)
-  const [layout, setLayout] = useState(() => layOutForEditing(latest.stored))
-  const [text, setText] = useState(layout.text)
+  /** The stored text that the user started from, which supplies the line endings. */
+  const [original, setOriginal] = useState(latest.stored)
+  const [text, setText] = useState(() => normalizeLineEndings(original))
   const [base, setBase] = useState(latest)
   const [intent, setIntent] = useState<ChangeIntent>()
   const isNew = value === undefined
-  const stored = layout.toStored(text)
+  const stored = useMemo(() => restoreLineEndings(text, original), [text, original])
   useEffect(() => {
     const hasNothingToWrite = isNew
       ? name === '' || name.endsWith('/')
@@ -73,9 +65,8 @@ function useDraft({ value, isDeleted }: EditorProps) {
     setText,
     /** Replaces the text with the value of another client. */
     takeOver(version: Version): void {
-      const theirLayout = layOutForEditing(version.stored)
-      setLayout(theirLayout)
-      setText(theirLayout.text)
+      setOriginal(version.stored)
+      setText(normalizeLineEndings(version.stored))
       setBase(version)
     },
     setBase,
@@ -98,6 +89,7 @@ export function Editor(props: EditorProps): JSX.Element {
   const { setEditing } = useApp()
   const draft = useDraft(props)
   const { name, text, conflictingValue, isNew } = draft
+  const indented = useMemo(() => indentForEditing(text)?.text ?? text, [text])
   const valueField = useRef<HTMLTextAreaElement>(null)
   const nameField = useRef<HTMLInputElement>(null)
   // Focus before the next paint, because the user may keep typing.
@@ -133,6 +125,11 @@ export function Editor(props: EditorProps): JSX.Element {
             <span class="dim">{escapeInvisible(splitKey(name)[0])}</span>
             {escapeInvisible(splitKey(name)[1])}
           </h1>
+        )}
+        {indented !== text && (
+          <button type="button" onClick={() => draft.setText(normalizeLineEndings(indented))}>
+            Indent JSON
+          </button>
         )}
       </header>
       {conflictingValue !== undefined && (
@@ -207,7 +204,7 @@ function ConflictNotice({ theirs, onAcceptTheirs, onOverwrite }: ConflictProps):
         // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard scrolling needs focus.
         <section class="theirs" aria-label="Their value" tabIndex={0}>
           <h2>Their value, revision {theirs.revision}</h2>
-          <pre>{escapeInvisible(layOutForEditing(theirs.stored).text)}</pre>
+          <pre>{escapeInvisible(theirs.stored)}</pre>
         </section>
       )}
     </>

@@ -60,3 +60,32 @@ test.each([
   const { changedLines } = await show(`/${name}`, before, after)
   expect(changedLines).toEqual([before, after].map((text) => text.split('\n')[0]))
 })
+
+test.each([
+  ['token', 'token\n', ['token', String.raw`token\n`]],
+  ['old\n', 'new', [String.raw`old\n`, 'new']],
+  ['old', 'new \t', ['old', String.raw`new\x20\t`]],
+  ['', '\n', [String.raw`\n`]],
+  ['[1]', '[1]\n', ['[1]', String.raw`[1]\n`]],
+])('shows the white space at the end when %j becomes %j', async (before, after, expected) => {
+  expect((await show('/token', before, after)).changedLines).toEqual(expected)
+})
+
+test('the preview of an edit shows white space that changes along with a field', async () => {
+  const [before, value] = ['{ "a": 1 }\n', '{"a":2}']
+  await etcd.put('/spaced', before)
+  const { revision } = server.server.service.store
+  const { lines } = await ui.call('plan', { what: 'put', key: '/spaced', value, revision })
+  expect(lines.map(({ text }) => text)).toEqual([String.raw`{ "a": 1 }\n`, value])
+})
+
+test('does not call a changed secret unchanged', async () => {
+  const key = '/registry/secrets/default/token'
+  await show(key, 'old', 'new')
+  const { revision } = server.server.service.store
+  const bounds = { from: String(revision - 1), to: String(revision) }
+  expect(await ui.call('difference', { key, ...bounds })).toMatchObject({
+    lines: [],
+    isChanged: true,
+  })
+})

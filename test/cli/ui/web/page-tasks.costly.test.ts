@@ -65,18 +65,18 @@ describeWithBrowser('the web UI', () => {
     })
   })
 
-  test('edits a value pretty-printed and saves it in its original formatting', async () => {
+  test('writes the current text of the editor, to the key that is being edited', async () => {
     const { page, value, row, expectStatus, holdRequests } = web
     const showValue = await holdRequests('value', () => row(/checkout\/ ?limits/).click())
     await page.keyboard.press('e')
     showValue()
     const field = page.getByRole('textbox', { name: 'Value' })
-    expect(await field.inputValue()).toBe('{\n  "burst": 400\n}')
-    await field.fill('{\n  "burst": 500\n}')
+    expect(await field.inputValue()).toBe('{"burst":400}')
+    await field.fill('{"burst":500}')
     await page.getByText('burst 400 → 500').waitFor()
     // The confirmation applies to the current editor content, not to earlier content or to another
     // key.
-    const showPlan = await holdRequests('plan', () => field.fill('{\n  "burst": 700\n}'))
+    const showPlan = await holdRequests('plan', () => field.fill('{"burst":700}'))
     await page.keyboard.press('Control+Enter')
     showPlan()
     await row(/cart\/ ?mode/).click()

@@ -109,6 +109,7 @@ export class Planner {
         ? await diffValues(
             { key: firstStep.key, before: firstStep.before?.value, after: firstStep.value },
             decoder,
+            { isExact: true },
           )
         : [],
       writtenCount: steps.length - deleted,

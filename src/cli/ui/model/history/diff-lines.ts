@@ -56,7 +56,13 @@ export function toDiffLines(lines: Lines): (DiffLine | undefined)[] {
   return diffLines.some(isChanged) ? collapseUnchanged(diffLines) : diffLines
 }
 
-const isChanged = ({ mark }: DiffLine): boolean => mark !== ' '
+/** Returns a note if the values differ although the diff has no changed line. */
+export const describeHiddenChange = (comparison: ValueComparison): string | undefined =>
+  comparison.isChanged && !comparison.lines.some(isChanged)
+    ? 'changed, but the difference is not shown'
+    : undefined
+
+const isChanged = ({ mark }: Lines[number]): boolean => mark !== ' '
 
 /** Replaces each run of lines that are far from every change with one `undefined`. */
 function collapseUnchanged(lines: readonly DiffLine[]): (DiffLine | undefined)[] {

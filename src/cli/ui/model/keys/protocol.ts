@@ -54,6 +54,8 @@ export interface ValueDetails {
 
 export interface ValueComparison {
   lines: { mark: ' ' | '+' | '-'; text: string }[]
+  /** Whether the stored bytes differ. `lines` does not show that for a secret, for example. */
+  isChanged: boolean
   /** The mod revision of the key on the old side, or 0 if the key does not exist on that side. */
   from: number
   /** The mod revision of the key on the new side, or 0 if the key does not exist on that side. */

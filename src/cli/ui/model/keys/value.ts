@@ -9,7 +9,8 @@ import { hexId } from '../../../../protocol/etcd/ids.js'
 import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
 import { bytesToArg } from '../../../framework/arguments/argument.js'
 import { parseHex } from '../../../framework/command.js'
-import { mapPair } from '../../../output/changes/pair.js'
+import type { MarkedLine } from '../../../output/changes/changed-lines.js'
+import { mapPair, type Pair } from '../../../output/changes/pair.js'
 import type { ValueDecoder } from '../../../output/text/decode.js'
 import { characterStart } from '../../../output/text/value-text.js'
 import { escapeInvisible } from '../format.js'
@@ -147,11 +148,14 @@ const timeFields = (interval: Interval | undefined): Pick<KeyChange, 'time' | 'i
 }
 
 /**
- * Returns the line diff of two values, decoding structured values first. It is empty for a secret.
+ * Returns the line diff of two values, which is empty for a secret. Structured values are decoded
+ * first, unless that hides their whole difference. With `isExact`, text is never decoded, so that
+ * the diff shows every byte that changes.
  */
 export async function diffValues(
   storedVersions: ValueVersions,
   decoder: ValueDecoder,
+  { isExact = false } = {},
 ): Promise<ValueComparison['lines']> {
   const versions = unwrapUnlessSecret(storedVersions, decoder)
   if (versions === undefined) return []
@@ -165,23 +169,51 @@ export async function diffValues(
   const storedText = (value: Buffer | undefined): string =>
     value ? (textOf(value) ?? hexDump(value.subarray(0, start + maxDisplayedBytes), start)) : ''
   const values = [before, after] as const
-  const texts = mapPair(values, (value) =>
-    value && decoder.decode(value, key) !== undefined
-      ? decoder.renderText(value, key)
-      : storedText(value),
-  )
+  const isDecodable = (value: Buffer | undefined): value is Buffer =>
+    value !== undefined && decoder.decode(value, key) !== undefined
+  const isText = values.every((value) => value === undefined || textOf(value) !== undefined)
   const isJson = values.every((value) => value && classifyValue(value).kind === 'json')
-  // JSON that differs only in its layout is compared as it is stored.
-  const isChanged = before && after && !before.equals(after)
-  const isLayoutOnly =
-    isJson && isChanged && texts[0] === texts[1] && !before.includes('"managedFields"')
-  const lines = isLayoutOnly
-    ? markLines(mapPair(values, (value) => toLines(storedText(value))))
-    : markLines(mapPair(texts, toLines), isJson ? withoutTrailingComma : undefined)
-  return withDistinctLines(lines, escapeInvisible)
+  const texts = mapPair(values, (value) =>
+    isDecodable(value) ? decoder.renderText(value, key) : storedText(value),
+  )
+  const decodedLines = mapPair(texts, toLines)
+  // The decoded form of a Kubernetes object leaves out `managedFields` on purpose.
+  const hidesChange =
+    before &&
+    after &&
+    !before.equals(after) &&
+    !before.includes('"managedFields"') &&
+    decodedLines[0].join('\n') === decodedLines[1].join('\n')
+  const isPlainEdit = before && after && !values.some(isDecodable)
+  const lines =
+    isText && (isExact || hidesChange || isPlainEdit)
+      ? markLines(toExactLines(mapPair(values, storedText)))
+      : markLines(decodedLines, isJson ? withoutTrailingComma : undefined)
+  return withDistinctLines(lines, escapeInvisible).map(revealTrailingSpace)
 }
 
 const toLines = (text: string): string[] => (text === '' ? [] : text.replace(/\n$/, '').split('\n'))
+
+/** Splits two texts into lines. A final newline that only one of them has stays on its line. */
+function toExactLines(texts: Pair<string>): Pair<string[]> {
+  const bothEndInNewline = texts.every((text) => text.endsWith('\n'))
+  return mapPair(texts, (text) => {
+    const lines = toLines(text)
+    return bothEndInNewline || !text.endsWith('\n') ? lines : lines.with(-1, `${lines.at(-1)}\n`)
+  })
+}
+
+/** Escapes the white space at the end of a changed line, where it could not be seen. */
+function revealTrailingSpace({ mark, text }: MarkedLine): MarkedLine {
+  if (mark === ' ') return { mark, text }
+  const visible = text.trimEnd()
+  const escapedEnd = text
+    .slice(visible.length)
+    .replaceAll(' ', '\\x20')
+    .replaceAll('\t', '\\t')
+    .replaceAll('\n', '\\n')
+  return { mark, text: visible + escapedEnd }
+}
 
 /** In JSON, a trailing comma depends only on whether another line follows. */
 const withoutTrailingComma = (line: string): string => line.replace(/,$/, '')
@@ -193,6 +225,7 @@ export async function compareVersions(
 ): Promise<ValueComparison> {
   return {
     lines: await diffValues({ key, before: before?.value, after: after?.value }, decoder),
+    isChanged: before && after ? !before.value.equals(after.value) : before !== after,
     from: before?.modRevision ?? 0,
     to: after?.modRevision ?? 0,
   }
