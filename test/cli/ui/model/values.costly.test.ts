@@ -89,3 +89,7 @@ test('does not call a changed secret unchanged', async () => {
     isChanged: true,
   })
 })
+
+test('names a change of only the white space in JSON', async () => {
+  expect((await show('/layout', '{"a":1}', '{ "a": 1 }')).summary).toBe('only white space changed')
+})

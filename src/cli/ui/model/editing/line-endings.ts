@@ -1,6 +1,7 @@
 // A browser's text area turns every CRLF and CR into LF. This module puts the original line endings
 // back into an edited text. It is pure and uses no Node APIs, because it runs in the browser.
 import { compareLists } from '../../../output/changes/compare-lists.js'
+import { mapPair } from '../../../output/changes/pair.js'
 
 const lineEnding = /\r\n|\r|\n/g
 
@@ -29,12 +30,20 @@ export function restoreLineEndings(edited: string, original: string): string {
 
 /** Returns for each of `lines` the index of the old line that it equals or replaces, if any. */
 function findOldIndexes(oldLines: string[], lines: string[]): (number | undefined)[] {
+  // Equal lines are first matched from both ends, because a diff may match any two equal lines.
+  const commonMax = Math.min(oldLines.length, lines.length)
+  let head = 0
+  while (head < commonMax && oldLines[head] === lines[head]) head++
+  let tail = 0
+  while (head + tail < commonMax && oldLines.at(-1 - tail) === lines.at(-1 - tail)) tail++
+  const middles = mapPair([oldLines, lines], (all) => all.slice(head, all.length - tail))
   const indexes: (number | undefined)[] = []
   let oldIndex = 0
-  for (const { from, to } of compareLists([oldLines, lines])) {
-    while (indexes.length < from[1]) indexes.push(oldIndex++)
-    while (indexes.length < to[1]) indexes.push(oldIndex < to[0] ? oldIndex++ : undefined)
-    oldIndex = to[0]
+  for (const { from, to } of compareLists(middles)) {
+    const oldEnd = head + to[0]
+    while (indexes.length < head + from[1]) indexes.push(oldIndex++)
+    while (indexes.length < head + to[1]) indexes.push(oldIndex < oldEnd ? oldIndex++ : undefined)
+    oldIndex = oldEnd
   }
   while (indexes.length < lines.length) indexes.push(oldIndex++)
   return indexes

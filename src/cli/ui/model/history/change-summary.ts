@@ -1,6 +1,7 @@
 // This module summarizes a change to a value on one line, without revealing a Secret.
 import { isKubernetesObject } from '../../../../data/kubernetes/object.js'
 import { isSecret } from '../../../../data/kubernetes/recognize.js'
+import { JsonText } from '../../../../data/values/json-text.js'
 import { loadValueComparer } from '../../../output/changes/load-comparer.js'
 import type { ValueComparer } from '../../../output/changes/value-change.js'
 import type { ValueDecoder } from '../../../output/text/decode.js'
@@ -48,5 +49,11 @@ function summarizeChange(versions: ValueVersions, comparer: ValueComparer): stri
   if (before.equals(after)) return 'same value rewritten'
   if (binaryDescription !== undefined && !isKubernetesObject(after))
     return `${binaryDescription}, content changed`
+  if (isSameJson(before, after)) return 'only white space changed'
   return comparer.summary(versions, summaryWidth) ?? ''
+}
+
+function isSameJson(before: Buffer, after: Buffer): boolean {
+  const [older, newer] = [before, after].map((value) => JsonText.parse(value.toString())?.toLine())
+  return older !== undefined && older === newer
 }

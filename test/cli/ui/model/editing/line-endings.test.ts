@@ -1,4 +1,5 @@
 // These tests check that editing in a browser keeps the line endings of a value.
+import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import {
   normalizeLineEndings,
@@ -19,4 +20,22 @@ test.each([
   ['a removed line in mixed text', 'a\r\nb\nc\r', 'b\nc\n', 'b\nc\r'],
 ])('keeps the endings around %s', (_name, original, edited, expected) => {
   expect(restoreLineEndings(edited, original)).toBe(expected)
+})
+
+const texts = fc.string({ unit: fc.constantFrom('a', 'b', ' ', '\n', '\r', '\r\n') })
+
+test('the stored text has exactly the lines of the editor', () => {
+  const property = fc.property(texts, texts.map(normalizeLineEndings), (original, edited) => {
+    expect(normalizeLineEndings(restoreLineEndings(edited, original))).toBe(edited)
+  })
+  fc.assert(property, { numRuns: 1000 })
+})
+
+test('typing within a line changes no line ending', () => {
+  const property = fc.property(texts, fc.nat(), fc.constantFrom('a', 'x'), (text, at, typed) => {
+    const characters = text.match(/\r\n|./gs) ?? []
+    const expected = characters.toSpliced(at % (characters.length + 1), 0, typed).join('')
+    expect(restoreLineEndings(normalizeLineEndings(expected), text)).toBe(expected)
+  })
+  fc.assert(property, { numRuns: 1000 })
 })
