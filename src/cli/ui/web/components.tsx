@@ -43,13 +43,15 @@ export async function copyText(text: string): Promise<void> {
   try {
     await navigator.clipboard.writeText(text)
   } catch {
-    // Without clipboard permission, fall back to copying a text selection.
-    const field = document.createElement('textarea')
-    field.value = text
-    document.body.append(field)
-    field.select()
+    // Without clipboard permission, fall back to a copy event. Copying from a text area would
+    // change the line endings.
+    const supplyText = (event: ClipboardEvent): void => {
+      event.clipboardData?.setData('text/plain', text)
+      event.preventDefault()
+    }
+    document.addEventListener('copy', supplyText)
     document.execCommand('copy')
-    field.remove()
+    document.removeEventListener('copy', supplyText)
   }
 }
 

@@ -11,8 +11,10 @@ import { escapeInvisible, formatTime, splitKey } from '../model/format.js'
 import { toDiffLines } from '../model/history/diff-lines.js'
 import { formatRevisionAge } from '../model/history/revision-times.js'
 import { formatMoment } from '../model/history/timeline-scale.js'
+import { valueToCopy } from '../model/keys/clipboard.js'
 import type { KeyChange, KeyHistory, ValueDetails } from '../model/protocol.js'
 import { CopyButton, copyText, ErrorMessage } from './components.js'
+import { resultFor } from './current-result.js'
 import { DiffView, UnifiedDiff } from './diff-view.js'
 import { DirectorySummary } from './directory-summary.js'
 import { Editor } from './editor.js'
@@ -32,23 +34,17 @@ export function DetailPane(): JSX.Element {
     liveUpdate?.rows === undefined || liveUpdate.rows.some((row) => row.key === key)
   const params = key === undefined ? undefined : { key, at, isRevealed }
   const query = useQuery('value', params, mayHaveChanged && revision)
-  const value = query.result
+  const value = resultFor(query, params)
+  const isLoaded = isJsonEqual(query.params, params)
   if (editing === 'new') return <Editor value={undefined} isDeleted={false} />
-  if (editedValue) {
-    const isLoaded = isJsonEqual(query.params, params)
-    return (
-      <Editor
-        value={(isLoaded && value) || editedValue}
-        isDeleted={isLoaded && value === undefined}
-      />
-    )
-  }
+  if (editedValue)
+    return <Editor value={value ?? editedValue} isDeleted={isLoaded && value === undefined} />
   if (intent !== undefined) return <PlanView />
   if (key === undefined) return <DirectorySummary />
   if (query.error !== undefined) return <ErrorMessage error={query.error} />
   return (
     <section class="detail" aria-label="Value">
-      <KeyHeader name={key} value={isJsonEqual(query.params, params) ? value : undefined} />
+      <KeyHeader name={key} value={value} />
       {query.isSlow && <p class="late">Reading the value…</p>}
       {value?.isMasked ? (
         <div class="blank">
@@ -58,7 +54,7 @@ export function DetailPane(): JSX.Element {
           </button>
         </div>
       ) : (
-        <ValueContent value={value} mayExist={value !== undefined || query.params === undefined} />
+        <ValueContent value={value} mayExist={value !== undefined || !isLoaded} />
       )}
       <HistoryList name={key} />
     </section>
@@ -146,11 +142,8 @@ function DeletedValue({
   revisionBefore: number
 }): JSX.Element {
   const { sessionInfo, setIntent } = useApp()
-  const { result } = useQuery('difference', {
-    key: name,
-    from: String(revisionBefore),
-    to: undefined,
-  })
+  const params = { key: name, from: String(revisionBefore), to: undefined }
+  const result = resultFor(useQuery('difference', params), params)
   const restore = (): void =>
     setIntent({ what: 'undelete', prefix: splitKey(name)[0], keys: [name] })
   return (
@@ -174,17 +167,17 @@ function DeletedValue({
  */
 function ValueActions({ value }: { value: ValueDetails }): JSX.Element {
   const { sessionInfo, route, navigate, showToast, setEditing, setIntent, history } = useApp()
-  const { key, revision, stored, isText, kubectlHint } = value
+  const { key, revision, isText, kubectlHint } = value
   const { at } = route
   const restoreMoment = momentToRestore(route)
   const canChange = sessionInfo.canWrite && kubectlHint === undefined
-  const change = history.result?.changes.find((candidate) => candidate.revision === revision)
+  const change = resultFor(history, { key })?.changes.find((it) => it.revision === revision)
   /** Toggles the comparison with the value before the last change. */
   const toggleComparison = (): void => {
     const from = String(change?.from ?? Math.max(1, revision - 1))
     navigate({ from: route.from === undefined ? from : undefined, to: undefined })
   }
-  const copy = (): void => void copyText(stored).then(() => showToast('Copied the value'))
+  const text = valueToCopy(value)
   return (
     <div class="tools">
       <button
@@ -195,9 +188,15 @@ function ValueActions({ value }: { value: ValueDetails }): JSX.Element {
       >
         Compare
       </button>
-      <button type="button" data-does="copy-value" onClick={copy}>
-        Copy
-      </button>
+      {text !== undefined && (
+        <button
+          type="button"
+          data-does="copy-value"
+          onClick={() => void copyText(text).then(() => showToast('Copied the value'))}
+        >
+          Copy
+        </button>
+      )}
       {canChange && at === undefined && isText && (
         <button type="button" data-does="edit" onClick={() => setEditing(value)}>
           Edit
@@ -238,8 +237,9 @@ function ValueContent({
   const [older, newer] = [from ?? at, from === undefined ? undefined : to]
   const isComparing = older !== undefined && !(showsStored && from === undefined)
   const params = isComparing ? { key, from: older, to: newer } : undefined
-  const { result: difference, error } = useQuery('difference', params)
-  if (error !== undefined) return <ErrorMessage error={error} />
+  const query = useQuery('difference', params)
+  const difference = resultFor(query, params)
+  if (query.error !== undefined) return <ErrorMessage error={query.error} />
   const hasTabs = value?.decoded !== undefined || (at !== undefined && from === undefined)
   const momentLabel = at && timeline ? formatMoment(at, timeline, Date.now()) : at
   const tabNames =

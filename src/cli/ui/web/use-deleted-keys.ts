@@ -2,7 +2,8 @@
 // a live update that affects them and after each of the user's own writes.
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { affectsDeletedList } from '../model/history/deleted-view.js'
-import { type AppState, isJsonEqual, type QueryState, useQuery } from './hooks.js'
+import { resultFor } from './current-result.js'
+import { type AppState, type QueryState, useQuery } from './hooks.js'
 
 export function useDeletedKeys({
   route,
@@ -20,7 +21,7 @@ export function useDeletedKeys({
   const params = isWanted ? { prefix, isRecent: !showsDeleted } : undefined
   const [reloadCount, setReloadCount] = useState(0)
   const query = useQuery('deleted', params, reloadCount + writes.length)
-  const list = isJsonEqual(query.params, params) ? query.result : undefined
+  const list = resultFor(query, params)
   /** The revision of the last update that has affected the list. */
   const [changeRevision, setChangeRevision] = useState(0)
   useEffect(() => {
