@@ -2,7 +2,9 @@
 // to the next state. The shortcuts match those of the web UI (`tsctl ui`).
 
 import { ownValue } from '../../../platform/own-value.js'
+import { toggleKind } from '../model/editing/restore-options.js'
 import { parentDirectory, splitKey } from '../model/format.js'
+import { valueToCopy } from '../model/keys/clipboard.js'
 import type { ChangeIntent, Moment } from '../model/protocol.js'
 import type { Shortcut } from './hints.js'
 import { computeLayout } from './layout.js'
@@ -12,6 +14,7 @@ import {
   isRestoreView,
   keyUnderCursor,
   moveRowCursor,
+  optionKeys,
   restoreIntent,
   toggleDeletedKey,
 } from './restore-views.js'
@@ -73,6 +76,7 @@ export const shortcutHelp: readonly Shortcut[] = [
   ['h [ ]', 'show the history; select an earlier or a later change'],
   ['x', 'list deleted keys; Space selects them'],
   ['b B', 'restore the selection (b) or all listed keys (B)'],
+  ['S', 'restore everything deleted since the row under the cursor'],
   ['D', 'compare a key or a prefix with another revision or time'],
   ['@', 'go to a revision or time'],
   ['c', 'switch to another cluster or backup'],
@@ -109,6 +113,11 @@ function handlePlanKey(state: State, planId: number, keyName: string): Transitio
     return { ...state, scrollOffset: Math.max(0, state.scrollOffset + lines) }
   const isRejected = state.plan?.refusal !== undefined
   const closedState = { ...state, plan: undefined, scrollOffset: 0 }
+  const restore = state.plan?.restore
+  const option = restore?.options.find(({ kind }) => optionKeys[kind] === keyName)
+  // The preview closes until the next one is ready, so that `y` cannot confirm the outdated plan.
+  if (restore !== undefined && option !== undefined)
+    return [closedState, { do: 'plan', intent: toggleKind(restore.intent, option.kind) }]
   if (keyName === 'y' && !isRejected)
     return [
       { ...closedState, message: 'Writing…' },
@@ -122,10 +131,13 @@ function handlePlanKey(state: State, planId: number, keyName: string): Transitio
   return { ...closedState, drafts, message }
 }
 
+const restoreScopes = { b: 'selection', B: 'all', S: 'since' } as const
+
 /** Handles the keys of the views `deleted` and `changes`, or returns undefined for another key. */
 function handleRestoreViewKey(state: State, keyName: string): Transition | undefined {
-  if (keyName === 'b' || keyName === 'B') {
-    const intent = restoreIntent(state, keyName === 'b' ? 'selection' : 'all')
+  const scope = ownValue(restoreScopes, keyName)
+  if (scope !== undefined && (scope !== 'since' || state.view === 'deleted')) {
+    const intent = restoreIntent(state, scope)
     if (intent === undefined) return withMessage(state, 'There is nothing to restore')
     return ifWritable((current) => [current, { do: 'plan', intent }], 'any')(state)
   }
@@ -265,7 +277,10 @@ const actions: Readonly<Record<string, (state: State) => Transition>> = {
     const { result } = selectedValue(state)
     if (result === undefined || result.isMasked)
       return withMessage(state, 'There is no value to copy')
-    return [withMessage(state, 'Copied the value'), { do: 'copy', text: result.stored }]
+    const text = valueToCopy(result)
+    if (text === undefined)
+      return withMessage(state, 'This value is binary or too large to copy; get prints its bytes')
+    return [withMessage(state, 'Copied the value'), { do: 'copy', text }]
   },
   Y: (state) => {
     const entry = selectedEntry(state)

@@ -3,13 +3,20 @@
 import { formatCount } from '../../../platform/plural.js'
 import { fitColumns, shortenKey } from '../../output/tables/fitting.js'
 import {
+  formatOptionLabel,
+  includesKind,
+  listOptionalKeys,
+} from '../model/editing/restore-options.js'
+import {
   describeDeletedList,
   formatDeletionMoment,
+  restoreSelected,
+  restoreSince,
   selectedDeletedKeys,
   toggleKey,
 } from '../model/history/deleted-view.js'
 import { formatMoment } from '../model/history/timeline-scale.js'
-import type { ChangeIntent, Preview } from '../model/protocol.js'
+import type { ChangeIntent, Plan, Preview } from '../model/protocol.js'
 import { computeLayout } from './layout.js'
 import { formatPreview } from './list-pane.js'
 import { renderBackupLosses, renderParagraph, renderResult } from './other-views.js'
@@ -56,15 +63,48 @@ export function toggleDeletedKey(state: State): State {
   return { ...state, deletedChoice: toggleKey(selectedKeys(state), key) }
 }
 
-/** Returns the intent that restores the selection or all listed keys, if there are any. */
-export function restoreIntent(state: State, scope: 'selection' | 'all'): ChangeIntent | undefined {
+/**
+ * Returns the intent that restores the selection, all keys, or the keys that were deleted since the
+ * row under the cursor. Returns undefined if there are no such keys.
+ */
+export function restoreIntent(
+  state: State,
+  scope: 'selection' | 'all' | 'since',
+): ChangeIntent | undefined {
   const { prefix, at } = state
   const key = keyUnderCursor(state)
   if (key === undefined) return undefined
   if (at !== undefined)
     return { what: 'restore', key: scope === 'all' ? undefined : key, prefix, at }
-  const keys = scope === 'all' ? undefined : selectedKeys(state)
-  return keys?.length === 0 ? undefined : { what: 'undelete', prefix, keys }
+  if (scope === 'all') return { what: 'undelete', prefix, keys: undefined }
+  const rows = deletedList(state).result?.rows ?? []
+  const row = rows[cursorIndex(state)]
+  const { intent, count } =
+    scope === 'since' && row !== undefined
+      ? restoreSince(prefix, row)
+      : restoreSelected(prefix, rows, state.deletedChoice)
+  return count === 0 ? undefined : intent
+}
+
+/** The key that toggles each option in the preview of a restore. */
+export const optionKeys = { added: 'a', leased: 'L' } as const
+
+/** The number of keys that are listed for an option, so that the changes stay on the screen. */
+const maxOptionKeys = 5
+
+export function renderRestoreOptions({ restore }: Plan): StyledLine[] {
+  if (restore === undefined) return []
+  return restore.options.flatMap((option): StyledLine[] => {
+    const box = includesKind(restore.intent, option.kind) ? '[x]' : '[ ]'
+    const firstKeys = option.firstKeys.slice(0, maxOptionKeys)
+    return [
+      [` ${box} ${formatOptionLabel(option)}`, ['faint', `  press ${optionKeys[option.kind]}`]],
+      ...listOptionalKeys({ ...option, firstKeys }).map(
+        (line): StyledLine => [['faint', `     ${line}`]],
+      ),
+      [],
+    ]
+  })
 }
 
 export function renderRestoreView(state: State): StyledLine[] {

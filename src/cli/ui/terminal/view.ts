@@ -16,6 +16,7 @@ import {
   changeSymbols,
   isRestoreView,
   recentDeletionsNote,
+  renderRestoreOptions,
   renderRestoreView,
 } from './restore-views.js'
 import {
@@ -109,6 +110,7 @@ function renderPlan(state: State, plan: Plan): StyledLine[] {
   return [
     ...renderParagraph(state, title, 'heading'),
     [],
+    ...renderRestoreOptions(plan),
     ...items.map(({ mark, summary }, row): StyledLine => {
       return [' ', changeSymbols[mark], ` ${labels[row]?.trimEnd()}`, ['faint', `  ${summary}`]]
     }),
@@ -234,7 +236,15 @@ const viewHints: Readonly<Record<State['view'], readonly string[]>> = {
     ...['/ find', 'x deleted', 'h history', 'e edit', 'n new', 'd delete'],
     ...['u undo', 'D diff', '@ revision'],
   ],
-  deleted: ['Space select', 'b restore', 'B restore all', 'Esc back', 'Enter history', 'u undo'],
+  deleted: [
+    'Space select',
+    'b restore',
+    'B restore all',
+    'Esc back',
+    'S restore since',
+    'Enter history',
+    'u undo',
+  ],
   changes: ['b restore', 'B restore all', 'Esc back to now', 'Enter open', 'u undo'],
   space: ['↑↓ scroll', 'Esc back', 'c switch cluster'],
   cluster: ['↑↓ scroll', 'Esc back', 'c switch cluster'],

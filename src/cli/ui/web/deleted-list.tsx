@@ -4,13 +4,17 @@
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { formatNumber } from '../../../platform/plural.js'
+import { describeReadOnlyRestore } from '../model/editing/read-only.js'
 import { escapeInvisible } from '../model/format.js'
 import {
   describeDeletedList,
   formatDeletionMoment,
+  restoreSelected,
+  restoreSince,
   selectedDeletedKeys,
   toggleKey,
 } from '../model/history/deleted-view.js'
+import type { DeletedList } from '../model/protocol.js'
 import { ErrorMessage } from './components.js'
 import { useApp } from './hooks.js'
 import { useShortKeys } from './use-short-keys.js'
@@ -29,7 +33,7 @@ export function DeletedKeyList(): JSX.Element {
   const labels = shorten(list.rows.map(({ key }) => key.slice(route.in.length)))
   return (
     <>
-      {list.count > 0 && <RestoreBar selected={selected} count={list.count} />}
+      <RestoreBar list={list} choice={choice} />
       {warnings.map((warning) => (
         <p class="notice warning" key={warning}>
           {escapeInvisible(warning)}
@@ -71,35 +75,43 @@ export function DeletedKeyList(): JSX.Element {
   )
 }
 
-function RestoreBar({ selected, count }: { selected: string[]; count: number }): JSX.Element {
+interface RestoreBarProps {
+  list: DeletedList
+  choice: ReadonlySet<string> | undefined
+}
+
+function RestoreBar({ list: { rows, count }, choice }: RestoreBarProps): JSX.Element | null {
   const { route, sessionInfo, setIntent } = useApp()
-  const restore = (keys: string[] | undefined) => (): void =>
-    setIntent({ what: 'undelete', prefix: route.in, keys })
-  if (!sessionInfo.canWrite) {
-    const reason = sessionInfo.refusal ?? 'To restore keys, start tsctl ui with --write'
-    return (
-      <div class="bar past">
-        <span>{escapeInvisible(reason)}</span>
-      </div>
-    )
-  }
+  const { in: prefix } = route
+  const chosenRow = rows.find(({ key }) => key === route.key) ?? rows[0]
+  if (chosenRow === undefined) return null
+  if (!sessionInfo.canWrite)
+    return <p class="notice">{escapeInvisible(describeReadOnlyRestore(sessionInfo, prefix))}</p>
+  const selected = restoreSelected(prefix, rows, choice)
+  const since = restoreSince(prefix, chosenRow)
   return (
-    <div class="bar past">
-      <span>Newest first</span>
+    <div class="bar past restores">
       <button
         type="button"
         data-does="undelete"
         title="Restore the selected keys (b)"
-        disabled={selected.length === 0}
-        onClick={restore(selected)}
+        disabled={selected.count === 0}
+        onClick={() => setIntent(selected.intent)}
       >
-        Restore {formatNumber(selected.length)} selected…
+        Restore {formatNumber(selected.count)} selected…
+      </button>
+      <button
+        type="button"
+        title="Restore everything deleted since the row that you click"
+        onClick={() => setIntent(since.intent)}
+      >
+        Restore {formatNumber(since.count)} since revision {chosenRow.revisionBefore + 1}…
       </button>
       <button
         type="button"
         data-does="undelete-all"
         title="Restore all deleted keys (B)"
-        onClick={restore(undefined)}
+        onClick={() => setIntent({ what: 'undelete', prefix, keys: undefined })}
       >
         Restore all {formatNumber(count)}…
       </button>

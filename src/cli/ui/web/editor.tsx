@@ -56,7 +56,9 @@ function useDraft({ value, isDeleted }: EditorProps) {
     const timer = setTimeout(() => setIntent(putIntent), planDebounceMs)
     return () => clearTimeout(timer)
   }, [name, stored, base, isNew])
-  const { result, params, error } = useQuery('plan', intent, liveUpdate?.revision)
+  const [attemptCount, setAttemptCount] = useState(0)
+  const version = `${liveUpdate?.revision} ${attemptCount}`
+  const { result, params, error } = useQuery('plan', intent, version)
   const isCurrent = params?.what === 'put' && params.value === stored && params.key === name
   return {
     name,
@@ -70,6 +72,7 @@ function useDraft({ value, isDeleted }: EditorProps) {
       setBase(version)
     },
     setBase,
+    planAgain: (): void => setAttemptCount((count) => count + 1),
     isNew,
     isChanged: stored !== base.stored || (isNew && name !== initialName),
     breaksJson: JsonText.parse(base.stored) !== undefined && JsonText.parse(stored) === undefined,
@@ -173,6 +176,7 @@ export function Editor(props: EditorProps): JSX.Element {
       <PlanActions
         plan={conflictingValue === undefined ? draft.plan : undefined}
         onCancel={cancel}
+        onStale={draft.planAgain}
       />
     </section>
   )

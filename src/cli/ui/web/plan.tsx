@@ -6,13 +6,20 @@
 import type { JSX } from 'preact'
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { formatCount } from '../../../platform/plural.js'
+import {
+  formatOptionLabel,
+  includesKind,
+  listOptionalKeys,
+  toggleKind,
+} from '../model/editing/restore-options.js'
 import { escapeInvisible, splitKey } from '../model/format.js'
 import { toDiffLines } from '../model/history/diff-lines.js'
-import type { Plan } from '../model/protocol.js'
-import { callMethod } from './api-client.js'
+import type { OptionalKeys, Plan } from '../model/protocol.js'
+import { callMethod, isRetryable } from './api-client.js'
 import { changeSymbols, Icon } from './components.js'
+import { resultFor } from './current-result.js'
 import { UnifiedDiff } from './diff-view.js'
-import { isJsonEqual, useApp, useQuery } from './hooks.js'
+import { useApp, useQuery } from './hooks.js'
 import { useShortKeys } from './use-short-keys.js'
 
 /**
@@ -21,11 +28,19 @@ import { useShortKeys } from './use-short-keys.js'
  */
 export function PlanView(): JSX.Element {
   const { intent, setIntent } = useApp()
-  const { result, params, error, isSlow } = useQuery('plan', intent)
+  const [attemptCount, setAttemptCount] = useState(0)
+  const query = useQuery('plan', intent, attemptCount)
+  const { error, isSlow } = query
   // Ignore the plan of an earlier intent, so that the user cannot confirm it by mistake.
-  const plan = isJsonEqual(params, intent) ? result : undefined
+  const plan = resultFor(query, intent)
   const container = useRef<HTMLElement>(null)
-  useLayoutEffect(() => container.current?.focus(), [plan])
+  // The options change only what a restore includes. They keep their place and the focus while the
+  // next plan loads, and if it fails, so that the user can switch them off again.
+  const subject = JSON.stringify({ ...intent, include: undefined })
+  const known = useRef<{ subject: string; restore: Plan['restore'] }>(undefined)
+  if (plan !== undefined) known.current = { subject, restore: plan.restore }
+  const options = known.current?.subject === subject ? known.current.restore?.options : undefined
+  useLayoutEffect(() => container.current?.focus(), [subject])
   return (
     <section class="detail" aria-label="Change">
       <header>
@@ -35,6 +50,9 @@ export function PlanView(): JSX.Element {
       {isSlow && <p class="late">Preparing the preview…</p>}
       {/* biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard scrolling needs focus. */}
       <section class="shown" ref={container} tabIndex={0} aria-label="Keys that would change">
+        {options?.map((option) => (
+          <RestoreOption key={option.kind} option={option} />
+        ))}
         {error === undefined ? (
           <PlanItems plan={plan} />
         ) : (
@@ -44,8 +62,34 @@ export function PlanView(): JSX.Element {
       <PlanActions
         plan={error === undefined ? plan : undefined}
         onCancel={() => setIntent(undefined)}
+        onStale={() => setAttemptCount((count) => count + 1)}
       />
     </section>
+  )
+}
+
+/** Renders keys that a restore changes only on request, with the checkbox that includes them. */
+function RestoreOption({ option }: { option: OptionalKeys }): JSX.Element | null {
+  const { intent, setIntent } = useApp()
+  if (intent?.what !== 'restore' && intent?.what !== 'undelete') return null
+  const label = formatOptionLabel(option)
+  return (
+    <div class="restore-option">
+      <label>
+        <input
+          type="checkbox"
+          checked={includesKind(intent, option.kind)}
+          onChange={() => setIntent(toggleKind(intent, option.kind))}
+        />
+        {label}
+      </label>
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard scrolling needs focus. */}
+      <ul class="dim" tabIndex={0} aria-label={`The ${option.kind} keys`}>
+        {listOptionalKeys(option).map((line) => (
+          <li key={line}>{escapeInvisible(line)}</li>
+        ))}
+      </ul>
+    </div>
   )
 }
 
@@ -100,28 +144,46 @@ export const RejectionNotice = ({ reason }: { reason: string }): JSX.Element => 
 export function PlanActions({
   plan,
   onCancel,
+  onStale,
 }: {
   plan: Plan | undefined
   onCancel(): void
+  /** Requests a new plan, because repeating the write of this one would fail again. */
+  onStale(): void
 }): JSX.Element {
-  const { onWritten, showToast, setCommand } = useApp()
+  const { onWritten, setCommand, intent } = useApp()
   const [isWriting, setWriting] = useState(false)
+  const [failure, setFailure] = useState<string>()
+  useEffect(() => setFailure(undefined), [intent])
   useEffect(() => setCommand(plan?.command), [plan?.command, setCommand])
   const count = (plan?.writtenCount ?? 0) + (plan?.deletedCount ?? 0)
   const write = (): void => {
     if (plan === undefined || isWriting) return
     setWriting(true)
+    setFailure(undefined)
     callMethod('write', { plan: plan.id })
-      .then(onWritten, (error: Error) => showToast(error.message))
+      .then(onWritten, (error: Error) => {
+        setFailure(error.message)
+        if (!isRetryable(error)) onStale()
+      })
       .finally(() => setWriting(false))
   }
   const isDeleting = plan !== undefined && plan.deletedCount > 0
   const verb = isDeleting && plan.writtenCount === 0 ? 'Delete' : 'Write'
   return (
     <div class="doing">
+      {failure !== undefined && (
+        <p class="notice warning" role="alert">
+          <Icon name="warning" /> Writing failed: {escapeInvisible(failure)}
+        </p>
+      )}
       {plan?.refusal !== undefined && <RejectionNotice reason={plan.refusal} />}
       {plan !== undefined && plan.refusal === undefined && count > 0 && (
-        <p class="dim">Keys that change in the meantime are skipped. You can undo this.</p>
+        <p class="dim">
+          {isWriting
+            ? 'Writing…'
+            : 'Keys that change in the meantime are skipped. You can undo this.'}
+        </p>
       )}
       <p class="actions">
         {plan !== undefined && plan.refusal === undefined && count > 0 && (

@@ -27,7 +27,12 @@ interface EditedSession {
 export function createEditingHandlers(deps: EditingDeps, session: EditedSession) {
   const { cache, start } = session
   let planner: Promise<Planner> | undefined
-  const openPlanner = (): Promise<Planner> => (planner ??= loadPlanner(deps, cache))
+  const openPlanner = (): Promise<Planner> =>
+    (planner ??= loadPlanner(deps, cache).catch((error) => {
+      // Loading contacts the cluster, so it may succeed after an outage.
+      planner = undefined
+      throw error
+    }))
   const writeHandlers: Handlers<EditingMethods> = {
     async plan(intent) {
       const { canWrite, refusal } = await start()
@@ -37,7 +42,8 @@ export function createEditingHandlers(deps: EditingDeps, session: EditedSession)
     },
     async write({ plan }) {
       const writeResult = await (await openPlanner()).write(plan)
-      await cache.reopenLatest()
+      // The write has succeeded even if an outage begins now. The next read reports that outage.
+      await cache.reopenLatest().catch(() => undefined)
       return writeResult
     },
   }

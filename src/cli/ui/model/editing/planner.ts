@@ -6,25 +6,16 @@
 
 import assert from 'node:assert'
 import type { GuardError } from '../../../../connection/contracts/guard.js'
-import {
-  childPrefix,
-  directoryRanges,
-  type KeyDirectory,
-} from '../../../../data/keyspace/key-directory.js'
+import { childPrefix } from '../../../../data/keyspace/key-directory.js'
 import { applyChanges, findDeniedKey } from '../../../../data/keyspace/plans/apply.js'
-import {
-  isSkipped,
-  type PlannedChange,
-  planChange,
-  planSync,
-} from '../../../../data/keyspace/plans/plan.js'
+import { isSkipped, type PlannedChange, planChange } from '../../../../data/keyspace/plans/plan.js'
 import { findGuardRefusal } from '../../../../data/keyspace/plans/plan-checks.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
-import { formatCount } from '../../../../platform/plural.js'
+import { errorMessage } from '../../../../platform/error-message.js'
+import { formatCount, formatNumber } from '../../../../platform/plural.js'
 import { type KeyRange, prefixRange } from '../../../../protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
 import { argToBytes, bytesToArg } from '../../../framework/arguments/argument.js'
-import { formatKeyCount, type PluralForms } from '../../../framework/plans/plan-notices.js'
 import type { UndoRecorder } from '../../../framework/plans/undo.js'
 import type { Destination } from '../../../framework/sources/destination.js'
 import { commandArgs } from '../../../framework/suggested/command-args.js'
@@ -32,9 +23,10 @@ import { kubectlEditHint, type ValueDecoder } from '../../../output/text/decode.
 import { type ChangeSummarizer, createChangeSummarizer } from '../history/change-summary.js'
 import { changeKindOf } from '../keys/rows.js'
 import { diffValues } from '../keys/value.js'
-import type { ChangeIntent, Plan, PlanItem, WriteResult } from '../protocol.js'
+import type { ChangeIntent, Plan, PlanItem, RestoreIntent, WriteResult } from '../protocol.js'
 import { ScreenError } from '../screen-error.js'
-import { collectUndeleteSteps } from './undelete-plan.js'
+import { copyChange, keyCountNote, StepCollector } from './plan-steps.js'
+import { planRestoreOfDeleted, planRestoreToMoment } from './restore-plans.js'
 import type { UndoableWrite } from './undo-summary.js'
 
 interface PlannerDeps {
@@ -63,6 +55,20 @@ interface PreparedPlan {
   readonly command: string
   /** The ID of the write that this plan undoes completely, if any. */
   readonly undoneId?: number | undefined
+  readonly restore?: Plan['restore']
+  /** Set once an attempt to write the plan has failed. */
+  readonly progress?: WriteProgress
+}
+
+/** What all attempts to write a plan have done so far. */
+interface WriteProgress {
+  readonly writeId: number
+  /** The steps whose transactions the cluster has confirmed. */
+  readonly writtenSteps: Set<PlannedChange>
+  /** The last revision that was written, or 0. */
+  revision: number
+  /** The command that undoes each attempt, newest first. */
+  readonly undoCommands: string[]
 }
 
 /**
@@ -70,11 +76,6 @@ interface PreparedPlan {
  * executed plans that are kept for undo.
  */
 const maxRetained = 20
-
-/** The maximum number of steps in a plan. Larger changes must be made on the command line. */
-const maxSteps = 20_000
-/** The maximum total size of the keys, old values and new values in a plan. */
-const maxPlanBytes = 64 * 1024 * 1024
 
 const maxPreviewItems = 500
 
@@ -92,7 +93,7 @@ export class Planner {
 
   async plan(intent: ChangeIntent): Promise<Plan> {
     const prepared = await this.#prepare(intent)
-    const { title, steps, notes, command } = prepared
+    const { title, steps, notes, command, restore } = prepared
     const id = ++this.#lastId
     storeBounded(this.#plans, id, prepared)
     const rejection = await this.#findRejection(steps)
@@ -100,7 +101,7 @@ export class Planner {
     const summarize = await createChangeSummarizer(decoder)
     const [firstStep, ...others] = steps
     const isSingleKey = firstStep !== undefined && others.length === 0
-    const deleted = steps.filter(({ value }) => value === undefined).length
+    const deleted = countDeletions(steps)
     return {
       id,
       title,
@@ -118,59 +119,91 @@ export class Planner {
       notes: [...notes],
       refusal: rejection,
       command,
+      restore,
     }
   }
 
   /**
    * Executes the plan with the given ID. Keys that have changed since it was made, or that the user
-   * may not write, are skipped and reported.
+   * may not write, are skipped and reported. After a failure, such as an outage, the plan is kept,
+   * and the next call writes the rest as a part of the same change.
    */
   async write(id: number): Promise<WriteResult> {
     const prepared = this.#plans.get(id)
     if (prepared === undefined)
       throw new ScreenError('this preview has expired: preview the change again')
     this.#plans.delete(id)
-    const { connection, call } = this.#deps.destination
-    const writeId = ++this.#lastId
-    let changedCount = 0
-    let command = ''
-    const undo = this.#deps.createUndoRecorder((undoCommand) => {
-      const undoneId = changedCount === prepared.steps.length ? prepared.undoneId : undefined
-      command = undoCommand
-      this.#deps.onUndoableWrite({ id: writeId, title: prepared.title, command, undoneId })
-    })
-    const revisions = new Set<number>()
-    const { writtenCount, deletedCount, conflictingKeys, deniedKeys } = await applyChanges(
-      connection,
-      asOneBatch(prepared.steps),
-      {
-        call,
-        leaseFor: async (lease) => String(lease),
-        onProgress: () => undefined,
-        onUnconfirmed: (batch) => undo.addUnconfirmed(batch),
-        async onWritten(batch, writeInfo) {
-          revisions.add(writeInfo.revision)
-          changedCount += batch.length
-          await undo.add(batch, writeInfo)
-        },
-      },
-    ).finally(() => undo.finish())
-    const skippedKeys = [
-      ...conflictingKeys.map((key) => ({ key: bytesToArg(key), reason: 'changed' as const })),
-      ...deniedKeys.map((key) => ({ key: bytesToArg(key), reason: 'denied' as const })),
-    ]
+    const progress = prepared.progress ?? {
+      writeId: ++this.#lastId,
+      writtenSteps: new Set(),
+      revision: 0,
+      undoCommands: [],
+    }
+    let skippedKeys: WriteResult['skippedKeys']
+    try {
+      skippedKeys = await this.#writeRemainingSteps(prepared, progress)
+    } catch (error) {
+      storeBounded(this.#plans, id, { ...prepared, progress })
+      const steps = [...progress.writtenSteps]
+      if (steps.length === 0) throw error
+      this.#recordWrite({ ...prepared, steps }, progress, [])
+      const done = `${formatNumber(steps.length)} of ${formatCount(prepared.steps.length, 'key')}`
+      const message = `the change stopped after at least ${done}; repeat it to finish`
+      throw new ScreenError(`${message}: ${errorMessage(error)}`, { cause: error })
+    }
     const skippedKeySet = new Set(skippedKeys.map(({ key }) => key))
     const steps = prepared.steps.filter(({ key }) => !skippedKeySet.has(bytesToArg(key)))
-    const revision = Math.max(0, ...revisions)
-    const result = {
-      id: writeId,
-      title: prepared.title,
-      writtenCount,
-      deletedCount,
-      revision,
-      skippedKeys,
-    }
-    storeBounded(this.#writes, writeId, { ...prepared, steps, command, result })
+    return this.#recordWrite({ ...prepared, steps }, progress, skippedKeys)
+  }
+
+  /** Writes the steps that `progress` lacks and adds them to it. Returns the skipped keys. */
+  async #writeRemainingSteps(
+    { title, steps, undoneId }: PreparedPlan,
+    progress: WriteProgress,
+  ): Promise<WriteResult['skippedKeys']> {
+    const { connection, call } = this.#deps.destination
+    const { writeId, writtenSteps, undoCommands } = progress
+    const undo = this.#deps.createUndoRecorder((command) => {
+      undoCommands.unshift(command)
+      this.#deps.onUndoableWrite({
+        id: writeId,
+        title,
+        command: undoCommands.join(' && '),
+        undoneId: writtenSteps.size === steps.length ? undoneId : undefined,
+      })
+    })
+    const endedLeaseKeys: Buffer[] = []
+    const remainingSteps = asOneBatch(steps.filter((step) => !writtenSteps.has(step)))
+    const { conflictingKeys, deniedKeys } = await applyChanges(connection, remainingSteps, {
+      call,
+      leaseFor: async (lease) => String(lease),
+      onProgress: () => undefined,
+      onUnconfirmed: (batch) => undo.addUnconfirmed(batch),
+      onLeaseEnded: (key) => endedLeaseKeys.push(key),
+      async onWritten(batch, commit) {
+        progress.revision = Math.max(progress.revision, commit.revision)
+        for (const step of batch) writtenSteps.add(step)
+        await undo.add(batch, commit)
+      },
+    }).finally(() => undo.finish())
+    const changedKeys = [...conflictingKeys, ...endedLeaseKeys]
+    return [
+      ...changedKeys.map((key) => ({ key: bytesToArg(key), reason: 'changed' as const })),
+      ...deniedKeys.map((key) => ({ key: bytesToArg(key), reason: 'denied' as const })),
+    ]
+  }
+
+  /** Keeps the steps that were executed, so that they can be undone. */
+  #recordWrite(
+    executed: PreparedPlan,
+    { writeId: id, revision, undoCommands }: WriteProgress,
+    skippedKeys: WriteResult['skippedKeys'],
+  ): WriteResult {
+    const { title, steps } = executed
+    const deletedCount = countDeletions(steps)
+    const writtenCount = steps.length - deletedCount
+    const result = { id, title, writtenCount, deletedCount, revision, skippedKeys }
+    storeBounded(this.#writes, id, { ...executed, command: undoCommands.join(' && '), result })
     return result
   }
 
@@ -222,9 +255,8 @@ export class Planner {
         }
       }
       case 'restore':
-        return this.#prepareRestore(intent)
       case 'undelete':
-        return this.#prepareUndelete(intent)
+        return this.#prepareRestore(intent)
       case 'undo':
         return this.#prepareUndo(intent.write)
     }
@@ -263,76 +295,19 @@ export class Planner {
     return steps.steps
   }
 
-  async #prepareRestore({
-    key,
-    prefix,
-    at,
-  }: ChangeIntent & { what: 'restore' }): Promise<PreparedPlan> {
-    const [latest, desired] = [await this.#deps.openLatest(), await this.#deps.openAt(at)]
-    // The command names the revision, because a time such as `20m` means another one later.
-    const revision = String(await desired.revision())
-    const directory: KeyDirectory = { prefix: argToBytes(key ?? prefix), separator }
-    const ranges =
-      key === undefined
-        ? directoryRanges(directory).slice(-1)
-        : [{ key: directory.prefix, range_end: Buffer.alloc(0) }]
-    const rules = { prune: key !== undefined, onlyNew: false, leases: 'skip' } as const
-    const steps = new StepCollector()
-    const skippedCounts = { extra: 0, leased: 0 }
-    for await (const batch of planSync({ current: latest, desired }, ranges, rules)) {
-      for (const change of batch) {
-        if (!isSkipped(change)) steps.add(copyChange(change))
-        else if (change.skipReason === 'extra' || change.skipReason === 'leasedExtra')
-          skippedCounts.extra++
-        else skippedCounts.leased++
-      }
-    }
-    rejectKubernetesObjects(steps.steps)
-    const notes = [
-      ...keyCountNote(skippedCounts.extra, [
-        'was created later and is kept',
-        'were created later and are kept',
-      ]),
-      ...keyCountNote(skippedCounts.leased, [
-        'has a lease and is skipped',
-        'have a lease and are skipped',
-      ]),
-    ]
-    // If the key did not exist at `at`, the equivalent command is `del`. `rollback` would delete
-    // the key only with `--prune`, which would also affect the keys below it.
-    const deletesKey = key !== undefined && steps.steps.some(({ value }) => value === undefined)
-    const childRanges = key === undefined ? [] : [prefixRange(argToBytes(`${key}/`))]
-    const counts = await Promise.all(
-      [latest, desired].map((source) => source.countKeys(childRanges)),
-    )
-    // `rollback KEY` also restores the keys below `KEY/`. If there are any, `--separator //`
-    // excludes them, so that the command restores only the key itself.
-    const separatorFlags = counts.flat().some(Boolean) ? ['--separator', '//'] : []
-    const args = deletesKey
-      ? commandArgs(['del'], [key])
-      : commandArgs(['rollback'], [key ?? prefix], ['--from', revision, ...separatorFlags])
-    const title = `Restore ${key ?? (prefix || 'all keys')} to revision ${revision}`
-    return { title, steps: steps.steps, notes, command: this.#deps.formatCommand(args) }
-  }
-
-  async #prepareUndelete(intent: ChangeIntent & { what: 'undelete' }): Promise<PreparedPlan> {
-    const collector = new StepCollector()
-    const { leasedCount, warnings, commands } = await this.#deps.withLatest((source) =>
-      collectUndeleteSteps(source, intent, (step) => collector.add(copyChange(step))),
-    )
-    const { steps } = collector
-    rejectKubernetesObjects(steps)
-    const [first, second] = steps
-    const subject =
-      first !== undefined && second === undefined
-        ? bytesToArg(first.key)
-        : formatCount(steps.length, 'deleted key')
-    const leaseNote = keyCountNote(leasedCount, [
-      'had a lease and is not restored',
-      'had a lease and are not restored',
-    ])
-    const command = commands.map((args) => this.#deps.formatCommand(args)).join(' && ')
-    return { title: `Restore ${subject}`, steps, notes: [...leaseNote, ...warnings], command }
+  async #prepareRestore(intent: RestoreIntent): Promise<PreparedPlan> {
+    const { destination, openLatest, openAt, withLatest, formatCommand } = this.#deps
+    const { commands, options, ...plan } =
+      intent.what === 'undelete'
+        ? await withLatest((source) => planRestoreOfDeleted(intent, source, destination))
+        : await planRestoreToMoment(
+            intent,
+            { current: await openLatest(), desired: await openAt(intent.at) },
+            destination,
+          )
+    rejectKubernetesObjects(plan.steps)
+    const command = commands.map((args) => formatCommand(args)).join(' && ')
+    return { ...plan, command, restore: { intent, options } }
   }
 
   async #prepareUndo(writeId: number): Promise<PreparedPlan> {
@@ -370,6 +345,9 @@ function planStep(
   return copyChange(step)
 }
 
+const countDeletions = (steps: readonly PlannedChange[]): number =>
+  steps.filter(({ value }) => value === undefined).length
+
 async function* asOneBatch(steps: readonly PlannedChange[]) {
   yield steps
 }
@@ -380,42 +358,12 @@ function storeBounded<T>(entries: Map<number, T>, id: number, entry: T): void {
   if (entries.size > maxRetained && oldest !== undefined) entries.delete(oldest)
 }
 
-/** Returns a note about `count` keys, in the singular or plural, or no note if `count` is 0. */
-const keyCountNote = (count: number, forms: PluralForms): string[] =>
-  count === 0 ? [] : [formatKeyCount(count, forms)]
-
 /** Like `del`, a deletion in a UI removes the keys that the user chose, whatever their leases. */
 const leasedDeletionsNote = (steps: readonly PlannedChange[]): string[] =>
   keyCountNote(steps.filter(({ before }) => before?.lease !== 0n).length, [
     'has a lease, so a running program may still use it',
     'have a lease, so running programs may still use them',
   ])
-
-/**
- * Copies the buffers of a change, because those from a source are valid only until its next batch.
- */
-const copyChange = ({ key, value, before, ...change }: PlannedChange): PlannedChange => ({
-  ...change,
-  key: Buffer.from(key),
-  before: before && { value: Buffer.from(before.value), lease: before.lease },
-  value: value && Buffer.from(value),
-})
-
-/** Collects the changes of a plan, and throws once they exceed the size limits. */
-class StepCollector {
-  readonly steps: PlannedChange[] = []
-  #sizeBytes = 0
-
-  add(step: PlannedChange): void {
-    const { key, value, before } = step
-    this.steps.push(step)
-    this.#sizeBytes += key.length + (value?.length ?? 0) + (before?.value.length ?? 0)
-    if (this.steps.length <= maxSteps && this.#sizeBytes <= maxPlanBytes) return
-    throw new ScreenError(
-      `this change exceeds the UI's limit of ${maxSteps} keys or 64 MB; use the command line`,
-    )
-  }
-}
 
 /**
  * Rejects changes to Kubernetes objects. The API server validates and converts what it stores, so

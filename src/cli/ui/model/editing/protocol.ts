@@ -5,7 +5,7 @@ import type { ChangeKind, Preview, ValueComparison } from '../keys/protocol.js'
 export interface EditingMethods {
   /** Prepares a change and returns its preview without writing anything. */
   plan: { params: ChangeIntent; result: Plan }
-  /** Executes a plan exactly as it was previewed. */
+  /** Executes a plan exactly as it was previewed. After a failure, a further call finishes it. */
   write: { params: { plan: number }; result: WriteResult }
 }
 
@@ -15,11 +15,30 @@ export type ChangeIntent =
   | { what: 'put'; key: string; value: string; revision: number }
   | { what: 'delete'; key: string }
   | { what: 'deleteLevel'; prefix: string }
-  /** Restores a key or a directory to its state at a moment. */
-  | { what: 'restore'; key: string | undefined; prefix: string; at: string }
-  /** Restores the given deleted keys below a prefix, or all of them if `keys` is undefined. */
-  | { what: 'undelete'; prefix: string; keys: string[] | undefined }
+  | RestoreIntent
   | { what: 'undo'; write: number }
+
+export type RestoreIntent = { include?: OptionalKind[] } & (
+  | /** Restores a key or a directory to its state at a moment. */
+  { what: 'restore'; key: string | undefined; prefix: string; at: string }
+  /**
+   * Restores the given deleted keys below a prefix. If `keys` is undefined, it restores all that
+   * were deleted at the revision `since` or later, or at any revision without `since`.
+   */
+  | { what: 'undelete'; prefix: string; keys: string[] | undefined; since?: number }
+)
+
+/**
+ * The keys that a restore changes only on request: those that were added since the moment, as with
+ * `--prune`, and those that have a lease then or now, as with `--leases keep`.
+ */
+export type OptionalKind = 'added' | 'leased'
+
+export interface OptionalKeys {
+  kind: OptionalKind
+  count: number
+  firstKeys: string[]
+}
 
 /** The preview of a prepared change. */
 export interface Plan {
@@ -41,6 +60,8 @@ export interface Plan {
   refusal: string | undefined
   /** The equivalent tsctl command. */
   command: string
+  /** For a restore, what it was planned for, and the keys that the user may include in it. */
+  restore?: { intent: RestoreIntent; options: OptionalKeys[] } | undefined
 }
 
 export interface PlanItem {
@@ -86,5 +107,7 @@ export interface DeletedRow {
   revision: number | undefined
   /** The last revision at which the key can be read. The keys of one deletion share it. */
   revisionBefore: number
+  /** The number of keys in this deletion and all later ones, including those that are not listed. */
+  sinceCount: number
   time: Interval | undefined
 }

@@ -7,12 +7,14 @@ export function formatWriteResult({
   deletedCount,
   skippedKeys,
 }: WriteResult): string {
-  const changedCount = writtenCount + deletedCount
   const skippedNote =
     skippedKeys.length === 0
       ? ''
       : `; ${formatCount(skippedKeys.length, 'key')} skipped (changed concurrently or not writable)`
-  const verb = writtenCount === 0 ? 'deleted' : 'written'
-  if (changedCount === 0) return `Nothing was written${skippedNote}`
-  return `${formatCount(changedCount, 'key')} ${verb}${skippedNote}. Press u to undo`
+  if (writtenCount + deletedCount === 0) return `Nothing was written${skippedNote}`
+  const outcomes = [
+    ...(writtenCount > 0 ? [`${formatCount(writtenCount, 'key')} written`] : []),
+    ...(deletedCount > 0 ? [`${formatCount(deletedCount, 'key')} deleted`] : []),
+  ]
+  return `${outcomes.join(', ')}${skippedNote}. Press u to undo`
 }

@@ -61,10 +61,14 @@ export async function listDeletedKeys(
     }
     throw error
   }
+  /** The number of keys in each deletion, by its `revisionBefore`. */
+  const keyCounts = new Map<number, number>()
   for await (const batch of deleted.read()) {
     for (const key of batch.filter(({ kv }) => matches(kv))) {
       if (key.kv.lease !== 0n) list.leasedCount++
       else {
+        const { revisionBefore } = key.deletion
+        keyCounts.set(revisionBefore, (keyCounts.get(revisionBefore) ?? 0) + 1)
         list.count++
         list.rows.push(toDeletedRow(key, timeOf))
       }
@@ -73,7 +77,7 @@ export async function listDeletedKeys(
   }
   return {
     ...list,
-    rows: newestRows(list.rows),
+    rows: withSinceCounts(newestRows(list.rows), keyCounts),
     fromRevision: deleted.afterRevision + 1,
     warnings: [...deleted.warnings],
   }
@@ -82,6 +86,18 @@ export async function listDeletedKeys(
 /** The sort is stable, so the keys of one deletion stay in key order. */
 const newestRows = (rows: readonly DeletedRow[]): DeletedRow[] =>
   rows.toSorted((a, b) => b.revisionBefore - a.revisionBefore).slice(0, maxPageRows)
+
+function withSinceCounts(
+  newestFirst: readonly DeletedRow[],
+  keyCounts: ReadonlyMap<number, number>,
+): DeletedRow[] {
+  let sinceCount = 0
+  return newestFirst.map((row, index) => {
+    const startsDeletion = row.revisionBefore !== newestFirst[index - 1]?.revisionBefore
+    if (startsDeletion) sinceCount += keyCounts.get(row.revisionBefore) ?? 0
+    return { ...row, sinceCount }
+  })
+}
 
 function toDeletedRow(
   { kv: { key, value }, deletion: { revision, revisionBefore, time } }: DeletedKey,
@@ -93,6 +109,7 @@ function toDeletedRow(
     value: previewValue(key, value),
     revision,
     revisionBefore,
+    sinceCount: 0,
     time: time ?? (revision === undefined ? undefined : timeOf(revision)),
   }
 }

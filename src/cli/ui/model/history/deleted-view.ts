@@ -2,7 +2,7 @@
 // uses no Node APIs, because the web UI also runs it in the browser.
 import { formatCount, formatNumber } from '../../../../platform/plural.js'
 import { formatAge } from '../format.js'
-import type { DeletedList, DeletedRow, LiveUpdate } from '../protocol.js'
+import type { DeletedList, DeletedRow, LiveUpdate, RestoreIntent } from '../protocol.js'
 import { isApproximate } from './revision-times.js'
 
 /**
@@ -16,6 +16,34 @@ export function selectedDeletedKeys(
   const isSelected = ({ key, revisionBefore }: DeletedRow): boolean =>
     choice?.has(key) ?? revisionBefore === rows[0]?.revisionBefore
   return rows.filter(isSelected).map(({ key }) => key)
+}
+
+/** A restore that a "Deleted" view offers, and the number of keys that it covers. */
+export interface OfferedRestore {
+  readonly intent: RestoreIntent
+  readonly count: number
+}
+
+/** Offers to restore the deletion of `row` and all later ones, whether their keys are listed. */
+export const restoreSince = (prefix: string, row: DeletedRow): OfferedRestore => ({
+  intent: { what: 'undelete', prefix, keys: undefined, since: row.revisionBefore + 1 },
+  count: row.sinceCount,
+})
+
+/**
+ * Offers to restore the selection. Until the user has made a `choice`, that is the whole newest
+ * deletion, even if the list has only a part of it.
+ */
+export function restoreSelected(
+  prefix: string,
+  rows: readonly DeletedRow[],
+  choice: ReadonlySet<string> | undefined,
+): OfferedRestore {
+  const keys = selectedDeletedKeys(rows, choice)
+  const [newest] = rows
+  if (choice === undefined && newest !== undefined && newest.sinceCount > keys.length)
+    return restoreSince(prefix, newest)
+  return { intent: { what: 'undelete', prefix, keys }, count: keys.length }
 }
 
 /** Returns the selection with `key` added, or removed if it was selected. */

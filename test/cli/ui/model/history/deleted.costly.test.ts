@@ -31,10 +31,10 @@ test('lists deleted keys newest first, and only counts those that had a lease', 
 })
 
 test.each([
-  [undefined, 3, 'rollback /app/ --deleted'],
-  [['/app/db/host', '/app/db/port'], 2, 'rollback /app/ --deleted --since 9'],
-  [['/app/old'], 1, 'rollback /app/old --deleted'],
-  [['/app/mode'], 0, 'rollback /app/mode --deleted'],
+  [undefined, 3, 'rollback /app/ --deleted --leases skip'],
+  [['/app/db/host', '/app/db/port'], 2, 'rollback /app/ --deleted --since 9 --leases skip'],
+  [['/app/old'], 1, 'rollback /app/old --deleted --leases skip'],
+  [['/app/mode'], 0, 'rollback /app/mode --deleted --leases skip'],
 ])('restoring %j creates %i keys, like `%s`', async (keys, count, command) => {
   expect(await planUndelete(keys)).toMatchObject({
     writtenCount: count,

@@ -268,13 +268,11 @@ describe('a change', () => {
     const plan = await createPlan({ what: 'put', key: 'k', value: 'new', revision: at })
     const { id } = await page.call('write', { plan: plan.id })
     await run('put', 'k', 'new', '--lease', lease)
-    for (const [intent, note] of [
-      [{ what: 'undo', write: id }, 'was changed again'],
-      [{ what: 'restore', key: 'k', prefix: '', at: String(at) }, 'has a lease'],
-      [{ what: 'restore', key: 'k', prefix: '', at: String(at - 1) }, 'has a lease'],
-    ] as const) {
-      const notes = [expect.stringContaining(note)]
-      expect(await createPlan(intent)).toMatchObject({ items: [], notes })
+    const notes = [expect.stringContaining('was changed again')]
+    expect(await createPlan({ what: 'undo', write: id })).toMatchObject({ items: [], notes })
+    for (const moment of [at, at - 1]) {
+      const plan = await createPlan({ what: 'restore', key: 'k', prefix: '', at: String(moment) })
+      expect(plan).toMatchObject({ items: [], restore: { options: [{ kind: 'leased' }] } })
     }
     expect((await createPlan({ what: 'delete', key: 'k' })).notes.join()).toContain('has a lease')
   })

@@ -1,0 +1,164 @@
+// These tests check in a real browser that the page writes, restores and copies exactly what the
+// user has asked for, also during an outage.
+import fc from 'fast-check'
+import type { Browser, Page } from 'playwright-core'
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
+import { formatRoute, type Route } from '../../../../src/cli/ui/web/route.js'
+import { tsctl } from '../../../support/cli/tools.js'
+import { describeWithBrowser, newPage, startBrowser } from '../../../support/programs/browser.js'
+import { repetitions } from '../../../support/runner/repetitions.js'
+import { type EditedCluster, shortTimeouts, startEditedCluster } from '../edited-cluster.js'
+
+describeWithBrowser('changing keys in the web UI', () => {
+  let cluster: EditedCluster
+  let browser: Browser
+  let page: Page
+  beforeAll(async () => {
+    cluster = await startEditedCluster()
+    browser = await startBrowser()
+    page = await newPage(browser, { permissions: ['clipboard-read', 'clipboard-write'] })
+  })
+  afterAll(async () => {
+    await browser?.close()
+    await cluster?.[Symbol.asyncDispose]()
+  })
+  beforeEach(async () => {
+    await cluster.clear()
+    await cluster.run('compact', String(cluster.revision()))
+  })
+
+  async function open(route: Partial<Route>, { ui } = cluster): Promise<void> {
+    await page.goto('about:blank')
+    await page.goto(ui.address)
+    await page.getByRole('searchbox').waitFor()
+    await page.goto(`${ui.origin}/${formatRoute({ view: 'keys', in: '', ...route })}`)
+  }
+  const button = (name: string | RegExp) => page.getByRole('button', { name, exact: true })
+  const field = () => page.getByRole('textbox', { name: 'Value' })
+  async function confirm(name: string): Promise<void> {
+    await button(new RegExp(`^${name}`)).click()
+    await button('Cancel').waitFor({ state: 'detached' })
+  }
+
+  test('an edit stores the typed bytes, and keeps all others', async () => {
+    const keys = ['/app', '/app/', '/app//dbl/a', '/app/dbl/a']
+    const edits = fc.record({
+      key: fc.constantFrom(...keys),
+      stored: fc.oneof(
+        fc.constantFrom('{ "a": 1, "b": [1, 2] }', '{"a":1}\n', ' [1,\t2] \r\n'),
+        fc.string({
+          unit: fc.constantFrom('a', 'é', ' ', '\t', '\n', '\r\n', 'b\r'),
+          minLength: 1,
+        }),
+      ),
+      position: fc.nat(),
+      typed: fc.constantFrom('7', ' ', '\t ', '😀', 'Backspace'),
+    })
+    const property = fc.asyncProperty(edits, async ({ key, stored, position, typed }) => {
+      for (const each of keys) await cluster.put(each, stored)
+      await open({ key })
+      await button('Edit').click()
+      // A text area counts every line ending as one character.
+      const characters = stored.match(/\r\n|./gs) ?? []
+      expect(await field().inputValue()).toBe(stored.replace(/\r\n?/g, '\n'))
+      const isDeletion = typed === 'Backspace'
+      const caret = isDeletion ? characters.length : position % (characters.length + 1)
+      await field().evaluate((element, at) => element.setSelectionRange(at, at), caret)
+      await (isDeletion ? page.keyboard.press(typed) : page.keyboard.insertText(typed))
+      await confirm('Write 1 key')
+      const edited = isDeletion ? characters.slice(0, -1) : characters.toSpliced(caret, 0, typed)
+      const untouched = Object.fromEntries(keys.map((each) => [each, stored]))
+      expect(await cluster.contents()).toEqual({ ...untouched, [key]: edited.join('') })
+    })
+    await fc.assert(property, { numRuns: repetitions({ always: 10, all: 200 }) })
+  })
+
+  test('indents JSON only on request, and then stores it as shown', async () => {
+    await cluster.put('/k', '{"a":1}')
+    await open({ key: '/k' })
+    await button('Edit').click()
+    await button('Indent JSON').click()
+    await confirm('Write 1 key')
+    expect(await cluster.contents()).toEqual({ '/k': '{\n  "a": 1\n}' })
+  })
+
+  test('a restore includes added and leased keys only if their boxes are checked', async () => {
+    const lease = await cluster.grantLease()
+    await cluster.put('/app/a', 'old')
+    await cluster.run('put', '/app/leased', 'old', '--lease', lease)
+    const at = String(cluster.revision())
+    for (const key of ['/app/a', '/app/added']) await cluster.put(key, 'new')
+    await cluster.run('put', '/app/leased', 'new', '--lease', lease)
+    await open({ in: '/app/', at })
+    await button('Restore…').click()
+    await button(/^Write 1 key/).waitFor()
+    await page.getByRole('list', { name: 'The added keys' }).getByText('/app/added').waitFor()
+    await page.getByRole('checkbox', { name: /Delete 1 key added/ }).check()
+    await page.getByRole('checkbox', { name: /Include 1 key with a lease/ }).check()
+    await page.locator('footer', { hasText: '--leases keep --prune --force' }).waitFor()
+    await confirm('Write 3 keys')
+    expect(await cluster.contents()).toEqual({ '/app/a': 'old', '/app/leased': 'old (leased)' })
+  })
+
+  test('History restores a leased key on request', async () => {
+    const lease = await cluster.grantLease()
+    for (const value of ['old', 'new']) await cluster.run('put', '/k', value, '--lease', lease)
+    await open({ key: '/k' })
+    await page.getByRole('listbox', { name: 'Changes' }).getByText('old', { exact: true }).click()
+    await button('Restore…').click()
+    await page.getByRole('checkbox', { name: /Include 1 key with a lease/ }).check()
+    await confirm('Write 1 key')
+    expect(await cluster.contents()).toEqual({ '/k': 'old (leased)' })
+  })
+
+  test('restores everything deleted since the chosen row', async () => {
+    for (const name of ['first', 'second', 'third']) await cluster.loseKeys(`/app/${name}`, 1)
+    await open({ in: '/app/', showsDeleted: true })
+    await page.getByRole('list', { name: 'Deleted keys' }).getByTitle('/app/second0').click()
+    await button(/^Restore 2 since revision/).click()
+    await confirm('Write 2 keys')
+    expect(Object.keys(await cluster.contents())).toEqual(['/app/second0', '/app/third0'])
+  })
+
+  test('copies text exactly, and offers no copy of a binary value', async () => {
+    await cluster.put('/text', 'a\r\nb')
+    await open({ key: '/text' })
+    // Without this API, the page uses its fallback.
+    await page.evaluate('navigator.clipboard.writeText = undefined')
+    await button('Copy').click()
+    await page.getByText('Copied the value').waitFor()
+    expect(await page.evaluate('navigator.clipboard.readText()')).toBe('a\r\nb')
+    await tsctl.run(['put', '/binary'], cluster.env, Buffer.of(0, 255))
+    await open({ key: '/binary' })
+    await button('Compare').waitFor()
+    expect(await button('Copy').count()).toBe(0)
+  })
+
+  test('does not show the previous value while that of the selected key is loading', async () => {
+    await cluster.put('/a', 'value of a')
+    await cluster.put('/b', 'value of b')
+    await open({ key: '/a' })
+    const value = page.getByRole('region', { name: 'The value' })
+    await value.getByText('value of a').waitFor()
+    await page.route('**/ask/value', () => undefined, { times: 1 })
+    await page.getByRole('option', { name: /value of b/ }).click()
+    await page.getByRole('heading', { name: '/b' }).waitFor()
+    expect(await value.textContent()).toBe('')
+  })
+
+  test('keeps the text if Write fails during an outage, and writes it afterward', async () => {
+    await using failing = await startEditedCluster(shortTimeouts)
+    await failing.put('/k', 'old')
+    await open({ key: '/k' }, failing)
+    await button('Edit').click()
+    await field().fill('new')
+    await button(/^Write 1 key/).waitFor()
+    failing.proxy.refuse()
+    await button(/^Write 1 key/).click()
+    await page.getByRole('alert').getByText('Writing failed').waitFor()
+    failing.proxy.resume()
+    await confirm('Write 1 key')
+    expect(await failing.contents()).toEqual({ '/k': 'new' })
+    await page.goto('about:blank')
+  })
+})
