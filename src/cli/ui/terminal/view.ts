@@ -114,12 +114,13 @@ function renderPlan(state: State, plan: Plan): StyledLine[] {
     ...items.map(({ mark, summary }, row): StyledLine => {
       return [' ', changeSymbols[mark], ` ${labels[row]?.trimEnd()}`, ['faint', `  ${summary}`]]
     }),
-    ...renderDiffLines(plan.lines, columns - 1).map((line): StyledLine => [' ', ...line]),
     ...(omittedCount > 0 ? [[`   and ${formatNumber(omittedCount)} more`]] : []),
     ...(items.length === 0 ? [[' Nothing would change.']] : []),
     [],
     ...notes.flatMap((note) => wrapWords(note, columns - 1)).map((line) => [` ${line}`]),
     ...(refusal === undefined ? [] : renderParagraph(state, `Refused: ${refusal}`, 'bad')),
+    // The diff comes last, because a long one would push the notes off the screen.
+    ...renderDiffLines(plan.lines, columns - 1).map((line): StyledLine => [' ', ...line]),
   ]
 }
 
