@@ -148,11 +148,13 @@ function shortcutActions(app: AppState): Readonly<Record<string, () => void>> {
         )
       else app.setIntent({ what: 'restore', key: route.key, prefix: route.in, at })
     },
-    u: ifWritable(() => {
+    // A restore leaves the page at its past revision, so undoing must work there too.
+    u() {
       const [lastWrite] = writes
       if (lastWrite === undefined) showToast('There is nothing to undo')
+      else if (app.editing !== undefined) showToast('Write or cancel your edit first')
       else app.setIntent({ what: 'undo', write: lastWrite.id })
-    }),
+    },
   }
 }
 

@@ -376,7 +376,7 @@ test('escapes arbitrary text and fits it into every terminal size', async () => 
   }
   screen.resize(defaultSize)
   await screen.waitForScreen(/a\\x1b\[31m\\n +binary[\s\S]*72 65 64 1b/)
-  screen.type('y')
+  screen.type('Y')
   await screen.waitForScreen(/Copied/)
   expect(screen.terminal.clipboard).not.toBe('')
 })

@@ -100,6 +100,18 @@ describeWithBrowser('changing keys in the web UI', () => {
     expect(await cluster.contents()).toEqual({ '/app/a': 'old', '/app/leased': 'old (leased)' })
   })
 
+  test('u undoes a restore, as the page advises', async () => {
+    await cluster.put('/k', 'old')
+    const at = String(cluster.revision())
+    await cluster.put('/k', 'new')
+    await open({ at })
+    await button('Restore…').click()
+    await Promise.all([page.getByText('Press u to undo').waitFor(), confirm('Write 1 key')])
+    await page.keyboard.press('u')
+    await confirm('Write 1 key')
+    expect(await cluster.contents()).toEqual({ '/k': 'new' })
+  })
+
   test('History restores a leased key on request', async () => {
     const lease = await cluster.grantLease()
     for (const value of ['old', 'new']) await cluster.run('put', '/k', value, '--lease', lease)
