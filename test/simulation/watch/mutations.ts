@@ -90,7 +90,7 @@ const mutations: readonly SourceMutation[] = [
   },
   {
     name: 'the feed has no sample of the revision that the UI shows',
-    file: '../cli/ui/model/session/live-feed.ts',
+    file: '../cli/ui/model/session/readable-watch.ts',
     original: 'samplesStart: true',
     replacement: 'samplesStart: false',
   },

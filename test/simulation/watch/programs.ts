@@ -110,7 +110,8 @@ export const uiFeed: StartConsumer = (deps) => {
   }
   async function follow(): Promise<void> {
     const connection = await connect({ endpoints: [deps.createEndpoint(ledger).endpoint] })
-    await Promise.all([show(), feed.watch(connection, { range, revision: await reopen(), reopen })])
+    const watched = { connection, range, findReadableRanges: async () => [] }
+    await Promise.all([show(), feed.watch({ ...watched, revision: await reopen(), reopen })])
   }
   follow().catch((error) => deps.fail(`it failed: ${error.stack}`))
   return {

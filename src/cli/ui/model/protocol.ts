@@ -33,6 +33,10 @@ export interface Methods extends ClusterMethods, EditingMethods {
   timeline: { params: object; result: Timeline }
   /** Resolves a moment to its revision and the time at which that revision was written. */
   moment: { params: { at: string }; result: { revision: number; time: Interval | undefined } }
+  /** Finds the last change below a prefix before a moment, or the first one after it. */
+  adjacentChange: { params: { prefix: string; at: Moment; step: 1 | -1 }; result: AdjacentChange }
+  /** Resolves a typed path. The result is undefined if there is no such key or directory. */
+  locate: { params: { path: string; at: Moment }; result: PathLocation | undefined }
   /** Lists the subdirectories of a prefix. */
   levels: {
     params: { prefix: string; at: Moment }
@@ -130,6 +134,18 @@ export interface Timeline {
   problem: string | undefined
 }
 
+export interface AdjacentChange {
+  revision: number
+  /** Whether no change was found, and `revision` is only as far as one request searches. */
+  isLimitReached: boolean
+}
+
+/** A directory, and the key to select in it, if any. */
+export interface PathLocation {
+  prefix: string
+  key: string | undefined
+}
+
 /** An inclusive range of revisions that a backup lacks, because of a gap or of damage. */
 export interface BackupLoss extends Interval {
   /** A sentence that names the revisions and the cause. */
@@ -169,6 +185,8 @@ export interface SessionInfo {
   refusal: string | undefined
   /** The prefixes below which keys cannot be deleted. */
   protected: string[]
+  /** The directories and other keys that the user may read. It is undefined if that is all keys. */
+  readablePaths?: string[] | undefined
   revision: number
   /** The writes made in this session, newest first. */
   writes: WriteResult[]
@@ -281,11 +299,11 @@ export interface SearchBatch {
   rows: Row[]
   scannedCount: number
   isDone: boolean
-  /** Set in the last batch if the deleted keys could not be searched. */
+  /** Set in the last batch if matches are omitted, or the deleted keys could not be searched. */
   warning?: string
 }
 
-/** A batch of changes that the watch has observed. */
+/** A batch of changes that the watch has observed, or a change of `outage`. */
 export interface LiveUpdate {
   revision: number
   /** The changed keys, or undefined if there are too many and the UI must reload what it shows. */
@@ -295,4 +313,16 @@ export interface LiveUpdate {
    * before and after such an event cannot be compared.
    */
   restoreCount?: number
+  /** Set while changes may go unnoticed. */
+  outage?: Outage
+}
+
+/** The reason why a UI does not follow its cluster. */
+export interface Outage {
+  /** Only the web UI can be `disconnected`, which is from the `tsctl ui` process. */
+  cause:
+    | ('connecting' | 'interrupted' | 'loginRejected' | 'watchDenied')
+    | ('unreachable' | 'noQuorum' | 'disconnected')
+  /** When the UI was last known to be current, in milliseconds since the Unix epoch. */
+  sinceMs: number
 }

@@ -4,6 +4,7 @@
 
 import { countWhile } from '../../../platform/count-while.js'
 import { affectsDeletedList } from '../model/history/deleted-view.js'
+import { affectsPrefixes, entryOfKey } from '../model/keys/affected.js'
 import { compareKeys, withChangedMatches } from '../model/keys/listing.js'
 import type { DirectoryEntry, EntryPage, LiveUpdate, Methods } from '../model/protocol.js'
 import { computeLayout, scrollTopFor } from './layout.js'
@@ -71,13 +72,13 @@ export function withFailure(state: State, { query, problem, isTransient }: Failu
 }
 
 function cacheResult(
-  { results, revision }: State,
+  { results }: State,
   entry: QueryResult | Failure,
 ): ReadonlyMap<string, CachedResult> {
   const cacheKey = queryKey(entry.query)
   const next = new Map(results)
   next.delete(cacheKey)
-  next.set(cacheKey, { ...entry, revision, isStale: false })
+  next.set(cacheKey, { ...entry, isStale: false })
   const [oldest] = next.keys()
   if (next.size > maxCachedResults && oldest !== undefined) next.delete(oldest)
   return next
@@ -150,32 +151,35 @@ export function withCursor(state: State, targetIndex: number): State {
   return { ...state, cursor, scrollOffset: 0, selectedRevision: 0, comparedMoment: undefined }
 }
 
-/** A directory with more keys than this is not recounted after every change. */
+/** A directory with more keys than this is not recounted immediately after a change. */
 const largeDirectoryKeys = 20_000
 
-/** The number of revisions after which even a large directory is recounted. */
-const recountRevisions = 1000
+/** The delay between a change and the recount of a large directory. */
+const recountDelayMs = 5000
 
 /**
  * Applies a live update: marks the affected results as stale, and adds or removes entries of the
  * list.
  */
-export function withLiveUpdate(state: State, { revision, rows, restoreCount }: LiveUpdate): State {
+export function withLiveUpdate(
+  state: State,
+  { revision, rows, restoreCount, outage }: LiveUpdate,
+): State {
   const changedKeys = rows?.map(({ key }) => key)
   const results = new Map(state.results)
   for (const [cacheKey, cached] of results) {
     if (cached.isStale) continue
-    if (isAffected(cached, changedKeys, revision) || (restoreCount && rows === undefined))
+    if (isAffected(cached, changedKeys) || (restoreCount && rows === undefined))
       results.set(cacheKey, { ...cached, isStale: true })
     else if (cached.staleAtMs === undefined && isSlowQueryAffected(cached, rows)) {
       const hasHint = isResultOf(cached, 'deleted') || isResultOf(cached, 'changedRows')
-      const reloadDelayMs = hasHint ? cached.result.reloadDelayMs : 0
+      const reloadDelayMs = hasHint ? cached.result.reloadDelayMs : recountDelayMs
       results.set(cacheKey, { ...cached, staleAtMs: state.now + reloadDelayMs })
     }
   }
   // After a restore of the cluster, the revision can be lower than before.
   const newest = restoreCount ? revision : Math.max(revision, state.revision)
-  const next = { ...state, results, revision: newest }
+  const next = { ...state, results, revision: newest, outage }
   if (state.at !== undefined) return next
   if (rows === undefined) {
     const isFullyLoaded = state.list.after === undefined && !state.list.hasMore
@@ -187,11 +191,7 @@ export function withLiveUpdate(state: State, { revision, rows, restoreCount }: L
   return names === state.list.names ? next : withList(next, { ...state.list, names })
 }
 
-function isAffected(
-  cached: CachedResult,
-  changedKeys: readonly string[] | undefined,
-  revision: number,
-): boolean {
+function isAffected(cached: CachedResult, changedKeys: readonly string[] | undefined): boolean {
   const anyChanged = (predicate: (key: string) => boolean): boolean =>
     changedKeys?.some(predicate) ?? true
   const { method, params } = cached.query
@@ -207,8 +207,7 @@ function isAffected(
     case 'counts': {
       const counts = isResultOf(cached, 'counts') ? cached.result.counts : []
       const isLarge = counts.some((count) => count > largeDirectoryKeys)
-      if (params.at !== undefined || (isLarge && revision - cached.revision < recountRevisions))
-        return false
+      if (params.at !== undefined || isLarge) return false
       return anyChanged((key) => params.prefixes.some((prefix) => key.startsWith(prefix)))
     }
     default:
@@ -219,8 +218,9 @@ function isAffected(
 /** Returns whether changes affect a query that is too expensive to repeat after each of them. */
 function isSlowQueryAffected(cached: CachedResult, rows: LiveUpdate['rows']): boolean {
   const { method, params } = cached.query
-  if (method === 'changedRows')
-    return rows?.some(({ key }) => key.startsWith(params.prefix)) ?? true
+  if (method === 'changedRows') return affectsPrefixes({ rows }, [params.prefix])
+  if (method === 'counts')
+    return params.at === undefined && affectsPrefixes({ rows }, params.prefixes)
   if (method !== 'deleted') return false
   const list = isResultOf(cached, 'deleted') ? cached.result : undefined
   return affectsDeletedList({ rows }, { prefix: params.prefix, list })
@@ -231,10 +231,8 @@ function applyKeyChange(
   key: string,
   { prefix, list, exists }: Pick<State, 'prefix' | 'list'> & { exists: boolean },
 ): readonly DirectoryEntry[] {
-  if (!key.startsWith(prefix)) return entries
-  const end = key.indexOf('/', prefix.length + (key.startsWith('/', prefix.length) ? 1 : 0))
-  const entry: DirectoryEntry =
-    end < 0 ? { path: key, isDirectory: false } : { path: key.slice(0, end + 1), isDirectory: true }
+  const entry = entryOfKey(key, prefix)
+  if (entry === undefined) return entries
   const index = countWhile(entries, ({ path }) => compareKeys(path, entry.path) < 0)
   const isListed = entries[index]?.path === entry.path
   // A deletion removes the entry of a key, but never that of a directory. The next `counts` result

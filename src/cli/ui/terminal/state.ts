@@ -7,6 +7,7 @@ import type {
   DirectoryEntry,
   Methods,
   Moment,
+  Outage,
   Plan,
   Row,
   SessionInfo,
@@ -25,6 +26,8 @@ export interface State {
   readonly now: number
   /** The newest known revision of the cluster or file. */
   readonly revision: number
+  /** Set while changes of the cluster may go unnoticed. */
+  readonly outage: Outage | undefined
   /** `deleted` lists the deleted keys, and `changes` the keys that differ between `at` and now. */
   readonly view: ViewLocation['view'] | 'deleted' | 'changes'
   /** The index of the selected row in the views `deleted` and `changes`. */
@@ -161,8 +164,6 @@ export type CachedResult = QueryOutcome & {
   readonly isStale: boolean
   /** The time at which the result becomes stale, for a query that is too slow to repeat at once. */
   readonly staleAtMs?: number
-  /** The newest revision that was known when the result arrived. */
-  readonly revision: number
 }
 
 export const queryKey = ({ method, params }: Query): string => `${method} ${JSON.stringify(params)}`
@@ -185,6 +186,7 @@ export function initialState(sessionInfo: SessionInfo, size: TerminalSize, now: 
     size,
     now,
     revision,
+    outage: { cause: 'connecting', sinceMs: now },
     prefix,
     view: at === undefined || key !== undefined ? 'keys' : 'changes',
     rowIndex: 0,
@@ -203,10 +205,16 @@ export function initialState(sessionInfo: SessionInfo, size: TerminalSize, now: 
     plan: undefined,
     writes: sessionInfo.writes,
     results: new Map(),
-    message: undefined,
+    message: readablePathsMessage(sessionInfo),
     isHelpOpen: false,
     sourceCursor: undefined,
   }
+}
+
+/** Names the other paths of a restricted user, who cannot list the directory that contains them. */
+function readablePathsMessage({ readablePaths = [] }: SessionInfo): string | undefined {
+  if (readablePaths.length < 2) return undefined
+  return `Press / to open a path that this user may read: ${readablePaths.join(', ')}`
 }
 
 /** Returns an empty list that is yet to be loaded. */

@@ -1,12 +1,14 @@
 // This module renders the web UI's detail pane while no key is selected. It shows how many keys the
 // current directory (a key prefix) has, and which were changed or deleted most recently.
+
 import type { JSX } from 'preact'
-import { useRef } from 'preact/hooks'
 import { escapeInvisible } from '../model/format.js'
 import { formatRevisionAge } from '../model/history/revision-times.js'
+import { affectsPrefixes } from '../model/keys/affected.js'
 import type { DeletedRow, Row } from '../model/protocol.js'
 import { formatKeyCount, Icon } from './components.js'
-import { useApp, useQuery } from './hooks.js'
+import { useApp } from './hooks.js'
+import { useLiveQuery } from './use-live-query.js'
 import { useShortKeys } from './use-short-keys.js'
 
 const maxLastChanges = 12
@@ -31,18 +33,14 @@ function mergeLastChanges(changed: readonly Row[], deleted: readonly DeletedRow[
 }
 
 export function DirectorySummary(): JSX.Element {
-  const { sessionInfo, route, revision, timeline, isReady, navigate, setIntent, deleted } = useApp()
+  const { sessionInfo, route, timeline, isReady, navigate, setIntent, deleted } = useApp()
   const { in: directory, at } = route
-  const keyCount = useRef(0)
   const shorten = useShortKeys('.detail .recent .name')
-  // This request scans all keys in the directory, so a directory of more than 1,000 keys is
-  // refreshed only every tenth revision.
-  const { result, params } = useQuery(
+  const { result, params } = useLiveQuery(
     'recent',
     at || !isReady ? undefined : { prefix: directory },
-    Math.floor(revision / (keyCount.current > 1000 ? 10 : 1)),
+    (update) => affectsPrefixes(update, [directory]),
   )
-  keyCount.current = result?.count ?? 0
   const deletedRows = params?.prefix === directory ? (deleted.result?.rows ?? []) : []
   if (result === undefined || result.count + deletedRows.length === 0) {
     return <section class="detail" aria-label="Value" />

@@ -3,13 +3,15 @@
 // since a past revision, is loaded afterwards and does not delay the tree.
 
 import type { JSX } from 'preact'
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useEffect, useState } from 'preact/hooks'
 import { formatNumber } from '../../../platform/plural.js'
-import { escapeInvisible } from '../model/format.js'
+import { escapeInvisible, splitKey } from '../model/format.js'
 import { toggleKey } from '../model/history/deleted-view.js'
-import type { ChangeCounts } from '../model/protocol.js'
+import { affectsPrefixes, affectsSubdirectories } from '../model/keys/affected.js'
+import type { ChangeCounts, LiveUpdate } from '../model/protocol.js'
 import { Icon, runKeyAction } from './components.js'
-import { useApp, useQuery } from './hooks.js'
+import { useApp } from './hooks.js'
+import { useLiveQuery } from './use-live-query.js'
 
 export function DirectoryTree(): JSX.Element {
   const { sessionInfo, route, navigate } = useApp()
@@ -22,7 +24,10 @@ export function DirectoryTree(): JSX.Element {
   const root = sessionInfo.prefix === '' || route.in === '' ? '' : sessionInfo.prefix
   const select = (prefix: string): void => {
     setExpanded((previous) => new Set([...previous, prefix]))
-    navigate({ view: 'keys', in: prefix, key: undefined, find: undefined }, true)
+    const target = isDirectory(prefix)
+      ? { in: prefix, key: undefined }
+      : { in: splitKey(prefix)[0], key: prefix }
+    navigate({ view: 'keys', ...target, find: undefined }, true)
   }
   const toggle = (prefix: string): void => setExpanded(toggleKey([...expanded], prefix))
   return (
@@ -32,11 +37,26 @@ export function DirectoryTree(): JSX.Element {
       aria-label="Prefixes"
       onKeyDown={(event) => handleTreeKey(event, toggle)}
     >
-      <RootNode path={root} onSelect={select} />
-      <Branch prefix={root} depth={0} expanded={expanded} onSelect={select} onToggle={toggle} />
+      {(sessionInfo.readablePaths ?? [root]).map((path) => (
+        <div key={path} role="none">
+          <RootNode path={path} onSelect={select} />
+          {isDirectory(path) && (
+            <Branch
+              prefix={path}
+              depth={0}
+              expanded={expanded}
+              onSelect={select}
+              onToggle={toggle}
+            />
+          )}
+        </div>
+      ))}
     </div>
   )
 }
+
+/** The roots of a restricted user's tree can also be single keys. */
+const isDirectory = (path: string): boolean => path === '' || path.endsWith('/')
 
 function RootNode({
   path,
@@ -48,9 +68,17 @@ function RootNode({
   const { at } = useApp().route
   // While a past revision is shown, the root has no badge. Each directory shows its own change
   // counts, and a total would need another scan of all keys.
-  const renderCount = useCountBadges(at === undefined ? [path] : undefined)
+  const renderCount = useCountBadges(at === undefined && isDirectory(path) ? [path] : undefined)
   const name = path === '' ? 'All keys' : path
-  return <TreeNode path={path} name={name} depth={0} badge={renderCount(0)} onSelect={onSelect} />
+  return (
+    <TreeNode
+      path={path}
+      name={name}
+      depth={0}
+      badge={isDirectory(path) && renderCount(path)}
+      onSelect={onSelect}
+    />
+  )
 }
 
 interface BranchProps {
@@ -62,27 +90,22 @@ interface BranchProps {
 }
 
 function Branch({ prefix, depth, expanded, onSelect, onToggle }: BranchProps): JSX.Element | null {
-  const { route, liveUpdate, isReady } = useApp()
+  const { route, isReady } = useApp()
   const params = isReady ? { prefix, at: route.at } : undefined
-  // The subdirectories are not reloaded on every live update, because new directories are rare.
-  // They are reloaded after an update without `rows`, which means that the changes were too many to
-  // list or were missed.
-  const { result } = useQuery(
-    'levels',
-    params,
-    liveUpdate?.rows === undefined && liveUpdate?.revision,
+  const { result } = useLiveQuery('levels', params, (update, listed) =>
+    affectsSubdirectories(update, { prefix, names: listed?.names ?? [] }),
   )
   const renderCount = useCountBadges(result?.names)
   if (result === undefined) return null
   return (
     <>
-      {result.names.map((path, index) => (
+      {result.names.map((path) => (
         <div key={path} role="none">
           <TreeNode
             path={path}
             name={path.slice(prefix.length).replace(/(.)\/$/, '$1')}
             depth={depth}
-            badge={renderCount(index)}
+            badge={renderCount(path)}
             isOpen={expanded.has(path)}
             onSelect={onSelect}
             onToggle={onToggle}
@@ -113,7 +136,7 @@ interface TreeNodeProps {
   path: string
   name: string
   depth: number
-  badge: JSX.Element
+  badge: JSX.Element | false
   isOpen?: boolean
   onSelect(prefix: string): void
   onToggle?: (prefix: string) => void
@@ -168,38 +191,24 @@ function TreeNode({
 }
 
 /**
- * Above this many keys, counting is slow, so the counts are refreshed only every hundredth
- * revision.
- */
-const largeDirectoryKeys = 20_000
-
-/**
  * Loads the key counts of all `prefixes` in one request or, while a past revision is shown, their
- * counts of changes since then. Returns a function that renders the badge of the prefix at an
- * index.
+ * counts of changes since then. Returns a function that renders the badge of one of them.
  */
-function useCountBadges(prefixes: string[] | undefined): (index: number) => JSX.Element {
-  const { route, revision, isReady, writes } = useApp()
+function useCountBadges(prefixes: string[] = []): (prefix: string) => JSX.Element {
+  const { route, isReady } = useApp()
   const { at } = route
-  const largestCount = useRef(0)
-  const version = Math.floor(revision / (largestCount.current > largeDirectoryKeys ? 100 : 1))
-  const requestedPrefixes = isReady && prefixes && prefixes.length > 0 ? prefixes : undefined
-  const countsQuery = useQuery(
-    'counts',
-    at ? undefined : requestedPrefixes && { prefixes: requestedPrefixes, at },
-    version,
-  )
-  largestCount.current = Math.max(0, ...(countsQuery.result?.counts ?? []))
-  // The `marks` request compares all keys, so it is not repeated on every new revision, but only
-  // after a write made in this session.
-  const changeParams = at && requestedPrefixes ? { prefixes: requestedPrefixes, at } : undefined
-  const changesQuery = useQuery('marks', changeParams, writes.length)
-  return (index) => {
+  const isWanted = isReady && prefixes.length > 0
+  const isAffected = (update: LiveUpdate): boolean => affectsPrefixes(update, prefixes)
+  const counts = useLiveQuery('counts', isWanted && !at ? { prefixes, at } : undefined, isAffected)
+  const marks = useLiveQuery('marks', isWanted && at ? { prefixes, at } : undefined, isAffected)
+  return (prefix) => {
+    // The result may be for an earlier list of prefixes.
+    const index = (at === undefined ? counts : marks).params?.prefixes.indexOf(prefix) ?? -1
     if (at !== undefined) {
-      const changeCounts = changesQuery.result?.marks[index]
+      const changeCounts = marks.result?.marks[index]
       return <span class="marks">{changeCounts && <ChangeCountBadges marks={changeCounts} />}</span>
     }
-    const count = countsQuery.result?.counts[index]
+    const count = counts.result?.counts[index]
     return <span class="count">{count === undefined ? '…' : formatNumber(count)}</span>
   }
 }

@@ -1,16 +1,18 @@
 // This module renders the header of the web UI: the menus that select the source (a cluster, file
 // or backup) and the moment (a revision or time), the tabs of the four views, and whether the UI
-// can write.
+// is live and can write.
 
 import type { JSX } from 'preact'
 import { useState } from 'preact/hooks'
 import { formatCount } from '../../../platform/plural.js'
 import { escapeInvisible, formatTime } from '../model/format.js'
 import { formatRevisionTime, listMomentShortcuts } from '../model/history/timeline-scale.js'
+import { missingViewReason } from '../model/session/capabilities.js'
 import { callMethod } from './api-client.js'
 import { BackupLosses, BackupWarning } from './backup-status.js'
 import { CopyableCommand, focusRows, Icon, Popover } from './components.js'
 import { useApp, useQuery } from './hooks.js'
+import { LiveStatus } from './live-status.js'
 import { shortcutHelp } from './shortcuts.js'
 import { SourcePicker } from './source-picker.js'
 
@@ -23,9 +25,7 @@ const views = [
 
 export function Header(): JSX.Element {
   const { sessionInfo, route, navigate } = useApp()
-  const availableViews = views.filter(
-    ([id]) => sessionInfo.kind === 'cluster' || id === 'keys' || id === 'space',
-  )
+  const availableViews = views.filter(([id]) => missingViewReason(sessionInfo, id) === undefined)
   return (
     <header class="head">
       <h1 class="word">tsctl</h1>
@@ -48,6 +48,7 @@ export function Header(): JSX.Element {
         ))}
       </nav>
       <span class="grow" />
+      <LiveStatus />
       <BackupWarning />
       <WritesMenu />
       <WriteModeIndicator />
@@ -75,7 +76,7 @@ export function Header(): JSX.Element {
 function SourceMenu(): JSX.Element {
   const { sessionInfo, openSource, cluster } = useApp()
   const { result, error } = cluster
-  const state = error !== undefined ? 'bad' : (result?.state ?? 'good')
+  const state = error !== undefined ? 'bad' : (result?.state ?? '')
   const label = (
     <>
       <i class={`dot ${state}`} /> <span>{escapeInvisible(sessionInfo.name)}</span>{' '}
@@ -240,6 +241,7 @@ function WriteModeIndicator(): JSX.Element {
             <b>This page is read-only.</b>
           </p>
           {sessionInfo.refusal !== undefined && <p>{escapeInvisible(sessionInfo.refusal)}</p>}
+          {sessionInfo.kind === 'file' && <p>Backups and files cannot be changed.</p>}
           {sessionInfo.refusal === undefined && sessionInfo.kind === 'cluster' && (
             <>
               <p>

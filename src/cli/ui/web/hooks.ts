@@ -1,6 +1,7 @@
 // This module contains what the components of the web UI share: the `AppState` context, and the
 // `useQuery` hook for requests to the server. `AppState` holds the route (the view, directory, key
 // and revision in the URL), the data loaded for it, and the actions that change it.
+
 import { createContext } from 'preact'
 import { useContext, useEffect, useLayoutEffect, useState } from 'preact/hooks'
 import type {
@@ -12,6 +13,7 @@ import type {
   ValueDetails,
   WriteResult,
 } from '../model/protocol.js'
+import type { Liveness } from '../model/session/liveness.js'
 import { callMethod, isRetryable, retryDelayMs } from './api-client.js'
 import type { Route } from './route.js'
 import type { RowListState } from './use-listing.js'
@@ -44,6 +46,8 @@ export interface AppState {
   readonly deleted: QueryState<'deleted'>
   /** The latest batch of changes from the cluster. */
   readonly liveUpdate: LiveUpdate | undefined
+  /** Whether the page follows the cluster, and why not. */
+  readonly liveness: Liveness
   /** Shows a message that disappears by itself. */
   showToast(message: string): void
   /** The change that is being previewed, if any. Setting it to undefined closes the preview. */

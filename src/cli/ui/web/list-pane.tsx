@@ -4,7 +4,7 @@
 import type { JSX } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { formatNumber } from '../../../platform/plural.js'
-import { escapeInvisible, formatTime, splitKey } from '../model/format.js'
+import { escapeInvisible, formatTime } from '../model/format.js'
 import { revisionTime } from '../model/history/revision-times.js'
 import { formatMoment } from '../model/history/timeline-scale.js'
 import { isFullyLoaded, type Listing, loadedRows, rowCount } from '../model/keys/listing.js'
@@ -171,7 +171,7 @@ function ChangesSinceBar({ at }: { at: string }): JSX.Element {
   )
 }
 
-/** Renders the search field. Text that starts with `/` is a path to navigate to. */
+/** Renders the search field. Text that starts with `/` is opened if such a path exists. */
 function SearchField(): JSX.Element {
   const { route, navigate, showToast } = useApp()
   const field = useRef<HTMLInputElement>(null)
@@ -184,13 +184,9 @@ function SearchField(): JSX.Element {
   useLayoutEffect(() => setInputText(find), [find, prefix])
   const goToPath = async (path: string): Promise<void> => {
     focusRows()
-    const keyDetails = await callMethod('value', { key: path, at: route.at })
-    if (keyDetails !== undefined)
-      return navigate({ in: splitKey(path)[0], key: path, find: undefined }, true)
-    const directory = path.endsWith('/') ? path : `${path}/`
-    const { counts } = await callMethod('counts', { prefixes: [directory], at: route.at })
-    if (counts[0]) navigate({ in: directory, key: undefined, find: undefined }, true)
-    else showToast(`There is no key or prefix ${path}`)
+    const location = await callMethod('locate', { path, at: route.at })
+    if (location === undefined) navigate({ find: path })
+    else navigate({ in: location.prefix, key: location.key, find: undefined }, true)
   }
   const onKeyDown = (event: KeyboardEvent): void => {
     const { value } = event.currentTarget as HTMLInputElement
@@ -236,7 +232,7 @@ function EmptyState(): JSX.Element {
           Searched the keys and values{' '}
           {prefix === '' ? 'of all prefixes' : `below ${escapeInvisible(prefix)}`}.
         </p>
-        {prefix !== '' && (
+        {prefix !== '' && sessionInfo.readablePaths === undefined && (
           <button type="button" onClick={() => navigate({ in: '' }, true)}>
             Search all keys
           </button>

@@ -16,10 +16,13 @@ import { loadedRows } from '../model/keys/listing.js'
 import type {
   ChangeIntent,
   LiveUpdate,
+  Outage,
   SessionInfo,
   Timeline,
   WriteResult,
 } from '../model/protocol.js'
+import { missingViewReason } from '../model/session/capabilities.js'
+import { contradictsHealth, describeLiveness } from '../model/session/liveness.js'
 import { AccessView } from './access.js'
 import { callStream, retryDelayMs, setRequestSource } from './api-client.js'
 import { ClusterView } from './cluster.js'
@@ -30,6 +33,7 @@ import { Header } from './header.js'
 import { HealthBar } from './health-bar.js'
 import { AppContext, type AppState, useApp, useQuery } from './hooks.js'
 import { ListPane } from './list-pane.js'
+import { OutageNotice } from './live-status.js'
 import { changeRoute, formatRoute, parseRoute, type Route } from './route.js'
 import { handleShortcut } from './shortcuts.js'
 import { SpaceView } from './space.js'
@@ -44,7 +48,9 @@ import { useListing } from './use-listing.js'
  */
 function useRoute(sessionInfo: SessionInfo): [Route, AppState['navigate']] {
   const readRoute = useCallback((): Route => {
-    const route = parseRoute(location.hash)
+    const parsed = parseRoute(location.hash)
+    const hasView = missingViewReason(sessionInfo, parsed.view) === undefined
+    const route: Route = hasView ? parsed : { ...parsed, view: 'keys' }
     const hasExplicitRoute = /[#&?](in|key|at|find|deleted)=|#(?!keys)./.test(location.hash)
     if (hasExplicitRoute) return route
     const { prefix, key, at } = sessionInfo
@@ -69,14 +75,15 @@ function useRoute(sessionInfo: SessionInfo): [Route, AppState['navigate']] {
   return [route, navigate]
 }
 
-/**
- * Subscribes to live updates while the page is open, and reconnects if the stream ends. Returns the
- * newest known revision and the latest update.
- */
+/** Subscribes to live updates while the page is open, and reconnects if the stream ends. */
 function useLiveUpdates(
   sessionInfo: SessionInfo,
-): [revision: number, liveUpdate: LiveUpdate | undefined] {
+): Pick<AppState, 'revision' | 'liveUpdate'> & { outage: Outage | undefined } {
   const [liveUpdate, setLiveUpdate] = useState<LiveUpdate>()
+  const [outage, setOutage] = useState<Outage | undefined>({
+    cause: 'connecting',
+    sinceMs: Date.now(),
+  })
   useEffect(() => {
     const abortController = new AbortController()
     const subscribe = async (): Promise<void> => {
@@ -89,12 +96,19 @@ function useLiveUpdates(
             const hasMissedChanges =
               isFirst &&
               (update.revision > sessionInfo.revision || update.restoreCount !== undefined)
-            setLiveUpdate(hasMissedChanges ? { ...update, rows: undefined } : update)
+            if (isFirst || update.rows?.length !== 0)
+              setLiveUpdate(hasMissedChanges ? { ...update, rows: undefined } : update)
+            setOutage(update.outage)
             isFirst = false
           }
         } catch {
-          // Other requests report the error to the user. This stream just reconnects.
+          // A stream that fails is handled like one that ends.
         }
+        const endedAtMs = Date.now()
+        setOutage((previous) => ({
+          cause: 'disconnected',
+          sinceMs: previous?.sinceMs ?? endedAtMs,
+        }))
         await new Promise((resolve) => setTimeout(resolve, retryDelayMs))
       }
     }
@@ -102,7 +116,7 @@ function useLiveUpdates(
     return () => abortController.abort()
   }, [sessionInfo])
   const initialRevision = liveUpdate?.restoreCount === undefined ? sessionInfo.revision : 0
-  return [Math.max(initialRevision, liveUpdate?.revision ?? 0), liveUpdate]
+  return { revision: Math.max(initialRevision, liveUpdate?.revision ?? 0), liveUpdate, outage }
 }
 
 /**
@@ -113,13 +127,18 @@ function useTimeline({
   revision,
   isReady,
   liveUpdate,
+  sessionInfo,
   backup,
-}: Pick<AppState, 'revision' | 'isReady' | 'liveUpdate' | 'backup'>): Timeline | undefined {
+}: Pick<AppState, 'revision' | 'isReady' | 'liveUpdate' | 'sessionInfo' | 'backup'>):
+  | Timeline
+  | undefined {
   const restoreCount = liveUpdate?.restoreCount
   const version = [Math.floor(revision / 1000), restoreCount, backup.result?.warning].join()
   const { result } = useQuery('timeline', isReady ? {} : undefined, version)
   const log = useMemo(() => new ObservationLog(maxTimelineObservations), [restoreCount])
   useMemo(() => {
+    // The last revision of a file was current at some earlier time.
+    if (sessionInfo.kind === 'file') return
     const time = Date.now()
     // The previous revision was current until now.
     log.add(log.observations.at(-1)?.revision ?? revision, time)
@@ -137,19 +156,21 @@ const healthPollIntervalMs = 5000
 
 /** Polls the cluster's health, because the failure of a member produces no live update. */
 function useClusterHealth(
-  sessionInfo: SessionInfo,
-  isReady: boolean,
+  isWanted: boolean,
+  outage: Outage | undefined,
 ): Pick<AppState, 'cluster' | 'backup'> {
   const [pollCount, setPollCount] = useState(0)
+  const params = isWanted ? {} : undefined
+  const cluster = useQuery('cluster', params, `${pollCount} ${outage?.cause}`)
+  const backup = useQuery('backup', params, pollCount)
+  // The interval starts with a response, because during an outage a poll can take longer than that.
   useEffect(() => {
-    const timer = setInterval(() => setPollCount((count) => count + 1), healthPollIntervalMs)
-    return () => clearInterval(timer)
-  }, [])
-  const params = sessionInfo.kind === 'cluster' && isReady ? {} : undefined
-  return {
-    cluster: useQuery('cluster', params, pollCount),
-    backup: useQuery('backup', params, pollCount),
-  }
+    if (cluster.result === undefined && cluster.error === undefined) return undefined
+    const timer = setTimeout(() => setPollCount((count) => count + 1), healthPollIntervalMs)
+    return () => clearTimeout(timer)
+  }, [cluster.result, cluster.error])
+  const isOutdated = cluster.result !== undefined && contradictsHealth(outage, cluster.result)
+  return { cluster: isOutdated ? { ...cluster, result: undefined } : cluster, backup }
 }
 
 /**
@@ -185,15 +206,20 @@ interface AppProps {
 
 function App({ sessionInfo, openSource }: AppProps): JSX.Element {
   const [route, navigate] = useRoute(sessionInfo)
-  const [revision, liveUpdate] = useLiveUpdates(sessionInfo)
+  const { revision, liveUpdate, outage } = useLiveUpdates(sessionInfo)
   const rowList = useListing(route, liveUpdate, sessionInfo)
   const [isReady, setReady] = useState(false)
   // Other requests wait until the first rows are rendered, because they would delay those rows.
   const isListSettled = rowList.isLoaded || rowList.error !== undefined
   useEffect(() => setReady((previous) => previous || isListSettled), [isListSettled])
   const history = useKeyHistory(route.key, { revision, liveUpdate })
-  const { cluster, backup } = useClusterHealth(sessionInfo, isReady || route.view !== 'keys')
-  const timeline = useTimeline({ revision, isReady, liveUpdate, backup })
+  const needsHealth = sessionInfo.kind === 'cluster' && (isReady || route.view !== 'keys')
+  const { cluster, backup } = useClusterHealth(needsHealth, outage)
+  const timeline = useTimeline({ revision, isReady, liveUpdate, sessionInfo, backup })
+  const liveness = describeLiveness(
+    { kind: sessionInfo.kind, revision, outage, observations: timeline?.observations },
+    Date.now(),
+  )
   const [toast, showToast] = useState('')
   const [intent, setIntent] = useState<ChangeIntent>()
   const [editing, setEditing] = useState<AppState['editing']>()
@@ -233,6 +259,7 @@ function App({ sessionInfo, openSource }: AppProps): JSX.Element {
     backup,
     deleted,
     liveUpdate,
+    liveness,
     showToast,
     writes,
     onWritten,
@@ -264,7 +291,10 @@ function App({ sessionInfo, openSource }: AppProps): JSX.Element {
   return (
     <AppContext.Provider value={app}>
       <Header />
-      {hasHealthBar ? <HealthBar /> : <div />}
+      <div>
+        <OutageNotice />
+        {hasHealthBar && <HealthBar />}
+      </div>
       <CurrentView />
       {hasTimeline ? <TimelineBar /> : <div />}
       <Footer />

@@ -2,6 +2,7 @@
 // browse`. The focused element handles a key press first: lists take the arrow keys, and text
 // fields take letters.
 
+import { missingViewReason, readOnlyReason } from '../model/session/capabilities.js'
 import { copyText, focusRows } from './components.js'
 import type { AppState } from './hooks.js'
 import { momentToRestore, toggleDeletedList } from './route.js'
@@ -26,6 +27,8 @@ export const shortcutHelp: readonly (readonly [keys: string, what: string])[] = 
   ['1 2 3 4', 'switch view: keys, space, cluster, access'],
   ['Esc', 'go back'],
 ]
+
+const writeFlagAdvice = 'This page is read-only. Start tsctl ui with --write to change keys'
 
 const findElement = (selector: string): HTMLElement | null => document.querySelector(selector)
 
@@ -90,12 +93,16 @@ function goBack({ route, navigate, intent, setIntent, editing }: AppState): void
 }
 
 function shortcutActions(app: AppState): Readonly<Record<string, () => void>> {
-  const { route, navigate, showToast, writes } = app
-  const showView = (name: (typeof route)['view']) => (): void => navigate({ view: name }, true)
+  const { sessionInfo, route, navigate, showToast, writes } = app
+  const showView = (name: (typeof route)['view']) => (): void => {
+    const reason = missingViewReason(sessionInfo, name)
+    if (reason === undefined) navigate({ view: name }, true)
+    else showToast(reason)
+  }
   const openMenu = (name: string) => (): void => findElement(`[data-opens=${name}]`)?.click()
   const clickButton = (name: string) => (): void => whenRendered(`[data-does=${name}]`, 'click')
   const ifWritable = (action: () => void) => (): void => {
-    const reason = readOnlyReason(app)
+    const reason = readOnlyReason(sessionInfo, writeFlagAdvice)
     if (reason !== undefined) showToast(reason)
     else if (app.editing !== undefined) showToast('Write or cancel your edit first')
     else if (route.at !== undefined)
@@ -137,7 +144,7 @@ function shortcutActions(app: AppState): Readonly<Record<string, () => void>> {
     b() {
       const at = momentToRestore(route)
       const undeleteButton = findElement('[data-does=undelete]')
-      const reason = readOnlyReason(app)
+      const reason = readOnlyReason(sessionInfo, writeFlagAdvice)
       if (reason !== undefined) showToast(reason)
       else if (at === undefined && route.showsDeleted) whenRendered('[data-does=undelete]', 'click')
       else if (at === undefined && undeleteButton !== null) undeleteButton.click()
@@ -156,11 +163,4 @@ function shortcutActions(app: AppState): Readonly<Record<string, () => void>> {
       else app.setIntent({ what: 'undo', write: lastWrite.id })
     },
   }
-}
-
-function readOnlyReason({ sessionInfo }: AppState): string | undefined {
-  if (sessionInfo.refusal !== undefined) return sessionInfo.refusal
-  return sessionInfo.canWrite
-    ? undefined
-    : 'This page is read-only. Start tsctl ui with --write to change keys'
 }

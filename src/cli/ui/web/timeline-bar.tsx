@@ -2,10 +2,9 @@
 // slider's marks and labels need no extra requests, because they come from data that the UI has
 // already loaded: the last changes and deletions of the directory, the history of the selected
 // key, the backup's snapshots and losses, and the known times of revisions.
+
 import type { JSX } from 'preact'
 import { useMemo, useRef, useState } from 'preact/hooks'
-import { formatTime } from '../model/format.js'
-import { revisionTime } from '../model/history/revision-times.js'
 import {
   chooseTimelineLabels,
   distinctPositions,
@@ -17,7 +16,9 @@ import {
 } from '../model/history/timeline-scale.js'
 import { loadedRows } from '../model/keys/listing.js'
 import type { Timeline } from '../model/protocol.js'
+import { runKeyAction } from './components.js'
 import { useApp, useWidth } from './hooks.js'
+import { useChangeSteps } from './use-change-steps.js'
 
 const height = 32
 /** The fixed width in pixels of the hatched area that stands for compacted revisions. */
@@ -54,29 +55,28 @@ function TimelineSlider({ timeline }: { timeline: Timeline }): JSX.Element {
   }
   const changes = useChangeRevisions()
   const at = route.at === undefined ? newest : Number(route.at)
-  const selectRevision = (to: number): void => {
+  const selectRevision = (to: number): string | undefined => {
     const next = to >= newest ? undefined : String(Math.max(oldest, to))
-    if (next === route.at) return
-    navigate({ at: next, from: undefined, to: undefined }, route.at === undefined)
+    if (next !== route.at)
+      navigate({ at: next, from: undefined, to: undefined }, route.at === undefined)
+    return next
   }
+  const stepBelowPrefix = useChangeSteps(selectRevision)
   const revisionUnderPointer = ({ clientX }: PointerEvent): number => {
     const left = container.current?.getBoundingClientRect().left ?? 0
     return revisionAt(scale, clientX - left, [...changes.key, ...changes.stops])
   }
   const onKeyDown = (event: KeyboardEvent): void => {
-    const stops = changes.key.length > 0 ? changes.key : changes.stops
-    const step = (direction: 1 | -1): number =>
-      findNextChange(scale, { at, changes: stops, step: direction })
-    const next = {
-      ArrowLeft: () => step(-1),
-      ArrowRight: () => step(1),
-      Home: () => oldest,
-      End: () => newest,
-    }[event.key]
-    if (next === undefined) return
-    event.preventDefault()
-    event.stopPropagation()
-    selectRevision(next())
+    const step = (direction: 1 | -1) => (): void => {
+      if (changes.key.length === 0) stepBelowPrefix(direction)
+      else selectRevision(findNextChange(scale, { at, changes: changes.key, step: direction }))
+    }
+    runKeyAction(event, {
+      ArrowLeft: step(-1),
+      ArrowRight: step(1),
+      Home: () => selectRevision(oldest),
+      End: () => selectRevision(newest),
+    })
   }
   const revisionLabel = (revision: number): string => {
     const text = formatMoment(String(revision), timeline, Date.now())
@@ -194,7 +194,7 @@ const ticksPath = (positions: readonly number[], top: number): string =>
   positions.map((position) => `M${position.toFixed(1)} ${top}V16`).join('')
 
 function TimelineStatus(): JSX.Element {
-  const { sessionInfo, route, navigate, revision, timeline, cluster } = useApp()
+  const { route, navigate, revision } = useApp()
   if (route.at !== undefined) {
     return (
       <span class="end">
@@ -204,20 +204,7 @@ function TimelineStatus(): JSX.Element {
       </span>
     )
   }
-  if (cluster.result?.state === 'bad') {
-    const time = timeline && revisionTime(timeline.observations, revision)
-    return (
-      <span class="end live" title={cluster.result.verdict}>
-        <i class="dot bad" /> as of {time ? formatTime(time.to, Date.now()) : revision}
-      </span>
-    )
-  }
-  if (sessionInfo.kind === 'file') return <span class="end live">revision {revision}</span>
-  return (
-    <span class="end live" title="Changes by other clients appear automatically">
-      <i class="dot good" /> live <b>{revision}</b>
-    </span>
-  )
+  return <span class="end newest">revision {revision}</span>
 }
 
 interface ChangeRevisions {
@@ -225,7 +212,7 @@ interface ChangeRevisions {
   readonly directory: readonly number[]
   /** The revisions at which keys of the directory were deleted. */
   readonly deletions: readonly number[]
-  /** The revisions at which the slider stops: the changes, and the state before each deletion. */
+  /** The revisions to which the pointer snaps: the changes, and the state before each deletion. */
   readonly stops: readonly number[]
   /** The revisions at which the selected key changed. */
   readonly key: readonly number[]

@@ -10,6 +10,7 @@ import { truncateToWidth } from '../../../../src/cli/ui/terminal/spans.js'
 import {
   initialState,
   listedEntries,
+  queryKey,
   type State,
   selectedEntry,
 } from '../../../../src/cli/ui/terminal/state.js'
@@ -253,3 +254,15 @@ test.each([80, 40].flatMap((columns) => longKeys.map((key) => ({ columns, key })
     }
   },
 )
+
+test('recounts a large directory some seconds after a single change', () => {
+  const params = { prefixes: ['/big/'], at: undefined }
+  const query = { method: 'counts', params } as const
+  const row = { key: '/big/k', size: 0, revision: 2, value: undefined }
+  const state = stateAfter([
+    { what: 'answered', query, result: { counts: [30_000] } },
+    { what: 'news', liveUpdate: { revision: 2, rows: [row] } },
+  ])
+  const isStaleAt = (now: number) => withTick(state, now).results.get(queryKey(query))?.isStale
+  expect([2000, 6000].map(isStaleAt)).toEqual([false, true])
+})

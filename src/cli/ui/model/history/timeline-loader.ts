@@ -2,7 +2,6 @@
 // known times into one timeline. It rereads the backup periodically, because the backup keeps
 // growing.
 
-import { CompactedError } from '../../../../connection/errors.js'
 import {
   type BackupRange,
   formatRevisions,
@@ -15,8 +14,6 @@ import type {
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import { errorMessage } from '../../../../platform/error-message.js'
 import { GeneralError } from '../../../../platform/operating-error.js'
-import { openEnd } from '../../../../protocol/etcd/key-order.js'
-import { isEtcdError } from '../../../../protocol/etcd/rpc-errors.js'
 import { argToBytes } from '../../../framework/arguments/argument.js'
 import type { CommandContext } from '../../../framework/command.js'
 import type { BackupLoss, Timeline as TimelineResult } from '../protocol.js'
@@ -39,8 +36,8 @@ interface TimelineDeps {
   /** The path that may hold a backup, or undefined if there is no such path. */
   readonly folder: string | undefined
   readonly live: Pick<LiveFeed, 'observations'>
-  /** A key or prefix that the user may read. */
-  readonly path: string
+  /** Returns a key or prefix that the user may read. */
+  readablePath(): string
 }
 
 interface BackupInfo {
@@ -86,28 +83,9 @@ export class TimelineLoader {
 
   /** Returns the oldest revision that the source itself has, not counting its backup. */
   async #oldestRevision(source: Source): Promise<number> {
-    if (!this.#deps.isCluster) return (await source.oldestRevision?.()) ?? source.revision()
-    const connection = await this.#ctx.connect()
-    const callOptions = { deadlineMs: this.#ctx.globals.commandTimeoutMs }
-    const { path } = this.#deps
-    const key = path === '' ? openEnd : argToBytes(path)
-    try {
-      // First check whether revision 1 can still be read, which is cheap. The watch below reports
-      // the compaction revision, but on a cluster that was never compacted it may read the whole
-      // history.
-      await connection.kv.range({ key, count_only: true, revision: '1' }, callOptions)
-      return 1
-    } catch (error) {
-      if (!isEtcdError(error, 'compacted')) throw error
-    }
-    const range = { key, range_end: Buffer.alloc(0) }
-    try {
-      for await (const _ of connection.pastEvents({ range, from: 1, to: 1 }, callOptions)) break
-    } catch (error) {
-      if (error instanceof CompactedError) return error.compactRevision
-      throw error
-    }
-    return source.revision()
+    const path = this.#deps.readablePath()
+    const key = path === '' ? undefined : argToBytes(path)
+    return (await source.oldestRevision?.(key)) ?? source.revision()
   }
 
   /** Returns a function that estimates when a revision was written. */

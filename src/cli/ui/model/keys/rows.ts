@@ -165,6 +165,8 @@ export function changeKindOf({ before, after }: Record<'before' | 'after', objec
 /** The maximum number of matches. A search with more matches than this should be refined. */
 export const maxMatches = 500
 
+export const omittedMatchesWarning = `only the first ${maxMatches} matches are shown`
+
 /** The interval between progress reports. */
 const progressIntervalMs = 250
 
@@ -198,7 +200,8 @@ export async function* searchRows(
     const newMatches = kvs.slice(0, maxMatches - count)
     rows.push(...(await toMatchRows(newMatches, getLatest)))
     count += newMatches.length
-    if (count >= maxMatches) break
+    if (newMatches.length < kvs.length)
+      return yield { rows, scannedCount, isDone: true, warning: omittedMatchesWarning }
     if (now() - reportedAtMs < progressIntervalMs) continue
     yield { rows, scannedCount, isDone: false }
     rows = []
@@ -219,8 +222,9 @@ async function toMatchRows(
 }
 
 /**
- * Returns a matcher for `text` in a value, or in a name after `prefix`. Bytes are compared as
- * latin1, so that text is also found inside binary values.
+ * Returns a matcher for `text` in a value, or in a name after `prefix`. A text that begins with `/`
+ * may be the start of a path, so it is matched against the whole key. Bytes are compared as latin1,
+ * so that text is also found inside binary values.
  */
 export function createTextMatcher({
   prefix,
@@ -229,7 +233,7 @@ export function createTextMatcher({
   prefix: string
   text: string
 }): (kv: KeyValueView) => boolean {
-  const nameOffset = argToBytes(prefix).length
+  const nameOffset = text.startsWith('/') ? 0 : argToBytes(prefix).length
   const needle = argToBytes(text)
   const pattern = needle.toString('latin1').replace(/[.*+?^${}()|[\]\\]/g, '\\$&')
   // A non-ASCII letter consists of several bytes, which the `i` flag cannot fold correctly.

@@ -6,7 +6,7 @@ import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
 import { listDeletedKeys, toSearchRow } from '../history/deleted-rows.js'
 import type { SearchBatch, StreamMethods } from '../protocol.js'
 import type { SourceCache } from '../session/source-cache.js'
-import { createTextMatcher, maxMatches, searchRows } from './rows.js'
+import { createTextMatcher, maxMatches, omittedMatchesWarning, searchRows } from './rows.js'
 
 /**
  * The delay before the history is searched. The web UI starts a search at each keystroke, and the
@@ -25,9 +25,9 @@ export async function* searchKeys(
   for await (const batch of searchRows(await cache.at(at), rowQuery, clock)) {
     scannedCount = batch.scannedCount
     remainingCount -= batch.rows.length
-    yield { ...batch, isDone: batch.isDone && (at !== undefined || remainingCount === 0) }
+    if (batch.isDone && (at !== undefined || batch.warning !== undefined)) return yield batch
+    yield { ...batch, isDone: false }
   }
-  if (at !== undefined || remainingCount === 0) return
   await pause({ clock }, deletedSearchDelayMs)
   if (signal.aborted) return
   const containsText = createTextMatcher(query)
@@ -40,7 +40,10 @@ export async function* searchKeys(
   const outcome = await cache
     .withLatest((source) => listDeletedKeys(source, deletedQuery))
     .then(
-      ({ rows }) => ({ rows: rows.slice(0, remainingCount).map(toSearchRow) }),
+      ({ rows }) => ({
+        rows: rows.slice(0, remainingCount).map(toSearchRow),
+        ...(rows.length > remainingCount && { warning: omittedMatchesWarning }),
+      }),
       (error: Error) => ({ rows: [], warning: `deleted keys were not searched: ${error.message}` }),
     )
   yield { ...outcome, scannedCount, isDone: true }

@@ -1,19 +1,18 @@
-// `LiveFeed` runs one watch on a cluster and broadcasts the changes in batches to every open UI. It
-// also records when each revision was observed, because etcd stores no timestamps.
+// `LiveFeed` watches a cluster and broadcasts the changes in batches to every open UI, together
+// with the reason if changes may currently go unnoticed. It also records when each revision was
+// observed, because etcd stores no timestamps.
 
 import { isAccessRefused, isPermissionDenied } from '../../../../connection/auth/login.js'
-import type { Connection } from '../../../../connection/connect.js'
-import { cancellationError } from '../../../../connection/errors.js'
-import { followRange } from '../../../../connection/watch/live/follow-range.js'
 import type { Clock } from '../../../../platform/time/clock.js'
 import { pause } from '../../../../platform/time/pause.js'
 import type { KeyRange } from '../../../../protocol/etcd/key-range.js'
 import type { Change } from '../../../../protocol/etcd/key-value-view.js'
-import { LazyEvent } from '../../../../protocol/etcd/watch-response.js'
 import { bytesToArg } from '../../../framework/arguments/argument.js'
+import type { HealthPoll } from '../cluster/health-monitor.js'
 import { ObservationLog, type RevisionObservation } from '../history/revision-times.js'
 import { toRow } from '../keys/rows.js'
-import type { LiveUpdate, Row } from '../protocol.js'
+import type { LiveUpdate, Outage, Row } from '../protocol.js'
+import { ReadableWatch, type WatchEnd, type WatchedCluster } from './readable-watch.js'
 
 /** The maximum number of observations (records of when a revision was current) to keep. */
 const maxObservations = 100_000
@@ -29,11 +28,10 @@ const batchIntervalMs = 100
  */
 const maxRowsPerUpdate = 500
 
-/** The delay after a rejected login. Each attempt costs the server a password check. */
-const loginRetryMs = 10_000
+/** The delay after a failed watch. Each attempt may cost the server a password check. */
+const watchRetryMs = 10_000
 
-interface WatchOptions {
-  readonly range: KeyRange
+interface WatchOptions extends WatchedCluster {
   readonly revision: number
   /** Discards what was read from the cluster so far, and returns its current revision. */
   reopen(): Promise<number>
@@ -48,11 +46,19 @@ export class LiveFeed {
   #log = new ObservationLog(maxObservations)
   #revision = 0
   #restoreCount = 0
-  #isWatching = false
   #isFlushScheduled = false
+  #watchProblem: Outage['cause'] | undefined = 'connecting'
+  #healthProblem: Outage['cause'] | undefined
+  /** The last time at which the feed was known to have every change. */
+  #confirmedAtMs: number
+  readonly #watch = new ReadableWatch({
+    onChange: (change) => this.#recordChange(change),
+    onState: (problem) => this.#setWatchProblem(problem),
+  })
 
   constructor(clock: Clock) {
     this.#clock = clock
+    this.#confirmedAtMs = clock.wall()
   }
 
   /** The times at which revisions were observed since the watch started. */
@@ -67,72 +73,59 @@ export class LiveFeed {
 
   /** Whether the watch is established, so that every change is observed. */
   get isWatching(): boolean {
-    return this.#isWatching
+    return this.#watchProblem === undefined
   }
 
   /**
-   * Watches `range` for changes after `revision` until `close()` is called or the server rejects
-   * the watch. If changes were compacted or the cluster was restored, it calls `reopen` for the
-   * current revision, makes the UIs reload, and continues from there. If the login is rejected, it
-   * makes the UIs reload too, so that they show the cause instead of outdated keys.
+   * Watches for changes after `revision` until `close()` is called. If changes were compacted, the
+   * cluster was restored or more keys must be watched, it calls `reopen` for the current revision,
+   * makes the UIs reload, and continues from there.
    */
-  async watch(connection: Connection, { range, revision, reopen }: WatchOptions): Promise<void> {
+  async watch({ revision, reopen, ...cluster }: WatchOptions): Promise<void> {
+    const { signal } = this.#abortController
     this.#revision = revision
-    for (;;) {
-      this.#log.add(this.#revision, this.#clock.wall())
-      const end = await this.#receiveChanges(connection, range)
-      if (end === 'closed') return
-      if (end === 'loggedOut') {
-        this.#pendingChanges = undefined
-        this.#flush()
-        await pause({ clock: this.#clock }, loginRetryMs, { signal: this.#abortController.signal })
-        continue
+    // If `reopen` fails, `end` stays set, so that the next attempt still handles it.
+    let end: WatchEnd | undefined
+    while (!signal.aborted) {
+      try {
+        if (end === undefined) this.#log.add(this.#revision, this.#clock.wall())
+        end ??= await this.#watch.run(cluster, this.#revision)
+        if (end === 'closed') return
+        this.#setWatchProblem('connecting')
+        this.#revision = await reopen()
+        if (end === 'restore') {
+          this.#restoreCount++
+          this.#log = new ObservationLog(maxObservations)
+        }
+        end = undefined
+        this.#requestReload()
+      } catch (error) {
+        this.#setWatchProblem(problemOfFailure(error))
+        // The reload makes the UIs show the refusal instead of outdated keys.
+        if (isAccessRefused(error)) this.#requestReload()
+        // An abort is ignored here, because the loop checks the signal.
+        await pause({ clock: this.#clock }, watchRetryMs, { signal }).catch(() => undefined)
       }
-      this.#revision = await reopen()
-      if (end === 'restore') {
-        this.#restoreCount++
-        this.#log = new ObservationLog(maxObservations)
-      }
-      this.#pendingChanges = undefined
-      this.#flush()
     }
   }
 
-  /** Runs one watch, and returns why it has ended. */
-  async #receiveChanges(
-    connection: Connection,
-    range: KeyRange,
-  ): Promise<'closed' | 'compaction' | 'loggedOut' | 'restore'> {
-    const updates = followRange(connection, {
-      request: range,
-      checkpoint: { revision: BigInt(this.#revision), extraEvents: 0 },
-      // The UIs read keys only as they show them, so there is no listing for a baseline.
-      samplesStart: true,
-      signal: this.#abortController.signal,
-      waitsForLeader: true,
-      decodesLate: true,
-    })
-    try {
-      for await (const update of updates) {
-        if (update.kind === 'lost') return update.cause
-        if (update.kind !== 'response') continue
-        const { response } = update
-        const error = response.canceled ? cancellationError(response) : undefined
-        if (isAccessRefused(error) && !isPermissionDenied(error)) return 'loggedOut'
-        this.#isWatching = true
-        for (const event of response.events) {
-          if (event instanceof LazyEvent) this.#recordChange(event.change)
-        }
-      }
-      return 'closed'
-    } finally {
-      this.#isWatching = false
-    }
+  /** Makes sure that `range`, which a UI has read, is watched. */
+  include(range: KeyRange): void {
+    this.#watch.include(range)
+  }
+
+  /** Takes a poll into account, because a watch does not notice that its member has gone silent. */
+  recordHealth({ state, revision }: Pick<HealthPoll, 'state' | 'revision'>): void {
+    const cause = revision === null ? 'unreachable' : 'noQuorum'
+    const problem = state === 'bad' ? cause : undefined
+    if (problem !== this.#healthProblem) this.#scheduleFlush()
+    this.#healthProblem = problem
+    if (state === 'good') this.#confirmIfLive()
   }
 
   /**
-   * Yields updates until `signal` is aborted. The first one is yielded immediately and has only the
-   * current revision.
+   * Yields updates until `signal` is aborted or the feed is closed. The first one is yielded
+   * immediately and has no changes.
    */
   async *subscribe(signal: AbortSignal): AsyncGenerator<LiveUpdate, void, undefined> {
     const queue: LiveUpdate[] = [this.#createUpdate([])]
@@ -147,7 +140,7 @@ export class LiveFeed {
     this.#listeners.add(listener)
     signal.addEventListener('abort', () => wake())
     try {
-      while (!signal.aborted) {
+      while (!signal.aborted && !this.#abortController.signal.aborted) {
         const next = queue.shift()
         if (next !== undefined) yield next
         else await new Promise<void>((resolve) => (wake = resolve))
@@ -159,6 +152,31 @@ export class LiveFeed {
 
   close(): void {
     this.#abortController.abort()
+    this.#watch.close()
+    // This wakes the subscribers, which then end.
+    this.#flush()
+  }
+
+  #setWatchProblem(problem: Outage['cause'] | undefined): void {
+    if (problem !== this.#watchProblem) this.#scheduleFlush()
+    this.#watchProblem = problem
+    this.#confirmIfLive()
+  }
+
+  #confirmIfLive(): void {
+    if (this.#outage === undefined) this.#confirmedAtMs = this.#clock.wall()
+  }
+
+  get #outage(): Outage | undefined {
+    // A rejected login also fails the polls, whereas a lost quorum also interrupts the watch.
+    const isRejected = this.#watchProblem === 'loginRejected'
+    const cause = isRejected ? this.#watchProblem : (this.#healthProblem ?? this.#watchProblem)
+    return cause && { cause, sinceMs: this.#confirmedAtMs }
+  }
+
+  #requestReload(): void {
+    this.#pendingChanges = undefined
+    this.#flush()
   }
 
   #recordChange(change: Change): void {
@@ -166,10 +184,15 @@ export class LiveFeed {
     const time = this.#clock.wall()
     // The previous revision was current until now.
     this.#log.add(this.#revision, time)
-    this.#log.add(revision, time)
-    this.#revision = revision
+    // The watches of different ranges do not deliver their changes in a common order.
+    this.#revision = Math.max(this.#revision, revision)
+    this.#log.add(this.#revision, time)
     this.#pendingChanges?.set(bytesToArg(kv.key), change)
     if ((this.#pendingChanges?.size ?? 0) > maxRowsPerUpdate) this.#pendingChanges = undefined
+    this.#scheduleFlush()
+  }
+
+  #scheduleFlush(): void {
     if (this.#isFlushScheduled) return
     this.#isFlushScheduled = true
     this.#clock.after(batchIntervalMs, () => this.#flush())
@@ -177,7 +200,13 @@ export class LiveFeed {
 
   #createUpdate(rows: LiveUpdate['rows']): LiveUpdate {
     const restoreCount = this.#restoreCount
-    return { revision: this.#revision, rows, ...(restoreCount > 0 && { restoreCount }) }
+    const outage = this.#outage
+    return {
+      revision: this.#revision,
+      rows,
+      ...(restoreCount > 0 && { restoreCount }),
+      ...(outage && { outage }),
+    }
   }
 
   #flush(): void {
@@ -191,4 +220,9 @@ export class LiveFeed {
     this.#isFlushScheduled = false
     for (const listener of this.#listeners) listener(liveUpdate)
   }
+}
+
+function problemOfFailure(error: unknown): Outage['cause'] {
+  if (isPermissionDenied(error)) return 'watchDenied'
+  return isAccessRefused(error) ? 'loginRejected' : 'interrupted'
 }

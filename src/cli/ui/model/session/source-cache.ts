@@ -1,7 +1,7 @@
 // `SourceCache` opens one source (a cluster, a file or a backup) at any moment, that is, at a past
 // revision or time or in its latest state. Recently used moments stay open, so a file is opened
 // once for each revision. The latest state of a cluster is reopened after a write.
-import path from 'node:path'
+
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import {
   notAMomentMessage,
@@ -11,6 +11,7 @@ import {
 import { argToBytes } from '../../../framework/arguments/argument.js'
 import type { CommandContext } from '../../../framework/command.js'
 import { openCommandSource } from '../../../framework/sources/sources.js'
+import { ignoreDenial } from '../keys/locate.js'
 import type { Moment } from '../protocol.js'
 import { ScreenError } from '../screen-error.js'
 import type { LiveFeed } from './live-feed.js'
@@ -29,8 +30,8 @@ interface SourceCacheDeps {
    */
   readonly spec: SourceSpec | undefined
   readonly live: Pick<LiveFeed, 'revision' | 'isWatching'>
-  /** A key or prefix that the user may read. The user may have no permission for other keys. */
-  readonly path: string
+  /** Returns a key or prefix that the user may read, who may have no permission for others. */
+  readablePath(): string
   /** Returns whether the cluster has lost its quorum. */
   hasNoQuorum(): boolean
 }
@@ -40,10 +41,7 @@ export class SourceCache {
   /** The open sources, with the most recently used one last. */
   readonly #sources = new Map<Moment, Promise<Source>>()
   #usesSerializableReads = false
-  /**
-   * The names of a backup's first and last files and the size of the last one. This string changes
-   * whenever the backup grows or is pruned.
-   */
+  /** The names and sizes of a backup's files, which change whenever it grows or is pruned. */
   #backupFingerprint: string | undefined
 
   constructor(deps: SourceCacheDeps) {
@@ -99,9 +97,13 @@ export class SourceCache {
   async refreshIfBackupChanged(): Promise<void> {
     const { spec, ctx } = this.#deps
     if (spec?.kind !== 'path') return
-    const names = await ctx.files.list(spec.path).catch(() => [])
-    const lastFileStats = await ctx.files.stat(path.join(spec.path, names.at(-1) ?? ''))
-    const fingerprint = `${names[0]} ${names.at(-1)} ${lastFileStats?.size}`
+    const [{ isBackup }, { openStore }] = await Promise.all([
+      import('../../../../data/keyspace/backups/backup-source.js'),
+      import('../../../../data/backup/store/open-store.js'),
+    ])
+    if (!(await isBackup(spec.path, ctx.files))) return
+    const files = await (await openStore(spec.path, ctx)).list()
+    const fingerprint = files.map(({ name, size }) => `${name} ${size}`).join()
     if (this.#backupFingerprint !== undefined && this.#backupFingerprint !== fingerprint)
       await this.clear()
     this.#backupFingerprint = fingerprint
@@ -135,12 +137,13 @@ export class SourceCache {
 
   async #open(moment: Moment): Promise<Source> {
     const ctx = this.#usesSerializableReads ? withSerializableReads(this.#deps.ctx) : this.#deps.ctx
-    const { spec, path: readablePath } = this.#deps
+    const { spec } = this.#deps
+    const readablePath = spec === undefined ? this.#deps.readablePath() : ''
     const source = await openCommandSource(ctx, specAtMoment(spec, moment))
     // A cluster source takes its revision from the first response that it receives. Left to itself,
     // it would request a key that the user may not be allowed to read, so a permitted key is read
     // first.
-    if (spec === undefined && readablePath !== '') await source.get([argToBytes(readablePath)])
+    if (readablePath !== '') await source.get([argToBytes(readablePath)]).catch(ignoreDenial)
     return source
   }
 

@@ -21,11 +21,13 @@ import {
 import { type ClusterDeps, createClusterHandlers } from '../cluster/handlers.js'
 import { createEditingHandlers, type EditingDeps } from '../editing/handlers.js'
 import { splitKey } from '../format.js'
+import { findAdjacentChange } from '../history/adjacent-change.js'
 import { countChangesBelow } from '../history/change-counts.js'
 import { listDeletedKeys } from '../history/deleted-rows.js'
 import { findRecentChanges } from '../history/recent-changes.js'
 import { TimelineLoader } from '../history/timeline-loader.js'
 import { listEntries, listSubdirectories } from '../keys/directory-entries.js'
+import { ignoreDenial, locatePath, withTrailingSlash } from '../keys/locate.js'
 import { listRows, streamChangedRows, toRow } from '../keys/rows.js'
 import { searchKeys } from '../keys/search.js'
 import {
@@ -39,6 +41,7 @@ import type {
   EditingMethods,
   Methods,
   Moment,
+  PathLocation,
   ReloadHint,
   RowPage,
   SessionInfo,
@@ -48,6 +51,7 @@ import type {
 import { ScreenError } from '../screen-error.js'
 import type { Handlers } from './handler-types.js'
 import { LiveFeed } from './live-feed.js'
+import { findReadablePaths, findReadableRanges, singleKeyRange } from './readable-paths.js'
 import { SourceCache } from './source-cache.js'
 
 export interface SessionDeps extends ClusterDeps, EditingDeps {
@@ -98,25 +102,29 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
   const { ctx, file } = deps
   const isCluster = file === undefined
   const live = new LiveFeed(ctx.clock)
-  const cluster = createClusterHandlers(deps, { isCluster, openAt: (at) => cache.at(at) })
-  const { hasNoQuorum } = cluster
-  const cache: SourceCache = new SourceCache({
-    ctx,
-    spec: file,
-    live,
-    path: deps.path,
-    hasNoQuorum,
+  const cluster = createClusterHandlers(withHealthRecorded(deps, live), {
+    isCluster,
+    openAt: (at) => cache.at(at),
   })
+  const { hasNoQuorum } = cluster
+  let readablePaths: string[] | undefined
+  const readablePath = (): string => readablePaths?.[0] ?? deps.path
+  const cache: SourceCache = new SourceCache({ ctx, spec: file, live, readablePath, hasNoQuorum })
   const folder = isCluster ? ctx.settings.context?.backupLocation : file.path
-  const timeline = new TimelineLoader(ctx, { isCluster, folder, live, path: deps.path })
+  const timeline = new TimelineLoader(ctx, { isCluster, folder, live, readablePath })
   let initialInfo: Promise<InitialInfo> | undefined
   const start = async (): Promise<SessionInfo> => {
-    const isFirst = initialInfo === undefined
     await cache.refreshIfBackupChanged()
-    initialInfo ??= loadInitialInfo(deps, cache).then((info) => {
-      if (isCluster) startWatching({ live, ctx, cache }, info)
-      return info
-    })
+    // Roles may have changed since the last call, but they cannot be read without a quorum.
+    const paths = isCluster && !hasNoQuorum() ? await findReadablePaths(ctx) : readablePaths
+    readablePaths = paths
+    const isFirst = initialInfo === undefined
+    initialInfo ??= loadInitialInfo({ ...deps, path: deps.path || readablePath() }, cache).then(
+      async (info) => {
+        if (isCluster) await startWatching({ live, ctx, cache }, info.revision)
+        return info
+      },
+    )
     const info = await initialInfo.catch((error) => {
       initialInfo = undefined
       throw error
@@ -124,14 +132,14 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
     // The first call to `start` reuses the revision that `loadInitialInfo` has just read, because
     // the UI shows nothing until that call returns.
     const revision = isFirst ? info.revision : await (await cache.at(undefined)).revision()
-    return { ...info, revision, writes: await editing.listUndoableWrites() }
+    return { ...info, readablePaths: paths, revision, writes: await editing.listUndoableWrites() }
   }
   const editing = createEditingHandlers(deps, {
     canWrite: deps.canWrite && isCluster,
     cache,
     start,
   })
-  const keyMethods = withReopenRetry(cache, keyHandlers(cache, timeline, deps))
+  const keyMethods = withReopenRetry(cache, keyHandlers({ cache, timeline, live }, deps))
   const keyStreams = keyStreamHandlers(ctx, cache, keyMethods)
   return {
     methods: withDiagnosis(ctx, {
@@ -160,7 +168,11 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
     }),
     streams: {
       ...keyStreams,
-      live: (_, signal) => live.subscribe(signal),
+      async *live(_, signal) {
+        // A page that has outlived its session in the pool reconnects without calling `start`.
+        if (initialInfo === undefined) await start()
+        yield* live.subscribe(signal)
+      },
     },
     async close() {
       live.close()
@@ -169,6 +181,19 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
     },
   }
 }
+
+/** Returns `deps` with a health poller that also passes each result to the live feed. */
+const withHealthRecorded = (deps: SessionDeps, live: LiveFeed): SessionDeps => ({
+  ...deps,
+  createHealthPoller(ctx) {
+    const poll = deps.createHealthPoller(ctx)
+    return async () => {
+      const health = await poll()
+      live.recordHealth(health)
+      return health
+    }
+  },
+})
 
 /** Returns the handlers of slow queries, which stream their results incrementally. */
 function keyStreamHandlers(
@@ -192,8 +217,7 @@ function keyStreamHandlers(
 }
 
 function keyHandlers(
-  cache: SourceCache,
-  timeline: TimelineLoader,
+  { cache, timeline, live }: { cache: SourceCache; timeline: TimelineLoader; live: LiveFeed },
   { ctx: { clock }, file, loadDecoder }: SessionDeps,
 ): Omit<
   MethodHandlers,
@@ -207,6 +231,11 @@ function keyHandlers(
       const timeOf = await timeline.loadTimes()
       return { revision, time: timeOf(revision) }
     },
+    async adjacentChange({ prefix, at, step }) {
+      const revision = /^\d+$/.test(at ?? '') ? Number(at) : await cache.resolve(at)
+      return cache.withLatest((source) => findAdjacentChange(source, { prefix, revision, step }))
+    },
+    locate: async ({ path, at }) => locatePath(await cache.at(at), path),
     async levels({ prefix, at }) {
       // List both states, so that directories created or deleted since the moment appear with their
       // changes.
@@ -214,14 +243,20 @@ function keyHandlers(
         at === undefined ? [await openLatest()] : [await cache.at(at), await openLatest()]
       return listSubdirectories(sources, prefix)
     },
-    names: async (params) => listEntries(await cache.at(params.at), params),
+    async names(params) {
+      const page = await listEntries(await cache.at(params.at), params)
+      live.include(prefixRange(argToBytes(params.prefix)))
+      return page
+    },
     async counts({ prefixes, at }) {
       const ranges = prefixes.map((prefix) => prefixRange(argToBytes(prefix)))
       return { counts: await (await cache.at(at)).countKeys(ranges) }
     },
     async rows(params) {
       const older = params.at === undefined ? undefined : await cache.at(params.at)
-      return listRows({ older, now: await openLatest() }, params)
+      const page = await listRows({ older, now: await openLatest() }, params)
+      live.include(prefixRange(argToBytes(params.prefix)))
+      return page
     },
     async previews({ keys, at }) {
       const kvs = await (await cache.at(at)).get(keys.map(argToBytes))
@@ -244,6 +279,7 @@ function keyHandlers(
     async value({ key, at, isRevealed = false }) {
       const source = await cache.at(at)
       const [kv] = await source.get([argToBytes(key)])
+      if (kv !== undefined) live.include(singleKeyRange(argToBytes(key)))
       return kv && loadValueDetails(kv, { decoder: await loadDecoder(), isRevealed })
     },
     async ttl({ lease }) {
@@ -348,8 +384,6 @@ async function loadInitialInfo(
 ): Promise<InitialInfo> {
   const source = await cache.at(undefined)
   const isCluster = file === undefined
-  const isDirectory = path === '' || path.endsWith('/') || !(await isKey(source, path))
-  const prefix = isDirectory ? withTrailingSlash(path) : splitKey(path)[0]
   const connection = isCluster ? await ctx.connect() : undefined
   const refusal = connection?.guard?.refusal()
   const revision = await source.revision()
@@ -362,8 +396,7 @@ async function loadInitialInfo(
     command: isCluster ? formatSuggestedCommand([], ctx) : 'tsctl',
     shell: localShell(),
     from: file?.path,
-    prefix,
-    key: isDirectory ? undefined : path,
+    ...(await findStartLocation(source, path)),
     at: initialRevision < revision ? String(initialRevision) : undefined,
     canWrite: deps.canWrite && isCluster && refusal === undefined,
     refusal: refusal?.message,
@@ -372,35 +405,29 @@ async function loadInitialInfo(
   }
 }
 
-const isKey = async (source: Source, path: string): Promise<boolean> =>
-  (await source.get([argToBytes(path)]))[0] !== undefined
+/** Any path that is not a key is shown as a directory, even if it has no keys yet. */
+async function findStartLocation(source: Source, path: string): Promise<PathLocation> {
+  const prefix = withTrailingSlash(path)
+  const kvs = prefix === path ? [] : await source.get([argToBytes(path)]).catch(ignoreDenial)
+  return kvs?.[0] === undefined
+    ? { prefix, key: undefined }
+    : { prefix: splitKey(path)[0], key: path }
+}
 
-const withTrailingSlash = (path: string): string =>
-  path === '' || path.endsWith('/') ? path : `${path}/`
-
-/**
- * Starts watching all keys. If that watch ends, as it does for a user who may not read all keys,
- * the initial prefix is watched instead.
- */
-function startWatching(
+async function startWatching(
   { live, ctx, cache }: { live: LiveFeed; ctx: CommandContext; cache: SourceCache },
-  initialInfo: Pick<SessionInfo, 'revision' | 'prefix'>,
-): void {
-  const reopen = async (): Promise<number> => {
-    await cache.clear()
-    return (await cache.at(undefined)).revision()
-  }
-  const watch = async (): Promise<void> => {
-    const connection = await ctx.connect()
-    for (const prefix of ['', initialInfo.prefix]) {
-      const range = prefixRange(argToBytes(prefix))
-      await live.watch(connection, {
-        range,
-        revision: live.revision || initialInfo.revision,
-        reopen,
-      })
-    }
-  }
-  // A failed watch is not fatal: without live updates the UI may be stale, but it is still correct.
-  watch().catch(() => undefined)
+  revision: number,
+): Promise<void> {
+  const connection = await ctx.connect()
+  // The feed reports its failures to the UIs, so this promise never rejects.
+  void live.watch({
+    connection,
+    range: prefixRange(Buffer.alloc(0)),
+    revision,
+    findReadableRanges: () => findReadableRanges(ctx),
+    async reopen() {
+      await cache.clear()
+      return (await cache.at(undefined)).revision()
+    },
+  })
 }

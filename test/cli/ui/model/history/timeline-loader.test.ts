@@ -23,7 +23,7 @@ async function createLoader(folder, { isBusy }) {
     state.opened.add(file)
     return systemFiles.open(file, mode)
   }
-  const deps = { isCluster: false, folder, live: { observations: [] }, path: '' }
+  const deps = { isCluster: false, folder, live: { observations: [] }, readablePath: () => '' }
   const loader = new TimelineLoader({ files, clock: { now: () => state.now } }, deps)
   const names = (await store.list()).map(({ name }) => path.join(folder, name))
   const load = () => loader.load({ revision: async () => (isBusy ? 303 : 4) })

@@ -1,0 +1,97 @@
+// These tests check how a session follows its source: a backup that is being written, the history
+// of a cluster together with its backup, and the limit of a search.
+import { mkdir, writeFile } from 'node:fs/promises'
+import path from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import type { SearchBatch } from '../../../../../src/cli/ui/model/protocol.js'
+import { lockFileName } from '../../../../../src/data/backup/store/file-names.js'
+import { startSyntheticBackup } from '../../../../support/backups/synthetic-backup.js'
+import { testDir } from '../../../../support/disks/test-dirs.js'
+import { type EmbeddedServer, startEmbedded } from '../../../../support/servers/embedded.js'
+import { startWebUiServer } from '../../../../support/servers/web-ui-server.js'
+import { commandRunner, readStream, writeKeys } from '../../live-fixture.js'
+
+let server: EmbeddedServer
+let env: Record<string, string>
+const run = (line: string) => commandRunner(env)(line)
+
+beforeAll(async () => {
+  server = await startEmbedded({ storage: 'memory' })
+  env = { ETCDCTL_ENDPOINTS: server.endpoint }
+})
+afterAll(() => server[Symbol.asyncDispose]())
+
+/** Runs a command that writes, and returns its revision. */
+const write = async (line: string): Promise<number> =>
+  JSON.parse(await run(`${line} -w json`)).header.revision
+
+test('a reload shows the new changes of a backup that is being written', async () => {
+  const folder = testDir()
+  await run('put /growing old')
+  await (await startSyntheticBackup(folder, server.endpoint)).follow(() => Date.now())
+  // The lock file sorts last and never changes.
+  await writeFile(path.join(folder, lockFileName), '')
+  await using ui = await startWebUiServer(['ui', '--from', folder])
+  const reload = async () => {
+    await ui.call('start', {})
+    return (await ui.call('value', { key: '/growing', at: undefined }))?.stored
+  }
+  expect(await reload()).toBe('old')
+  const backup = await startSyntheticBackup(folder, server.endpoint)
+  await run('put /growing new')
+  await backup.follow(() => Date.now())
+  expect(await reload()).toBe('new')
+})
+
+test('steps stop at each change below a prefix, in the linked backup and in the cluster', async () => {
+  const home = testDir()
+  const folder = path.join(home, 'backup')
+  await mkdir(folder)
+  const backup = await startSyntheticBackup(folder, server.endpoint)
+  const changes: number[] = []
+  const change = async (line: string): Promise<void> => {
+    changes.push(await write(line))
+    await run('put /elsewhere x')
+  }
+  for (const line of ['put /steps/a 1', 'put /steps/a 2', 'put /steps/b 1', 'del /steps/b'])
+    await change(line)
+  await backup.follow(() => Date.now())
+  await run(`compact ${(changes.at(-1) ?? 0) + 1}`)
+  for (const line of ['put /steps/a 3', 'put /steps/a 4']) await change(line)
+  const contexts = { XDG_CONFIG_HOME: home, XDG_STATE_HOME: home }
+  await commandRunner(contexts)(
+    `context set prod --endpoints ${server.endpoint} --backup ${folder}`,
+  )
+  await using ui = await startWebUiServer(['--context', 'prod', 'ui'], contexts)
+  const { oldest, newest } = await ui.call('timeline', {})
+  const walk = async (from: number, step: 1 | -1): Promise<number[]> => {
+    const { revision } = await ui.call('adjacentChange', { prefix: '/steps/', at: `${from}`, step })
+    return revision === from ? [] : [revision, ...(await walk(revision, step))]
+  }
+  expect(await walk(newest, -1)).toEqual([...changes.toReversed(), oldest])
+  expect(await walk(oldest, 1)).toEqual([...changes, newest])
+  const values = changes.map((at) => ui.call('value', { key: '/steps/a', at: `${at}` }))
+  const stored = (await Promise.all(values)).map((value) => value?.stored)
+  expect(stored).toEqual(['1', '2', '2', '2', '3', '4'])
+})
+
+test('a search says so if it omits existing or deleted keys, and only then', async () => {
+  await using ui = await startWebUiServer(['ui'], env)
+  const search = async () => {
+    const batches: SearchBatch[] = []
+    const query = { prefix: '/many/', text: 'key', at: undefined }
+    for await (const batch of readStream(ui, 'find', query)) batches.push(batch)
+    return [batches.flatMap(({ rows }) => rows).length, batches.at(-1)?.warning]
+  }
+  const cut = [500, expect.stringContaining('only the first 500 matches')]
+  // The session learns of a write through its watch, a moment after the write has returned.
+  const changed = async (revision: number) =>
+    expect.poll(async () => (await ui.call('start', {})).revision).toBe(revision)
+  await writeKeys(server.endpoint, '/many/key', 500)
+  await changed(await write('put /elsewhere x'))
+  expect(await search()).toEqual([500, undefined])
+  await changed(await write('put /many/key500 v'))
+  expect(await search()).toEqual(cut)
+  await changed(await write('del /many/key500'))
+  expect(await search()).toEqual(cut)
+})
