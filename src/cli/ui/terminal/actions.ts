@@ -5,7 +5,8 @@ import { ownValue } from '../../../platform/own-value.js'
 import { toggleKind } from '../model/editing/restore-options.js'
 import { parentDirectory, splitKey } from '../model/format.js'
 import { valueToCopy } from '../model/keys/clipboard.js'
-import type { ChangeIntent, Moment } from '../model/protocol.js'
+import type { ChangeIntent, Moment, PathLocation } from '../model/protocol.js'
+import { missingViewReason, readOnlyReason } from '../model/session/capabilities.js'
 import type { Shortcut } from './hints.js'
 import { computeLayout } from './layout.js'
 import { applyEditingKey, createPrompt, insertText } from './prompt.js'
@@ -18,12 +19,7 @@ import {
   restoreIntent,
   toggleDeletedKey,
 } from './restore-views.js'
-import {
-  withCursor,
-  withFailuresRetried,
-  withPreviewsReloaded,
-  withQueryReloaded,
-} from './results.js'
+import { withCursor, withFailuresRetried, withMethodReloaded } from './results.js'
 import {
   cachedResult,
   draftOfPlan,
@@ -56,6 +52,8 @@ export type Effect =
   | { readonly do: 'create'; readonly key: string; readonly value: string }
   /** Resolves a time to its revision, for the prompt in which it was typed. */
   | { readonly do: 'resolve'; readonly time: string; readonly prompt: MomentPrompt }
+  /** Finds out whether a text that was typed in the search prompt is a key or a directory. */
+  | { readonly do: 'locate'; readonly path: string }
   | { readonly do: 'copy'; readonly text: string }
   /** Switches to another cluster or backup, or to the initial source if `source` is undefined. */
   | { readonly do: 'open'; readonly source: string | undefined }
@@ -149,7 +147,11 @@ function handleRestoreViewKey(state: State, keyName: string): Transition | undef
   // The key may exist on only one side, so it is opened like a search result.
   const row = { key, size: 0, revision: 0, value: undefined }
   const search = { text: undefined, rows: [row], scannedCount: 1, isDone: true }
-  const opened = withCursor({ ...withView(withPreviewsReloaded(state), 'keys'), search }, 0)
+  // Only a new result of `previews` is merged into the search results.
+  const opened = withCursor(
+    { ...withView(withMethodReloaded(state, 'previews'), 'keys'), search },
+    0,
+  )
   return { ...opened, focus: 'history', selectedRevision: 0 }
 }
 
@@ -247,9 +249,9 @@ const actions: Readonly<Record<string, (state: State) => Transition>> = {
   left: leavePane,
   backspace: leavePane,
   '1': (state) => withView(state, 'keys'),
-  '2': (state) => withView(withQueryReloaded(state, 'space'), 'space'),
-  '3': (state) => withView(withQueryReloaded(state, 'findings'), 'cluster'),
-  '4': (state) => withView(state, 'access'),
+  '2': (state) => withView(withMethodReloaded(state, 'space'), 'space'),
+  '3': (state) => withClusterView(withMethodReloaded(state, 'findings'), 'cluster'),
+  '4': (state) => withClusterView(state, 'access'),
   x: (state) =>
     state.view === 'deleted'
       ? withView(state, 'keys')
@@ -325,6 +327,11 @@ const withView = (state: State, view: State['view']): State => ({
   rowIndex: 0,
   deletedChoice: undefined,
 })
+
+function withClusterView(state: State, view: 'cluster' | 'access'): State {
+  const reason = missingViewReason(state.sessionInfo, view)
+  return reason === undefined ? withView(state, view) : withMessage(state, reason)
+}
 
 const selectedValue = (state: State) =>
   cachedResult(state, 'value', valueParams(state, selectedKey(state) ?? ''))
@@ -410,13 +417,9 @@ function ifWritable(
   return (state) => {
     const { sessionInfo, view } = state
     if (views === 'keys' && view !== 'keys') return state
-    if (sessionInfo.refusal !== undefined) return withMessage(state, sessionInfo.refusal)
-    if (sessionInfo.canWrite) return action(state)
-    const otherClusterMessage = 'Only the cluster that browse was started with can be changed'
-    return withMessage(
-      state,
-      sessionInfo.kind === 'cluster' ? otherClusterMessage : 'Backups and files are read-only',
-    )
+    const advice = 'Only the cluster that browse was started with can be changed'
+    const reason = readOnlyReason(sessionInfo, advice)
+    return reason === undefined ? action(state) : withMessage(state, reason)
   }
 }
 
@@ -516,12 +519,24 @@ export function applyRevision(state: State, prompt: MomentPrompt, revision: stri
   return withMoment(openDirectory(state, directory), revision)
 }
 
-function submitSearch(state: State, text: string): State {
+function submitSearch(state: State, text: string): Transition {
   if (text === '') return { ...state, search: undefined }
-  // Text that starts with a slash is treated as a path to go to, because keys usually start with
-  // one and search terms do not.
-  if (text.startsWith('/'))
-    return text.endsWith('/') ? openDirectory(state, text) : goToPath(state, text)
+  // Text that starts with a slash may be a path to go to, because keys usually start with one.
+  return text.startsWith('/') ? [state, { do: 'locate', path: text }] : withSearch(state, text)
+}
+
+/** Opens a typed path, or searches for it if there is no such path. */
+export function applyLocation(
+  state: State,
+  path: string,
+  location: PathLocation | undefined,
+): State {
+  if (location === undefined) return withSearch(state, path)
+  const isKey = location.key !== undefined && !path.endsWith('/')
+  return isKey ? goToPath(state, path) : openDirectory(state, location.prefix)
+}
+
+function withSearch(state: State, text: string): State {
   const search = { text, rows: [], scannedCount: 0, isDone: false }
   return withCursor({ ...state, search, focus: 'list' }, 0)
 }

@@ -282,17 +282,12 @@ export const withTick = (state: State, now: number): State => ({
 export const withFailuresRetried = (state: State): State =>
   markStaleWhere(state, ({ problem }) => problem !== undefined)
 
-/** Reloads the previews, because only a new result is merged into the search results. */
-export const withPreviewsReloaded = (state: State): State =>
-  markStaleWhere(state, ({ query }) => query.method === 'previews')
+export const withMethodReloaded = (state: State, method: Query['method']): State =>
+  markStaleWhere(state, ({ query }) => query.method === method)
 
 /** Reloads the slow queries without their delay, so that the user's own write shows at once. */
 export const withSlowQueriesReloaded = (state: State): State =>
   markStaleWhere(state, ({ query }) => query.method === 'deleted' || query.method === 'changedRows')
-
-/** Repeats a query that is too expensive to follow changes, at the user's request. */
-export const withQueryReloaded = (state: State, method: 'space' | 'findings'): State =>
-  markStaleWhere(state, ({ query }) => query.method === method)
 
 function markStaleWhere(state: State, shouldReload: (cached: CachedResult) => boolean): State {
   const results = new Map(state.results)

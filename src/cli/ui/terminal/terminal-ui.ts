@@ -261,6 +261,10 @@ class TerminalUi {
         const { revision } = await methods.moment({ at: effect.time })
         return { what: 'resolved', prompt: effect.prompt, revision }
       }
+      case 'locate': {
+        const location = await methods.locate({ path: effect.path, at: this.#state.at })
+        return { what: 'located', path: effect.path, location }
+      }
       case 'edit':
         return this.#edit(effect)
       case 'create':

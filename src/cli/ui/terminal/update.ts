@@ -2,8 +2,21 @@
 // an optional effect. It is pure, so a test is just a list of events.
 
 import { formatCount } from '../../../platform/plural.js'
-import type { LiveUpdate, Plan, SearchBatch, SessionInfo, WriteResult } from '../model/protocol.js'
-import { applyRevision, handleKeyPress, type MomentPrompt, type Transition } from './actions.js'
+import type {
+  LiveUpdate,
+  PathLocation,
+  Plan,
+  SearchBatch,
+  SessionInfo,
+  WriteResult,
+} from '../model/protocol.js'
+import {
+  applyLocation,
+  applyRevision,
+  handleKeyPress,
+  type MomentPrompt,
+  type Transition,
+} from './actions.js'
 import { computeLayout, headerLines } from './layout.js'
 import { insertText } from './prompt.js'
 import { isRestoreView, moveRowCursor } from './restore-views.js'
@@ -39,6 +52,7 @@ import {
  *     edited     the editor has returned a value, which has a plan or cannot be written
  *     reverted   the editor has returned the stored value
  *     resolved   a time from a prompt was resolved to its revision
+ *     located    a path from the search prompt was looked up
  *     written    a plan was executed
  *     opened     the UI switched to another cluster or backup
  *     said       a status message should be shown
@@ -71,6 +85,7 @@ export type Event =
     }
   | { readonly what: 'reverted'; readonly key: string }
   | { readonly what: 'resolved'; readonly prompt: MomentPrompt; readonly revision: number }
+  | { readonly what: 'located'; readonly path: string; readonly location: PathLocation | undefined }
   | { readonly what: 'written'; readonly written: WriteResult; readonly planId: number }
   | { readonly what: 'opened'; readonly sessionInfo: SessionInfo }
   | { readonly what: 'said'; readonly message: string }
@@ -116,6 +131,8 @@ export function update(state: State, event: Event): Transition {
     }
     case 'resolved':
       return applyRevision(state, event.prompt, String(event.revision))
+    case 'located':
+      return applyLocation(state, event.path, event.location)
     case 'opened':
       return { ...initialState(event.sessionInfo, state.size, state.now), drafts: state.drafts }
     case 'said':

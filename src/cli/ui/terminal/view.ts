@@ -1,11 +1,13 @@
 // This module renders the state of the terminal UI as a frame of lines. It is pure: the same state
 // always gives the same frame, and `Terminal` writes only the parts that have changed.
+
 import { formatCount, formatNumber } from '../../../platform/plural.js'
 import { shortenKey } from '../../output/tables/fitting.js'
 import type { Paint } from '../../output/text/colors.js'
 import { textWidth } from '../../output/text/text-width.js'
 import { equivalentCommand } from '../model/equivalent-command.js'
 import type { Plan } from '../model/protocol.js'
+import { describeLiveness } from '../model/session/liveness.js'
 import { shortcutHelp } from './actions.js'
 import { formatHints, renderShortcuts } from './hints.js'
 import { computeLayout } from './layout.js'
@@ -124,18 +126,27 @@ function renderPlan(state: State, plan: Plan): StyledLine[] {
   ]
 }
 
-function renderHeader(state: State): StyledLine {
-  const { sessionInfo, at, revision, size } = state
+/** Renders the health and the revision of a live cluster, or else how old the screen is. */
+function renderStatus(state: State): StyledLine {
+  const { sessionInfo, revision, outage, now } = state
+  const liveness = describeLiveness({ kind: sessionInfo.kind, revision, outage }, now)
+  if (liveness.state === 'outdated') return ['   ', ['bad', liveness.label]]
+  if (liveness.state === 'fixed') return [`   ${liveness.label}`]
   const { result: cluster } = cachedResult(state, 'cluster', {})
   const backupWarning = cachedResult(state, 'backup', {}).result?.warning
-  const status: StyledLine = [
+  return [
     cluster === undefined
       ? []
       : ['   ', [healthStyles[cluster.state], cluster.verdict.split(',')[0]] as const],
     backupWarning === undefined ? [] : ['   ', ['bad', backupWarning] as const],
     revision > 0 ? [`   revision ${revision}`] : [],
-    at === undefined ? [] : ['   ', ['past', `AT ${at}`] as const],
   ].flat() as StyledLine
+}
+
+function renderHeader(state: State): StyledLine {
+  const { sessionInfo, at, size } = state
+  const moment: StyledLine = at === undefined ? [] : ['   ', ['past', `AT ${at}`]]
+  const status = [...renderStatus(state), ...moment]
   const canChange = sessionInfo.canWrite && sessionInfo.refusal === undefined
   const formatGuards = (paths: readonly string[]): string => {
     const guards = [...(canChange ? [] : ['READ ONLY']), ...paths.map((it) => `PROTECTED ${it}`)]

@@ -11,6 +11,7 @@ import { missingViewReason } from '../model/session/capabilities.js'
 import { callMethod } from './api-client.js'
 import { BackupLosses, BackupWarning } from './backup-status.js'
 import { CopyableCommand, focusRows, Icon, Popover } from './components.js'
+import { currentResult } from './current-result.js'
 import { useApp, useQuery } from './hooks.js'
 import { LiveStatus } from './live-status.js'
 import { shortcutHelp } from './shortcuts.js'
@@ -75,8 +76,8 @@ export function Header(): JSX.Element {
 
 function SourceMenu(): JSX.Element {
   const { sessionInfo, openSource, cluster } = useApp()
-  const { result, error } = cluster
-  const state = error !== undefined ? 'bad' : (result?.state ?? '')
+  const result = currentResult(cluster)
+  const state = cluster.error !== undefined ? 'bad' : (result?.state ?? '')
   const label = (
     <>
       <i class={`dot ${state}`} /> <span>{escapeInvisible(sessionInfo.name)}</span>{' '}

@@ -140,7 +140,9 @@ test('inserts a concurrently written key once and in order, but not before the l
 
 test('repeatedly jumps to a distant key by its path and back to the first with g', () => {
   const first = pageEvent(undefined, 1000, true)
-  const jump = [...'//9500', 'enter'].map((key): Event => ({ what: 'key', key }))
+  const jump: Event[] = [
+    { what: 'located', path: '/9500', location: { prefix: '/', key: '/9500' } },
+  ]
   const afterJump = [first, ...jump, first, pageEvent('/950', 9500, false)]
   const back: Event = { what: 'key', key: 'g' }
   const requests = [
