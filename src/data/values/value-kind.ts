@@ -29,10 +29,6 @@ export function textOf(value: Uint8Array): string | undefined {
   return binaryPattern.test(text) ? undefined : text
 }
 
-/** Unlike `textOf()`, this accepts text in an encoding such as Latin-1. */
-export const isBinary = (value: Uint8Array): boolean =>
-  binaryPattern.test(bufferView(value).toString('latin1'))
-
 /**
  * Matches the control characters that text does not contain: all except tabs, line ends and the
  * start of a color sequence. A small protobuf record is often valid UTF-8, and only its tags and

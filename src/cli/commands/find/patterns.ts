@@ -4,11 +4,19 @@ import type { Search } from '../../../data/keyspace/search/search-filter.js'
 import { emptyMeans, ValueError } from '../../framework/arguments/flag-values.js'
 import { parseSeparator } from '../../framework/sources/sources.js'
 
-export const parseGlob = emptyMeans('itself', (text: string) => ({
+export const parseGlob = emptyMeans('itself', (text: string, previous?: unknown) => ({
   text,
-  pattern: compilePattern(compileGlob, text),
+  pattern: compilePattern(compileGlob, onlyPattern(text, previous)),
 }))
-export const parseRegex = emptyMeans('itself', (text: string) => compilePattern(compileRegex, text))
+export const parseRegex = emptyMeans('itself', (text: string, previous?: unknown) =>
+  compilePattern(compileRegex, onlyPattern(text, previous)),
+)
+
+/** A pattern that replaced an earlier one would hide keys from a check. */
+function onlyPattern(text: string, previous: unknown): string {
+  if (previous !== undefined) throw new ValueError('only one pattern is allowed')
+  return text
+}
 
 function compilePattern(compile: (text: string) => Pattern, text: string): Pattern {
   try {

@@ -1,9 +1,8 @@
 // This module has the rules that `del` adds to --where. A mistyped `=` selects nothing, but a
 // mistyped `!=` selects every key, so it selects only what it can compare.
-import { JsonText } from '../../../data/values/json-text.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import { UnsupportedFormatError } from '../result.js'
-import { type Equality, isWord, itemsOf } from './condition.js'
+import { type Equality, holdsObject, isWord, itemsOf } from './condition.js'
 import { fieldText } from './field-text.js'
 import { separatorPattern } from './other-readings.js'
 import { booleanSynonyms, isMistyped, isSameWord } from './other-spelling.js'
@@ -25,11 +24,14 @@ export function guardExclusion<Row>(
   const problem = describeImpossibleText({ column, bytes }) ?? (!isLiteral && describeList(text))
   if (problem) throw new UnsupportedFormatError(`nothing deleted: ${problem}`)
   const keepsObjects = isWord(text)
-  const synonyms = booleanSynonyms(text)
-  const word = text.replace(/^[[({~"']+|[\])}"']+$/g, '')
+  const spellings = [text, JSON.stringify(text), ...booleanSynonyms(text)]
+  // The text may have the syntax of another language, as in `in("done")` or `^done$`.
+  const words = [
+    text.replace(/^[[({~"']+|[\])}"']+$/g, ''),
+    ...(text.match(/[\p{L}\p{M}\p{N}_.:@?=*-]+/gu) ?? []),
+  ]
   const isMeant = (actual: string): boolean =>
-    isMistyped(actual, word) ||
-    (text.includes('*') && word.split(/\.?\*/).every((part) => actual.includes(part))) ||
+    words.some((word) => isMistyped(actual, word) || matchesPattern(actual, word)) ||
     (actual !== '' &&
       text.startsWith(actual) &&
       nextConditionPattern.test(text.slice(actual.length)))
@@ -40,8 +42,7 @@ export function guardExclusion<Row>(
       // A missing ID is compared as 0.
       if (value === undefined && !column.kind?.isId)
         return column.describeUnreadable?.(row) ?? false
-      if (!keepsObjects || !(value instanceof JsonText) || !holdsObject(value))
-        return test.judge(row)
+      if (!keepsObjects || !holdsObject(value)) return test.judge(row)
       onObject(row)
       return false
     },
@@ -50,7 +51,7 @@ export function guardExclusion<Row>(
       for (const item of itemsOf(value, column) ?? [value]) {
         const actual = `${fieldText(item)}`
         // A similar text is another word if some key has the exact one.
-        const isSame = isSameWord(actual, text) || synonyms.includes(actual.toLowerCase())
+        const isSame = spellings.some((it) => isSameWord(actual, it))
         if (!isSame && (evidence.hasEqualRow || !isMeant(actual))) continue
         const selected = `${column.name}!=${text} also selects ${quoteGoString(actual)}`
         const finding = { text: selected, severity: 'likelyMistake' } as const
@@ -62,10 +63,10 @@ export function guardExclusion<Row>(
 }
 
 /** It follows a value after any other separator, as in `done+value.n<3`, but not in a URL. */
-const nextConditionPattern = /^\W+value\.[^?=<>]+[=<>]/
+const nextConditionPattern = /^[^\w?]+[^?=<>]+[=<>]/
 
-const holdsObject = (json: JsonText): boolean =>
-  json.type === 'array' ? [...json.children().values()].some(holdsObject) : json.type === 'object'
+const matchesPattern = (actual: string, word: string): boolean =>
+  word.includes('*') && word.split(/\.?\*/).every((part) => actual.includes(part))
 
 const describeList = (text: string): string | undefined =>
   /\s/.test(text) || separatorPattern.test(text)

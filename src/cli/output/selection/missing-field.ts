@@ -4,7 +4,7 @@ import { parseIndex } from '../../../data/values/json-text.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import type { FieldUse, Finding } from '../columns/query-types.js'
 import type { Value } from '../columns/value.js'
-import { childrenOf, containerType, type FieldPath, fieldAt } from './field-path.js'
+import { childrenOf, containerType, type FieldPath } from './field-path.js'
 import {
   advisePath,
   anyChild,
@@ -84,39 +84,35 @@ export class MissingField {
 
   /** Looks for the intended field in a value that lacks the path. */
   search(document: Value): void {
-    const { parent, depth } = this.#findLastParent(document)
-    const hasNewName = this.#compareNames(parent, depth)
     const { steps, brokenRule } = this.#foreignPath
-    // Most values are objects with the same names, which need no further search.
-    const isKnown = !hasNewName && containerType(parent) === 'object' && brokenRule === undefined
-    const found =
-      isKnown || this.#found?.isPartial === false ? undefined : findPath(document, steps)
-    if (found === undefined) return
-    const hasEscapeProblem = found.names.some((name) => /[.\\]/.test(name))
-    if (found.lacksIndex || brokenRule !== undefined || hasEscapeProblem) this.#found = found
+    const mayHaveOtherPath = this.#follow(document, 0) || brokenRule !== undefined
+    if (!mayHaveOtherPath || this.#found?.isPartial === false) return
+    const found = findPath(document, steps)
+    const hasEscapeProblem = found?.names.some((name) => /[.\\]/.test(name))
+    if (found && (found.lacksIndex || brokenRule || hasEscapeProblem)) this.#found = found
   }
 
-  /** Returns the field in which the path ends early, and the number of names that lead to it. */
-  #findLastParent(parent: Value, depth = 0): { parent: Value; depth: number } {
+  /**
+   * Follows the path, and looks for a similar name where it ends. Returns whether it has passed a
+   * list or a name with a dot, for which the slower `findPath()` is needed.
+   */
+  #follow(parent: Value, depth: number): boolean {
     const type = containerType(parent)
     if (type === 'object') this.#objectDepth = Math.max(this.#objectDepth, depth)
     if (type === 'array') this.#listDepth = Math.max(this.#listDepth, depth)
-    const child = fieldAt(parent, [this.path[depth] ?? ''])
-    return child === undefined ? { parent, depth } : this.#findLastParent(child, depth + 1)
-  }
-
-  /** Looks for a similar name in `parent`. Returns whether it has a name that is new. */
-  #compareNames(parent: Value, depth: number): boolean {
+    const typed = this.path[depth] ?? ''
+    const children = childrenOf(parent)
+    const names = [...children.keys()]
+    const isAmbiguous = type === 'array' || names.some((name) => /[.\\]/.test(name))
+    if (children.has(typed)) return this.#follow(children.get(typed), depth + 1) || isAmbiguous
     const compared = this.#comparedNames[depth] ?? new Set()
     this.#comparedNames[depth] = compared
-    const names = [...childrenOf(parent).keys()].filter((it) => !compared.has(it))
-    for (const name of names) {
+    for (const name of names.filter((it) => !compared.has(it))) {
       if (compared.size < comparedNamesMax) compared.add(name)
       // The path may also have a wildcard, or an index in brackets.
-      const typed = this.path[depth]?.replace(/\[.*/, '') ?? ''
-      if (typed === '*' || isMistyped(typed, name)) this.#spelling ??= name
+      if (typed === '*' || isMistyped(typed.replace(/\[.*/, ''), name)) this.#spelling ??= name
     }
-    return names.length > 0
+    return isAmbiguous
   }
 
   describeMalformed(): string {

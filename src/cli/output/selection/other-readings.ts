@@ -12,7 +12,7 @@ export const separatorPattern = /[,;&|\n，；、]/
 const itemEndPattern = new RegExp(String.raw`${separatorPattern.source}|\s(?:and|or)\s`, 'i')
 
 /** Prometheus begins a pattern with `~`. A lone `*` is no pattern. */
-const quotedPattern = /^~?["'“„‘](.*)["'”“’]$/s
+const quotedPattern = /^~?["'“„‘«「](.*)["'”“’»」]$/s
 const patternSyntax = /^(\*?)([^*].*)\*$|^~\^?(\w.*?)\$?$/s
 
 const unquote = (text: string): string => text.replace(quotedPattern, '$1')

@@ -7,7 +7,7 @@ const mistypedLengthMin = 4
 
 const normalize = (text: string): string =>
   text
-    .normalize('NFC')
+    .normalize('NFKC')
     .toLowerCase()
     .replace(/\s|(?<=\D)[_-]|(?<=^-?\d+)\.0+$/g, '')
 
@@ -39,11 +39,11 @@ const booleanWords = [
   ['false', 'no', 'n', 'off', '0'],
 ]
 
-/** Returns the words for `true` or `false`, or the boolean for one of those words. */
-export const booleanSynonyms = (text: string): readonly string[] =>
-  booleanWords.flatMap(([name = '', ...words]) =>
-    text.toLowerCase() === name ? words : words.includes(text.toLowerCase()) ? name : [],
-  )
+/** Returns the other words for the boolean that a text may mean. */
+export function booleanSynonyms(text: string): readonly string[] {
+  const word = text.toLowerCase()
+  return booleanWords.find((words) => words.includes(word))?.filter((it) => it !== word) ?? []
+}
 
 export type NearMatch = 'letter case' | 'a final newline' | 'letter case and a final newline'
 

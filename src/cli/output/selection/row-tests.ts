@@ -7,10 +7,10 @@ import type { Finding, Verdict } from '../columns/query-types.js'
 import type { Value } from '../columns/value.js'
 import { displayText } from '../text/display-text.js'
 import type { Comparison } from './comparison.js'
-import { createEquality, type Equality, isWord, itemsOf } from './condition.js'
+import { type Equality, holdsObject, isWord, itemsOf } from './condition.js'
 import { fieldText, isEmptyField } from './field-text.js'
+import { createNearMatchCheck } from './near-match.js'
 import { createReadingFinder } from './other-readings.js'
-import { booleanSynonyms, createNearMatchFinder, isSameWord } from './other-spelling.js'
 
 /** What the rows have shown about one condition. It outlasts a filter, of which a run has many. */
 export interface Evidence {
@@ -55,6 +55,11 @@ export function createEqualityTest<Row>(
     text: `${column.name} holds only objects, which equal no word; compare one of their fields`,
     severity: 'likelyMistake' as const,
   }
+  // A whole value may be a marker today, such as `deleted`, but `value!=done` lacks its field.
+  const isObject = (value: Value): boolean =>
+    value instanceof JsonText
+      ? value.type === 'object'
+      : !wantsEqual && column.isStoredValue === true && /^\s*\{\s*"/.test(`${fieldText(value)}`)
   const isContradictable = (): boolean => rival !== undefined && evidence.contradiction !== false
   return {
     column,
@@ -70,7 +75,7 @@ export function createEqualityTest<Row>(
         evidence.nearMatch ??= findNearMatch(value)
       }
       if (evidence.onlyObjects !== false && !isEmptyField(value))
-        evidence.onlyObjects = value instanceof JsonText && value.type === 'object' && onlyObjects
+        evidence.onlyObjects = isObject(value) && onlyObjects
       if (!isEmptyField(value) && isContradictable()) {
         const isPossible = itemsOf(value, column) || (hasText && rival?.isEqual(value))
         const isSameText = rival?.bytes.equals(bytes)
@@ -81,43 +86,6 @@ export function createEqualityTest<Row>(
   }
 }
 
-/** Returns a function that gives the finding for a value which the user may regard as equal. */
-function createNearMatchCheck({ column, bytes, wantsEqual }: Equality<never>) {
-  const { name } = column
-  const typed = `${bytes}`
-  const findNearMatch = createNearMatchFinder(typed)
-  const synonyms = (column.isStoredValue ? booleanSynonyms(typed) : []).map((it) =>
-    createEquality(column, { operator: '=', typed: Buffer.from(it) }),
-  )
-  const hasForms = typed.normalize('NFC') !== typed.normalize('NFD') || /^-?\d+\.0+$/.test(typed)
-  // `isSameWord()` is too slow for every row. A scalar that stays `JsonText` is a number like 1.0.
-  const mayHaveOtherForm = (value: Value): boolean =>
-    value instanceof JsonText
-      ? value.type === 'scalar'
-      : hasForms || (typeof value === 'string' && value.endsWith(' ') && typed !== '')
-  const findInItems = (value: Value) =>
-    (itemsOf(value, column) ?? [value])
-      .map((it) => (typeof it === 'string' || it instanceof Uint8Array) && findNearMatch(it))
-      .find(Boolean)
-  return (value: Value): Finding | undefined => {
-    if (value === undefined && typed === 'null') {
-      // In jq, a missing field is null.
-      const advice = wantsEqual ? `${name}= to select` : `${name}!= to leave out`
-      const text = `some rows lack ${name}, and a missing field is not null; write ${advice} them`
-      return { text, severity: 'warning' }
-    }
-    const difference =
-      (typeof value === 'string'
-        ? findNearMatch(value)
-        : typeof value === 'object' && findInItems(value)) ||
-      (synonyms.some((it) => it.isEqual(value)) && 'its spelling') ||
-      (mayHaveOtherForm(value) && isSameWord(`${fieldText(value)}`, typed) && 'its spelling')
-    if (!difference) return undefined
-    const text = `${name} of a row differs from ${displayText(bytes)} only by ${difference}`
-    return { text, severity: 'likelyMistake' }
-  }
-}
-
 /** In --require, `!=` needs a field that is not empty. A bare `FIELD!=` also rejects `[]`. */
 export const requirePresence = <Row>({ column, bytes }: Equality<Row>, test: RowTest<Row>) => ({
   ...test,
@@ -125,6 +93,7 @@ export const requirePresence = <Row>({ column, bytes }: Equality<Row>, test: Row
     const verdict = test.judge(row)
     if (verdict !== true) return verdict
     const value = column.value(row)
+    if (holdsObject(value) && isWord(`${bytes}`)) return `has an object in ${column.name}`
     const isEmptyJson = value instanceof JsonText && /^[[{]\s*[\]}]$/.test(value.text)
     return !isEmptyField(value) && !(isEmptyJson && bytes.length === 0)
   },

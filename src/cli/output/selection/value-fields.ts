@@ -3,7 +3,7 @@
 
 import { isEncrypted } from '../../../data/kubernetes/encryption-header.js'
 import { JsonText } from '../../../data/values/json-text.js'
-import { isBinary } from '../../../data/values/value-kind.js'
+import { textOf } from '../../../data/values/value-kind.js'
 import { bufferView, quoteGoString } from '../../../protocol/etcd/quote.js'
 import type { Column, StoredValue } from '../columns/column.js'
 import type { FieldUse, Finding } from '../columns/query-types.js'
@@ -168,7 +168,7 @@ export class FieldReader {
 function describeUndecoded(value: Uint8Array): string | undefined {
   const start = bufferView(value).toString('latin1', 0, objectStartBytesMax)
   if (objectStartPattern.test(start)) return 'is not valid JSON'
-  return isBinary(value) ? 'has a binary value' : undefined
+  return textOf(value) === undefined ? 'has a value that is binary or not UTF-8' : undefined
 }
 
 /** Returns an object or an array as `JsonText`, because a list would be joined with commas. */

@@ -55,7 +55,7 @@ function beforeDeletion(write: () => Promise<unknown>): RunOptions {
 }
 
 test('deletes what `get` prints among the values with the field, except changed keys', async () => {
-  const word = fc.constantFrom('done', 'failed', '完成', 1, true, null)
+  const word = fc.constantFrom('done', 'failed', '完成', 7, true, null)
   const field = fc.oneof(word, fc.array(word, { maxLength: 2 }))
   const document = fc.record({ state: field, owner: field }, { requiredKeys: [] })
   const values = fc.array(fc.oneof(document, document, fc.constantFrom('', 'text')), {

@@ -74,10 +74,26 @@ describe('a text that a row has in another form', () => {
     [`${get} --where key=/j/1 --require value.x!= --require value.x!=null`, '0'],
   ])
   check(withField(['done', 'new']), [
-    ...['~don', '~^done', 'done"', 'done+value.n<3', 'doneかつvalue.n=3'].map((text) => [
+    ...[
+      '~don',
+      '~^done',
+      'done"',
+      'done+value.n<3',
+      'doneかつvalue.n=3',
+      'in(done)',
+      '^done$',
+      '%done%',
+      'done/new',
+      '「done」',
+      'ｄｏｎｅ',
+      '$KEEP',
+      'in["done"]',
+      'done+size<3',
+      'done/key!=x',
+    ].map((text) => [`${del} --where value.x!=${text}`, /^4 .*nothing deleted/, '1 2']),
+    ...['not-done', 'done?n=3', 'in(gone)'].map((text) => [
       `${del} --where value.x!=${text}`,
-      /^4 .*nothing deleted/,
-      '1 2',
+      '0 | 2',
     ]),
     [`${get} ${none} value.x=~on`, /^4 .*no patterns/],
     [`${get} ${none} value.x=~/on`, '0'],
@@ -114,7 +130,8 @@ describe('another word for a boolean', () => {
     [`${del} --where value.x!=true --where value.x!=yes`, '0 | 1', '1 2'],
   ])
   check(['true', 'false'], [[`${del} --where value!=yes`, refused, '1 2']])
-  check(withField(['on', 1]), [[`${get} --where value.x=yes --expect-count 0`, '0']])
+  check(withField(['on', 'off']), [[`${del} --where value.x!=yes`, refused, '1 2']])
+  check(withField(['off', 2]), [[`${get} --where value.x=yes --expect-count 0`, '0']])
 })
 
 describe('del with != and a star', () => {
@@ -130,10 +147,41 @@ describe('del with != and a star', () => {
   check(withField(['done', '*']), [[`${del} --where value.x!=*`, '0 | 1', '2']])
 })
 
+describe('a part of a key', () => {
+  test.each([
+    ...['/j/main/', '/j/main', 'main', 'j/main/1', '1'].map((it) => [it, /^4 .*whole keys/]),
+    ...['/j/mai', '/j/other/', '/j/main/2'].map((it) => [it, /^0 \| 1$/]),
+  ])('del with key!=%s beside /j/main/1 gives %s', async (text, expected) => {
+    await store(['a'], '/j/main/')
+    expect(await tsctl(`${del} --where key!=${text}`)).toMatch(expected)
+  })
+})
+
+describe('a word for a value that is an object or is quoted', () => {
+  check(withField(['running', 'done']), [
+    [`${del} --where value!=running`, /^4 .*holds only objects/, '1 2'],
+    [`${get} --require value!=running`, /^4 .*holds only objects/],
+    [`${del} --where value=deleted`, '0 | 0', '1 2'],
+    [`${get} --where value.x=$STATE --expect-count 0`, /^4 .*double quotes/],
+    [`${get} --where value.x=$5 --expect-count 0`, '0'],
+  ])
+  check([{ x: 1 }, 'running'], [[`${del} --where value!=running`, '0 | 1', '2']])
+  check(['"running"', 'running'], [[`${del} --where value!=running`, /^4 /, '1 2']])
+  check(withField([{ phase: 'Failed' }, [{ name: 'Failed' }], 'ok', ['ok']]), [
+    [`${get} --require value.x!=Failed`, /^7 \| 1 2 \| .*has an object in value.x/],
+    [`${get} --require value.x!=null`, '0'],
+  ])
+})
+
+test.each(['--name', '--regex', '--value-regex'])('find refuses a second %s', async (flag) => {
+  expect(await tsctl(`find /j ${flag} 1 ${flag} 2 --expect-count 0`)).toMatch(/only one pattern/)
+})
+
 describe('a value that is not UTF-8', () => {
   const none = `${get} --where value.x=a --expect-count 0`
-  check([gzipSync('{"x":"a"}')], [[none, /^4 .*\/j\/1 has a binary value/]])
-  check([Buffer.from('Z\u00fcrich', 'latin1'), '', { x: 'b' }], [[none, '0']])
+  const messagePack = Buffer.from('81a178a161', 'hex')
+  check([gzipSync('{"x":"a"}'), messagePack], [[none, /^4 .*2 rows .*binary or not UTF-8/]])
+  check(['Z\u00fcrich', '', { x: 'b' }], [[none, '0']])
 })
 
 describe('a comparison that meets another kind', () => {
@@ -360,10 +408,14 @@ describe('a field that no row has', () => {
 
   test.each([
     ['value.errors.code', { errors: [{ code: 5 }] }],
+    ['value.app.ports.port', { 'app.ports': [{ port: 5 }] }],
+    ['value.labels.port', { labels: { app: 'a' }, 'labels.port': 5 }],
     ['value.labels.app.io/name', { labels: { app: 'a', 'app.io/name': 5 } }],
     ['value.labels.tier.io/name', { labels: { app: 'a', 'tier.io/name': 5 } }],
   ])('a check of %s fails if only a late value shows the mistake', async (field, last) => {
-    await store(Array.from({ length: 1100 }, () => ({ errors: [], labels: { app: 'a' } })))
+    await store(
+      Array.from({ length: 1100 }, () => ({ errors: [], 'app.ports': [], labels: { app: 'a' } })),
+    )
     const line = `${get} --where ${field}=5 --expect-count 0`
     expect(await tsctl(line)).toMatch(warned)
     await etcd.put('/j/last', JSON.stringify(last))

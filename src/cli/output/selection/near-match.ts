@@ -1,0 +1,56 @@
+// This module finds the value that shows `=` or `!=` to be a likely mistake, if no row has the text.
+import { JsonText } from '../../../data/values/json-text.js'
+import type { Finding } from '../columns/query-types.js'
+import type { Value } from '../columns/value.js'
+import { displayText } from '../text/display-text.js'
+import { createEquality, type Equality, itemsOf } from './condition.js'
+import { fieldText } from './field-text.js'
+import { booleanSynonyms, createNearMatchFinder, isSameWord } from './other-spelling.js'
+
+/** A shell does not expand a variable between the single quotes that a condition often needs. */
+const variablePattern = /^\$(?:\{\w+\}|[A-Za-z_]\w*)$/
+
+const likelyMistake = (text: string): Finding => ({ text, severity: 'likelyMistake' })
+
+/** Returns a function that gives the finding for a value which the user may regard as equal. */
+export function createNearMatchCheck({ column, bytes, wantsEqual }: Equality<never>) {
+  const { name } = column
+  const typed = `${bytes}`
+  if (variablePattern.test(typed))
+    return () => likelyMistake(`no row has the text ${typed}; a variable needs double quotes`)
+  const findNearMatch = createNearMatchFinder(typed)
+  const segments = name === 'key' && /[^/]/.test(typed) && `/${typed.replace(/^\/|\/$/g, '')}/`
+  const synonyms = (column.isStoredValue ? booleanSynonyms(typed) : []).map((it) =>
+    createEquality(column, { operator: '=', typed: Buffer.from(it) }),
+  )
+  const hasForms = typed.normalize('NFC') !== typed.normalize('NFD') || /^-?\d+\.0+$/.test(typed)
+  // `isSameWord()` is too slow for every row. A scalar that stays `JsonText` is a number like 1.0.
+  const mayHaveOtherForm = (value: Value): boolean =>
+    value instanceof JsonText
+      ? value.type === 'scalar'
+      : hasForms || (typeof value === 'string' && value.endsWith(' ') && typed !== '')
+  const findInItems = (value: Value) =>
+    (itemsOf(value, column) ?? [value])
+      .map((it) => (typeof it === 'string' || it instanceof Uint8Array) && findNearMatch(it))
+      .find(Boolean)
+  return (value: Value): Finding | undefined => {
+    if (value === undefined && typed === 'null') {
+      // In jq, a missing field is null.
+      const advice = wantsEqual ? `${name}= to select` : `${name}!= to leave out`
+      const text = `some rows lack ${name}, and a missing field is not null; write ${advice} them`
+      return { text, severity: 'warning' }
+    }
+    if (segments && value instanceof Uint8Array && `/${fieldText(value)}/`.includes(segments))
+      return likelyMistake(`a condition compares whole keys, such as ${displayText(value)}`)
+    const difference =
+      (typeof value === 'string'
+        ? findNearMatch(value)
+        : typeof value === 'object' && findInItems(value)) ||
+      (synonyms.some((it) => it.isEqual(value)) && 'its spelling') ||
+      (mayHaveOtherForm(value) && isSameWord(`${fieldText(value)}`, typed) && 'its spelling')
+    if (!difference) return undefined
+    return likelyMistake(
+      `${name} of a row differs from ${displayText(bytes)} only by ${difference}`,
+    )
+  }
+}
