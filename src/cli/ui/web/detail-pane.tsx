@@ -19,9 +19,10 @@ import { DiffView, UnifiedDiff } from './diff-view.js'
 import { DirectorySummary } from './directory-summary.js'
 import { Editor } from './editor.js'
 import { highlightSyntax } from './highlight.js'
-import { isJsonEqual, useApp, useQuery, useRemainingTtl } from './hooks.js'
+import { isJsonEqual, useApp, useQuery } from './hooks.js'
 import { PlanView } from './plan.js'
 import { momentToRestore } from './route.js'
+import { useRemainingTtl } from './use-polled-query.js'
 
 export function DetailPane(): JSX.Element {
   const { route, intent, editing, revision, liveUpdate } = useApp()

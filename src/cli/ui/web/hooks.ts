@@ -157,17 +157,3 @@ export function useWidth(ref: { readonly current: HTMLElement | null }): number 
   }, [ref])
   return width
 }
-
-const ttlIntervalMs = 2000
-
-/** Polls the seconds that a lease has left. A countdown would not notice its renewals. */
-export function useRemainingTtl(lease: string | undefined): number | undefined {
-  const [pollCount, setPollCount] = useState(0)
-  useLayoutEffect(() => {
-    if (lease === undefined) return undefined
-    const timer = setInterval(() => setPollCount((count) => count + 1), ttlIntervalMs)
-    return () => clearInterval(timer)
-  }, [lease])
-  const { result, params } = useQuery('ttl', lease === undefined ? undefined : { lease }, pollCount)
-  return params?.lease === lease ? result?.seconds : undefined
-}

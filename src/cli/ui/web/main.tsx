@@ -13,18 +13,11 @@ import {
   ObservationLog,
 } from '../model/history/revision-times.js'
 import { loadedRows } from '../model/keys/listing.js'
-import type {
-  ChangeIntent,
-  LiveUpdate,
-  Outage,
-  SessionInfo,
-  Timeline,
-  WriteResult,
-} from '../model/protocol.js'
+import type { ChangeIntent, SessionInfo, Timeline, WriteResult } from '../model/protocol.js'
 import { missingViewReason } from '../model/session/capabilities.js'
-import { contradictsHealth, describeLiveness } from '../model/session/liveness.js'
+import { describeLiveness } from '../model/session/liveness.js'
 import { AccessView } from './access.js'
-import { callStream, retryDelayMs, setRequestSource } from './api-client.js'
+import { setRequestSource } from './api-client.js'
 import { ClusterView } from './cluster.js'
 import { copyText, focusRows, Icon } from './components.js'
 import { DetailPane } from './detail-pane.js'
@@ -41,6 +34,7 @@ import { TimelineBar } from './timeline-bar.js'
 import { UnavailablePage } from './unavailable-page.js'
 import { useDeletedKeys } from './use-deleted-keys.js'
 import { useListing } from './use-listing.js'
+import { useClusterHealth, useLiveUpdates } from './use-live-updates.js'
 
 /**
  * Keeps the route, which describes what the UI shows, in sync with the URL fragment and the
@@ -75,50 +69,6 @@ function useRoute(sessionInfo: SessionInfo): [Route, AppState['navigate']] {
   return [route, navigate]
 }
 
-/** Subscribes to live updates while the page is open, and reconnects if the stream ends. */
-function useLiveUpdates(
-  sessionInfo: SessionInfo,
-): Pick<AppState, 'revision' | 'liveUpdate'> & { outage: Outage | undefined } {
-  const [liveUpdate, setLiveUpdate] = useState<LiveUpdate>()
-  const [outage, setOutage] = useState<Outage | undefined>({
-    cause: 'connecting',
-    sinceMs: Date.now(),
-  })
-  useEffect(() => {
-    const abortController = new AbortController()
-    const subscribe = async (): Promise<void> => {
-      while (!abortController.signal.aborted) {
-        let isFirst = true
-        try {
-          for await (const update of callStream('live', {}, abortController.signal)) {
-            // Changes made while the stream was disconnected are unknown. An update without `rows`
-            // makes the components reload their data.
-            const hasMissedChanges =
-              isFirst &&
-              (update.revision > sessionInfo.revision || update.restoreCount !== undefined)
-            if (isFirst || update.rows?.length !== 0)
-              setLiveUpdate(hasMissedChanges ? { ...update, rows: undefined } : update)
-            setOutage(update.outage)
-            isFirst = false
-          }
-        } catch {
-          // A stream that fails is handled like one that ends.
-        }
-        const endedAtMs = Date.now()
-        setOutage((previous) => ({
-          cause: 'disconnected',
-          sinceMs: previous?.sinceMs ?? endedAtMs,
-        }))
-        await new Promise((resolve) => setTimeout(resolve, retryDelayMs))
-      }
-    }
-    if (sessionInfo.kind === 'cluster') void subscribe()
-    return () => abortController.abort()
-  }, [sessionInfo])
-  const initialRevision = liveUpdate?.restoreCount === undefined ? sessionInfo.revision : 0
-  return { revision: Math.max(initialRevision, liveUpdate?.revision ?? 0), liveUpdate, outage }
-}
-
 /**
  * Loads the timeline, and reloads it every thousand revisions, after a restore of the cluster, and
  * when the backup's health changes. In between, it adds the revisions that the UI observes itself.
@@ -150,27 +100,6 @@ function useTimeline({
     const observations = mergeObservations(result.observations, log.observations)
     return { ...result, observations, newest: Math.max(result.newest, revision) }
   }, [result, revision])
-}
-
-const healthPollIntervalMs = 5000
-
-/** Polls the cluster's health, because the failure of a member produces no live update. */
-function useClusterHealth(
-  isWanted: boolean,
-  outage: Outage | undefined,
-): Pick<AppState, 'cluster' | 'backup'> {
-  const [pollCount, setPollCount] = useState(0)
-  const params = isWanted ? {} : undefined
-  const cluster = useQuery('cluster', params, `${pollCount} ${outage?.cause}`)
-  const backup = useQuery('backup', params, pollCount)
-  // The interval starts with a response, because during an outage a poll can take longer than that.
-  useEffect(() => {
-    if (cluster.result === undefined && cluster.error === undefined) return undefined
-    const timer = setTimeout(() => setPollCount((count) => count + 1), healthPollIntervalMs)
-    return () => clearTimeout(timer)
-  }, [cluster.result, cluster.error])
-  const isOutdated = cluster.result !== undefined && contradictsHealth(outage, cluster.result)
-  return { cluster: isOutdated ? { ...cluster, result: undefined } : cluster, backup }
 }
 
 /**
