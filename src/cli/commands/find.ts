@@ -7,7 +7,7 @@ import {
   type Search,
 } from '../../data/keyspace/search/search-filter.js'
 import { formatCount } from '../../platform/plural.js'
-import { anyText, parseWholeNumber, textOf } from '../framework/arguments/flag-values.js'
+import { parseWholeNumber, textOf } from '../framework/arguments/flag-values.js'
 import { argToBytes, defineCommand, parseLeaseId, UsageError } from '../framework/command.js'
 import {
   encryptionConfigFlag,
@@ -25,7 +25,7 @@ import { findWord } from '../output/plan.js'
 import type { SimpleRowWriter } from '../output/row-list.js'
 import { printKeys } from './find/existing.js'
 import { foundColumns, sortWords } from './find/listing.js'
-import { parseGlob, parseRegex, toKeySearch } from './find/patterns.js'
+import { parseGlob, parseRegex, parseSubstring, toKeySearch } from './find/patterns.js'
 
 export const findCommand = defineCommand({
   isPaged: true,
@@ -38,9 +38,9 @@ export const findCommand = defineCommand({
         parseGlob,
       )
       .option('--regex <re>', 'match the key against a regular expression', parseRegex)
-      .option('--value <text>', 'match values that contain this text', anyText)
+      .option('--value <text>', 'match values that contain this text', parseSubstring)
       .option('--value-regex <re>', 'match the value against a regular expression', parseRegex)
-      .option('--text <text>', 'match keys or values that contain this text', anyText)
+      .option('--text <text>', 'match keys or values that contain this text', parseSubstring)
       .option('--newer-than <rev>', 'match keys modified after this revision', parseWholeNumber)
       .option(
         '--larger <size>',

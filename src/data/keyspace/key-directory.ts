@@ -100,3 +100,7 @@ export function coveredDirectory(
 const isSubdirectory = (inner: KeyDirectory, outer: KeyDirectory): boolean =>
   startsWith(childPrefix(inner), childPrefix(outer)) &&
   (childPrefix(inner) === inner.prefix || isInDirectory(inner.prefix, outer))
+
+/** `job:1` is below `job:`, which ends with punctuation, but `/jobs/10` is not below `/jobs/1`. */
+export const endsWithPunctuation = (prefix: Buffer): boolean =>
+  /[\p{P}\p{S}]$/u.test(`${prefix}`.replaceAll('\ufffd', 'x'))

@@ -12,8 +12,10 @@ export const parseRegex = emptyMeans('itself', (text: string, previous?: unknown
   compilePattern(compileRegex, onlyPattern(text, previous)),
 )
 
+export const parseSubstring = emptyMeans('itself', onlyPattern)
+
 /** A pattern that replaced an earlier one would hide keys from a check. */
-function onlyPattern(text: string, previous: unknown): string {
+function onlyPattern(text: string, previous?: unknown): string {
   if (previous !== undefined) throw new ValueError('only one pattern is allowed')
   return text
 }

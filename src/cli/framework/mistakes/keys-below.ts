@@ -1,7 +1,11 @@
 // This module tells a user who named a single key that there are keys below it, because a prefix is
 // easily mistaken for a key.
 
-import { childPrefix, coveredDirectory } from '../../../data/keyspace/key-directory.js'
+import {
+  childPrefix,
+  coveredDirectory,
+  endsWithPunctuation,
+} from '../../../data/keyspace/key-directory.js'
 import type { KeyDirectory, Source } from '../../../data/keyspace/sources/source.js'
 import { formatCount } from '../../../platform/plural.js'
 import { prefixRange } from '../../../protocol/etcd/key-range.js'
@@ -19,11 +23,7 @@ export async function describeKeysBelow(
   return count ? formatKeysBelow(count, directory) : undefined
 }
 
-/** `job:1` is below `job:`, which ends with punctuation, but `/jobs/10` is not below `/jobs/1`. */
-export const endsWithPunctuation = (prefix: Buffer): boolean =>
-  /[\p{P}\p{S}]$/u.test(`${prefix}`.replaceAll('\ufffd', 'x'))
-
-/** Throws for a check or a deletion that has found nothing, if there are keys below its argument. */
+/** Throws for a check or a deletion that has found nothing, if keys are below its argument. */
 export async function refuseKeysBelow(
   source: Pick<Source, 'countKeys'>,
   { prefix, separator }: KeyDirectory,

@@ -6,7 +6,11 @@ import type {
   DeletedKeysQuery,
   Deletion,
 } from '../../../data/keyspace/deleted/deleted-keys.js'
-import { childPrefix, type KeyDirectory } from '../../../data/keyspace/key-directory.js'
+import {
+  childPrefix,
+  endsWithPunctuation,
+  type KeyDirectory,
+} from '../../../data/keyspace/key-directory.js'
 import type { KeySample } from '../../../data/keyspace/key-sample.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
 import { notAMomentMessage, parseMoment } from '../../../data/keyspace/sources/source-spec.js'
@@ -16,7 +20,6 @@ import { formatCount } from '../../../platform/plural.js'
 import { displayText } from '../../output/text/display-text.js'
 import { ValueError } from '../arguments/flag-values.js'
 import { type CommandContext, CommandError, UsageError } from '../command.js'
-import { endsWithPunctuation } from '../mistakes/keys-below.js'
 import { suggestSeparator } from '../suggested/suggested-command.js'
 import { printNotices } from './sources.js'
 

@@ -113,12 +113,6 @@ export function createEquality<Row>(
 export const isWord = (text: string): boolean =>
   !/^(null|true|false|)$/i.test(text) && JsonText.parse(text) === undefined
 
-export const holdsObject = (value: Value): boolean =>
-  value instanceof JsonText &&
-  (value.type === 'array'
-    ? [...value.children().values()].some(holdsObject)
-    : value.type === 'object')
-
 const withoutLeadingZeros = (id: string): string => id.replace(/^0+/, '')
 
 const openingBracket = 0x5b

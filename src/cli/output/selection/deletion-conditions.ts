@@ -1,8 +1,9 @@
 // This module has the rules that `del` adds to --where. A mistyped `=` selects nothing, but a
 // mistyped `!=` selects every key, so it selects only what it can compare.
+import { JsonText } from '../../../data/values/json-text.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import { UnsupportedFormatError } from '../result.js'
-import { type Equality, holdsObject, isWord, itemsOf } from './condition.js'
+import { type Equality, isWord, itemsOf } from './condition.js'
 import { fieldText } from './field-text.js'
 import { separatorPattern } from './other-readings.js'
 import { booleanSynonyms, isMistyped, isSameWord } from './other-spelling.js'
@@ -21,15 +22,12 @@ export function guardExclusion<Row>(
   { test, evidence, isLiteral, onObject }: ExclusionDeps<Row>,
 ): RowTest<Row> {
   const text = `${bytes}`
-  const problem = describeImpossibleText({ column, bytes }) ?? (!isLiteral && describeList(text))
+  const problem = describeImpossibleText({ column, bytes }) ?? (!isLiteral && describeSyntax(text))
   if (problem) throw new UnsupportedFormatError(`nothing deleted: ${problem}`)
   const keepsObjects = isWord(text)
   const spellings = [text, JSON.stringify(text), ...booleanSynonyms(text)]
   // The text may have the syntax of another language, as in `in("done")` or `^done$`.
-  const words = [
-    text.replace(/^[[({~"']+|[\])}"']+$/g, ''),
-    ...(text.match(/[\p{L}\p{M}\p{N}_.:@?=*-]+/gu) ?? []),
-  ]
+  const words = text.match(/[\p{L}\p{M}\p{N}_.:@?=*/+-]+/gu) ?? []
   const isMeant = (actual: string): boolean =>
     words.some((word) => isMistyped(actual, word) || matchesPattern(actual, word)) ||
     (actual !== '' &&
@@ -42,7 +40,8 @@ export function guardExclusion<Row>(
       // A missing ID is compared as 0.
       if (value === undefined && !column.kind?.isId)
         return column.describeUnreadable?.(row) ?? false
-      if (!keepsObjects || !holdsObject(value)) return test.judge(row)
+      if (!keepsObjects || !(value instanceof JsonText) || !holdsObject(value))
+        return test.judge(row)
       onObject(row)
       return false
     },
@@ -68,11 +67,17 @@ const nextConditionPattern = /^[^\w?]+[^?=<>]+[=<>]/
 const matchesPattern = (actual: string, word: string): boolean =>
   word.includes('*') && word.split(/\.?\*/).every((part) => actual.includes(part))
 
-const describeList = (text: string): string | undefined =>
-  /\s/.test(text) || separatorPattern.test(text)
-    ? `!= would keep only the keys with the whole text ${quoteGoString(text)}; ` +
-      'give each value and each condition its own --where, or add --literal if that text is meant'
-    : undefined
+const holdsObject = (json: JsonText): boolean =>
+  json.type === 'array' ? [...json.children().values()].some(holdsObject) : json.type === 'object'
+
+function describeSyntax(text: string): string | undefined {
+  const advice =
+    /\s/.test(text) || separatorPattern.test(text)
+      ? 'give each value and each condition its own --where'
+      : /\$[{A-Z_]/i.test(text) && 'put a shell variable in double quotes'
+  const problem = `!= would keep only the keys with the whole text ${quoteGoString(text)}`
+  return advice ? `${problem}; ${advice}, or add --literal if that text is meant` : undefined
+}
 
 function describeImpossibleText({ column, bytes }: Pick<Equality<never>, 'column' | 'bytes'>) {
   const { name, kind } = column

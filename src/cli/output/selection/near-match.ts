@@ -1,14 +1,11 @@
-// This module finds the value that shows `=` or `!=` to be a likely mistake, if no row has the text.
+// This module finds a value that shows `=` or `!=` to be a likely mistake, if no row has the text.
 import { JsonText } from '../../../data/values/json-text.js'
 import type { Finding } from '../columns/query-types.js'
 import type { Value } from '../columns/value.js'
 import { displayText } from '../text/display-text.js'
-import { createEquality, type Equality, itemsOf } from './condition.js'
+import { createEquality, type Equality, isWord, itemsOf } from './condition.js'
 import { fieldText } from './field-text.js'
 import { booleanSynonyms, createNearMatchFinder, isSameWord } from './other-spelling.js'
-
-/** A shell does not expand a variable between the single quotes that a condition often needs. */
-const variablePattern = /^\$(?:\{\w+\}|[A-Za-z_]\w*)$/
 
 const likelyMistake = (text: string): Finding => ({ text, severity: 'likelyMistake' })
 
@@ -16,10 +13,10 @@ const likelyMistake = (text: string): Finding => ({ text, severity: 'likelyMista
 export function createNearMatchCheck({ column, bytes, wantsEqual }: Equality<never>) {
   const { name } = column
   const typed = `${bytes}`
-  if (variablePattern.test(typed))
-    return () => likelyMistake(`no row has the text ${typed}; a variable needs double quotes`)
   const findNearMatch = createNearMatchFinder(typed)
-  const segments = name === 'key' && /[^/]/.test(typed) && `/${typed.replace(/^\/|\/$/g, '')}/`
+  // A text that begins with a slash then matches only at the start of a key.
+  const segments = name === 'key' && /[^/]/.test(typed) && `/${typed.replace(/\/$/, '')}/`
+  const jsonString = column.isStoredValue && isWord(typed) && JSON.stringify(typed)
   const synonyms = (column.isStoredValue ? booleanSynonyms(typed) : []).map((it) =>
     createEquality(column, { operator: '=', typed: Buffer.from(it) }),
   )
@@ -42,6 +39,8 @@ export function createNearMatchCheck({ column, bytes, wantsEqual }: Equality<nev
     }
     if (segments && value instanceof Uint8Array && `/${fieldText(value)}/`.includes(segments))
       return likelyMistake(`a condition compares whole keys, such as ${displayText(value)}`)
+    if (jsonString && typeof value === 'object' && fieldText(value).includes(jsonString))
+      return likelyMistake(`${name} has ${jsonString} only inside JSON; name the field that has it`)
     const difference =
       (typeof value === 'string'
         ? findNearMatch(value)

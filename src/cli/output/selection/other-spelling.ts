@@ -34,15 +34,17 @@ export function isMistyped(first: string, second: string): boolean {
   return isInside && short.slice(at + 1) === long.slice(at + 1)
 }
 
-const booleanWords = [
-  ['true', 'yes', 'y', 'on', '1'],
-  ['false', 'no', 'n', 'off', '0'],
-]
+/** A digit may also be a count, so it stands only for `true` or `false` itself. */
+const booleanWords = ['true yes y on', 'false no n off', 'true 1', 'false 0'].map((it) =>
+  it.split(' '),
+)
 
 /** Returns the other words for the boolean that a text may mean. */
 export function booleanSynonyms(text: string): readonly string[] {
   const word = text.toLowerCase()
-  return booleanWords.find((words) => words.includes(word))?.filter((it) => it !== word) ?? []
+  return booleanWords
+    .flatMap((words) => (words.includes(word) ? words : []))
+    .filter((it) => it !== word)
 }
 
 export type NearMatch = 'letter case' | 'a final newline' | 'letter case and a final newline'

@@ -4,11 +4,10 @@ import { JsonText } from '../../../data/values/json-text.js'
 import { GeneralError } from '../../../platform/operating-error.js'
 import type { Column } from '../columns/column.js'
 import type { Finding, Verdict } from '../columns/query-types.js'
-import type { Value } from '../columns/value.js'
 import { displayText } from '../text/display-text.js'
 import type { Comparison } from './comparison.js'
-import { type Equality, holdsObject, isWord, itemsOf } from './condition.js'
-import { fieldText, isEmptyField } from './field-text.js'
+import { type Equality, isWord, itemsOf } from './condition.js'
+import { isEmptyField } from './field-text.js'
 import { createNearMatchCheck } from './near-match.js'
 import { createReadingFinder } from './other-readings.js'
 
@@ -55,11 +54,6 @@ export function createEqualityTest<Row>(
     text: `${column.name} holds only objects, which equal no word; compare one of their fields`,
     severity: 'likelyMistake' as const,
   }
-  // A whole value may be a marker today, such as `deleted`, but `value!=done` lacks its field.
-  const isObject = (value: Value): boolean =>
-    value instanceof JsonText
-      ? value.type === 'object'
-      : !wantsEqual && column.isStoredValue === true && /^\s*\{\s*"/.test(`${fieldText(value)}`)
   const isContradictable = (): boolean => rival !== undefined && evidence.contradiction !== false
   return {
     column,
@@ -75,7 +69,7 @@ export function createEqualityTest<Row>(
         evidence.nearMatch ??= findNearMatch(value)
       }
       if (evidence.onlyObjects !== false && !isEmptyField(value))
-        evidence.onlyObjects = isObject(value) && onlyObjects
+        evidence.onlyObjects = value instanceof JsonText && value.type === 'object' && onlyObjects
       if (!isEmptyField(value) && isContradictable()) {
         const isPossible = itemsOf(value, column) || (hasText && rival?.isEqual(value))
         const isSameText = rival?.bytes.equals(bytes)
@@ -93,7 +87,6 @@ export const requirePresence = <Row>({ column, bytes }: Equality<Row>, test: Row
     const verdict = test.judge(row)
     if (verdict !== true) return verdict
     const value = column.value(row)
-    if (holdsObject(value) && isWord(`${bytes}`)) return `has an object in ${column.name}`
     const isEmptyJson = value instanceof JsonText && /^[[{]\s*[\]}]$/.test(value.text)
     return !isEmptyField(value) && !(isEmptyJson && bytes.length === 0)
   },

@@ -69,8 +69,8 @@ describe('a text that a row has in another form', () => {
     ],
   )
   check(withField([{ phase: 'Failed' }, null]), [
-    [`${get} ${none} value.x=Failed`, /^4 .*holds only objects/],
-    [`${get} --where key=/j/1 --require value.x!=Failed`, /^4 .*holds only objects/],
+    [`${get} ${none} value.x=Done`, /^4 .*holds only objects/],
+    [`${get} --where key=/j/1 --require value.x!=Done`, /^4 .*holds only objects/],
     [`${get} --where key=/j/1 --require value.x!= --require value.x!=null`, '0'],
   ])
   check(withField(['done', 'new']), [
@@ -83,18 +83,18 @@ describe('a text that a row has in another form', () => {
       'in(done)',
       '^done$',
       '%done%',
-      'done/new',
+
       '「done」',
       'ｄｏｎｅ',
       '$KEEP',
+      '/k/$KEEP',
       'in["done"]',
       'done+size<3',
       'done/key!=x',
     ].map((text) => [`${del} --where value.x!=${text}`, /^4 .*nothing deleted/, '1 2']),
-    ...['not-done', 'done?n=3', 'in(gone)'].map((text) => [
-      `${del} --where value.x!=${text}`,
-      '0 | 2',
-    ]),
+    ...['not-done', 'release/done', 'done+7', '/api/*', '$5', 'done?n=3', 'in(gone)'].map(
+      (text) => [`${del} --where value.x!=${text}`, '0 | 2'],
+    ),
     [`${get} ${none} value.x=~on`, /^4 .*no patterns/],
     [`${get} ${none} value.x=~/on`, '0'],
     ['find /j --count-by count:value.x', /^4 .*two columns are named "count"/],
@@ -131,7 +131,7 @@ describe('another word for a boolean', () => {
   ])
   check(['true', 'false'], [[`${del} --where value!=yes`, refused, '1 2']])
   check(withField(['on', 'off']), [[`${del} --where value.x!=yes`, refused, '1 2']])
-  check(withField(['off', 2]), [[`${get} --where value.x=yes --expect-count 0`, '0']])
+  check(withField(['off', 1]), [[`${get} --where value.x=yes --expect-count 0`, '0']])
 })
 
 describe('del with != and a star', () => {
@@ -150,30 +150,31 @@ describe('del with != and a star', () => {
 describe('a part of a key', () => {
   test.each([
     ...['/j/main/', '/j/main', 'main', 'j/main/1', '1'].map((it) => [it, /^4 .*whole keys/]),
-    ...['/j/mai', '/j/other/', '/j/main/2'].map((it) => [it, /^0 \| 1$/]),
+    ...['/j/mai', '/main/1', '/j/other/', '/j/main/2'].map((it) => [it, /^0 \| 1$/]),
   ])('del with key!=%s beside /j/main/1 gives %s', async (text, expected) => {
     await store(['a'], '/j/main/')
     expect(await tsctl(`${del} --where key!=${text}`)).toMatch(expected)
   })
 })
 
-describe('a word for a value that is an object or is quoted', () => {
+describe('a word that is inside JSON', () => {
+  const refused = /^4 .*only inside JSON.*--literal/
   check(withField(['running', 'done']), [
-    [`${del} --where value!=running`, /^4 .*holds only objects/, '1 2'],
-    [`${get} --require value!=running`, /^4 .*holds only objects/],
-    [`${del} --where value=deleted`, '0 | 0', '1 2'],
-    [`${get} --where value.x=$STATE --expect-count 0`, /^4 .*double quotes/],
-    [`${get} --where value.x=$5 --expect-count 0`, '0'],
+    [`${del} --where value!=running`, refused, '1 2'],
+    [`${get} --require value!=running`, refused],
+    [`${get} --where value=running --expect-count 0`, refused],
+    [`${get} --require value!=deleted`, '0'],
+    [`${get} --where value.x=$PLACEHOLDER --expect-count 0`, '0'],
   ])
   check([{ x: 1 }, 'running'], [[`${del} --where value!=running`, '0 | 1', '2']])
   check(['"running"', 'running'], [[`${del} --where value!=running`, /^4 /, '1 2']])
-  check(withField([{ phase: 'Failed' }, [{ name: 'Failed' }], 'ok', ['ok']]), [
-    [`${get} --require value.x!=Failed`, /^7 \| 1 2 \| .*has an object in value.x/],
-    [`${get} --require value.x!=null`, '0'],
+  check(withField([[{ name: 'Failed' }], { cert: 'a' }, 'ok']), [
+    [`${get} --require value.x!=Failed`, refused],
+    [`${get} --require value.x!=disabled`, '0'],
   ])
 })
 
-test.each(['--name', '--regex', '--value-regex'])('find refuses a second %s', async (flag) => {
+test.each(['--name', '--regex', '--value', '--text'])('find refuses a second %s', async (flag) => {
   expect(await tsctl(`find /j ${flag} 1 ${flag} 2 --expect-count 0`)).toMatch(/only one pattern/)
 })
 

@@ -107,7 +107,7 @@ export interface DeletedRow {
   revision: number | undefined
   /** The last revision at which the key can be read. The keys of one deletion share it. */
   revisionBefore: number
-  /** The number of keys in this deletion and all later ones, including those that are not listed. */
+  /** The number of keys in this deletion and all later ones, including unlisted keys. */
   sinceCount: number
   time: Interval | undefined
 }

@@ -156,8 +156,8 @@ class RestoreCollector {
     const ended = await this.#liveLeases.findEnded(planned.map(({ lease }) => lease))
     const steps = planned.filter(({ lease }) => !ended.has(lease))
     const notes = keyCountNote(planned.length - steps.length, [
-      'is skipped because its lease has ended; the command below writes it with --leases drop',
-      'are skipped because their leases have ended; the command below writes them with --leases drop',
+      'is skipped because its lease has ended; --leases drop in the command writes it',
+      'are skipped because their leases have ended; --leases drop in the command writes them',
     ])
     return { steps, notes, options: Object.values(this.#options).filter(({ count }) => count > 0) }
   }
