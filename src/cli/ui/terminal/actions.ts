@@ -536,6 +536,6 @@ export function applyLocation(
 }
 
 function withSearch(state: State, text: string): State {
-  const search = { text, rows: [], scannedCount: 0, isDone: false }
+  const search = { text, rows: [], scannedCount: 0, isDone: false, revision: state.revision }
   return withCursor({ ...state, search, focus: 'list' }, 0)
 }

@@ -10,6 +10,7 @@ import {
 import {
   describeDeletedList,
   formatDeletionMoment,
+  hasDeletedKeys,
   restoreSelected,
   restoreSince,
   selectedDeletedKeys,
@@ -73,11 +74,14 @@ export function restoreIntent(
 ): ChangeIntent | undefined {
   const { prefix, at } = state
   const key = keyUnderCursor(state)
-  if (key === undefined) return undefined
   if (at !== undefined)
-    return { what: 'restore', key: scope === 'all' ? undefined : key, prefix, at }
+    return key === undefined
+      ? undefined
+      : { what: 'restore', key: scope === 'all' ? undefined : key, prefix, at }
+  const list = deletedList(state).result
+  if (list === undefined || !hasDeletedKeys(list)) return undefined
   if (scope === 'all') return { what: 'undelete', prefix, keys: undefined }
-  const rows = deletedList(state).result?.rows ?? []
+  const { rows } = list
   const row = rows[cursorIndex(state)]
   const { intent, count } =
     scope === 'since' && row !== undefined

@@ -104,6 +104,8 @@ export interface Search {
   readonly rows: readonly Row[]
   readonly scannedCount: number
   readonly isDone: boolean
+  /** The revision at which the search began. Later matches are not added. */
+  readonly revision?: number
 }
 
 export interface Cursor {

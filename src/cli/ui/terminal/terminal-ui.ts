@@ -131,7 +131,9 @@ class TerminalUi {
       const [state, effect] = Array.isArray(next) ? next : [next]
       const previousState = this.#state
       this.#state = state
-      if (state.search?.text !== previousState.search?.text) this.#restartSearch()
+      const [search, previous] = [state.search, previousState.search]
+      if (search?.text !== previous?.text || search?.revision !== previous?.revision)
+        this.#restartSearch()
       if (effect !== undefined) this.#startEffect(effect)
       this.#scheduleRender()
     })
@@ -256,7 +258,11 @@ class TerminalUi {
       case 'plan':
         return { what: 'planned', plan: await methods.plan(effect.intent) }
       case 'write':
-        return { what: 'written', written: await methods.write(effect), planId: effect.plan }
+        try {
+          return { what: 'written', written: await methods.write(effect), planId: effect.plan }
+        } catch (error) {
+          return { what: 'stopped', message: errorMessage(error), writes: await methods.writes({}) }
+        }
       case 'resolve': {
         const { revision } = await methods.moment({ at: effect.time })
         return { what: 'resolved', prompt: effect.prompt, revision }

@@ -2,6 +2,7 @@
 // an optional effect. It is pure, so a test is just a list of events.
 
 import { formatCount } from '../../../platform/plural.js'
+import { skipReasons } from '../model/editing/write-message.js'
 import type {
   LiveUpdate,
   PathLocation,
@@ -54,6 +55,7 @@ import {
  *     resolved   a time from a prompt was resolved to its revision
  *     located    a path from the search prompt was looked up
  *     written    a plan was executed
+ *     stopped    a write has failed, possibly halfway
  *     opened     the UI switched to another cluster or backup
  *     said       a status message should be shown
  */
@@ -87,6 +89,7 @@ export type Event =
   | { readonly what: 'resolved'; readonly prompt: MomentPrompt; readonly revision: number }
   | { readonly what: 'located'; readonly path: string; readonly location: PathLocation | undefined }
   | { readonly what: 'written'; readonly written: WriteResult; readonly planId: number }
+  | { readonly what: 'stopped'; readonly message: string; readonly writes: readonly WriteResult[] }
   | { readonly what: 'opened'; readonly sessionInfo: SessionInfo }
   | { readonly what: 'said'; readonly message: string }
 
@@ -133,6 +136,8 @@ export function update(state: State, event: Event): Transition {
       return applyRevision(state, event.prompt, String(event.revision))
     case 'located':
       return applyLocation(state, event.path, event.location)
+    case 'stopped':
+      return { ...state, message: event.message, writes: event.writes }
     case 'opened':
       return { ...initialState(event.sessionInfo, state.size, state.now), drafts: state.drafts }
     case 'said':
@@ -174,7 +179,7 @@ function withSearchBatch(
   if (search === undefined || search.text !== text) return state
   const allRows = rows.length === 0 ? search.rows : [...search.rows, ...rows]
   const message = warning ?? state.message
-  return { ...state, message, search: { text, rows: allRows, scannedCount, isDone } }
+  return { ...state, message, search: { ...search, rows: allRows, scannedCount, isDone } }
 }
 
 /** Keeps an edited value as a draft until it is written or the user declines to write it. */
@@ -199,11 +204,14 @@ function withWriteResult(
     count === 0
       ? `Nothing was written${draftNote}`
       : `${title}: done at revision ${revision}; press u to undo`
-  const skippedTexts = skippedKeys.map(({ key, reason }) => `${key} ${skipReasons[reason]}`)
+  const skippedTexts = skippedKeys.map(
+    ({ key, reason }) => `${key} was skipped: ${skipReasons[reason]}`,
+  )
   const othersText =
     skippedKeys.length > 1 ? ` and ${formatCount(skippedKeys.length - 1, 'other key')}` : ''
   const message = skippedKeys.length === 0 ? outcome : `${outcome}; ${skippedTexts[0]}${othersText}`
-  const writes = count === 0 ? state.writes : [result, ...state.writes]
+  const otherWrites = state.writes.filter(({ id }) => id !== result.id)
+  const writes = count === 0 ? state.writes : [result, ...otherWrites]
   return {
     ...withSlowQueriesReloaded(state),
     plan: undefined,
@@ -211,9 +219,4 @@ function withWriteResult(
     message,
     drafts: count === 0 ? state.drafts : drafts,
   }
-}
-
-const skipReasons = {
-  changed: 'was skipped: another client changed it',
-  denied: 'was skipped: this user may not write it',
 }

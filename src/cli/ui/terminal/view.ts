@@ -182,8 +182,10 @@ function describeLocation(state: State): [label: string, prefix: string] {
   if (state.sourceCursor !== undefined) return ['Clusters and backups', '']
   if (view === 'cluster') return ['Cluster', '']
   if (view === 'access') return ['Access', '']
+  const isOutdated = state.at === undefined && (search?.revision ?? Infinity) < state.revision
+  const age = isOutdated ? ` as of revision ${search?.revision}` : ''
   const labels = {
-    keys: search?.text === undefined ? '' : 'Search results: ',
+    keys: search?.text === undefined ? '' : `Search results${age}: `,
     space: 'Space: ',
     deleted: 'Deleted keys: ',
     changes: 'Changed keys: ',

@@ -9,6 +9,7 @@ import { escapeInvisible } from '../model/format.js'
 import {
   describeDeletedList,
   formatDeletionMoment,
+  hasDeletedKeys,
   restoreSelected,
   restoreSince,
   selectedDeletedKeys,
@@ -41,7 +42,7 @@ export function DeletedKeyList(): JSX.Element {
       ))}
       {list.count === 0 ? (
         <div class="blank">
-          <h2>No deleted keys</h2>
+          <h2>{hasDeletedKeys(list) ? 'All deleted keys had a lease' : 'No deleted keys'}</h2>
           <p>
             Keys deleted before the last compaction are listed only if the context has a backup.
           </p>
@@ -80,15 +81,16 @@ interface RestoreBarProps {
   choice: ReadonlySet<string> | undefined
 }
 
-function RestoreBar({ list: { rows, count }, choice }: RestoreBarProps): JSX.Element | null {
+function RestoreBar({ list, choice }: RestoreBarProps): JSX.Element | null {
   const { route, sessionInfo, setIntent } = useApp()
   const { in: prefix } = route
+  const { rows, count } = list
   const chosenRow = rows.find(({ key }) => key === route.key) ?? rows[0]
-  if (chosenRow === undefined) return null
+  if (!hasDeletedKeys(list)) return null
   if (!sessionInfo.canWrite)
     return <p class="notice">{escapeInvisible(describeReadOnlyRestore(sessionInfo, prefix))}</p>
   const selected = restoreSelected(prefix, rows, choice)
-  const since = restoreSince(prefix, chosenRow)
+  const since = chosenRow && restoreSince(prefix, chosenRow)
   return (
     <div class="bar past restores">
       <button
@@ -100,20 +102,22 @@ function RestoreBar({ list: { rows, count }, choice }: RestoreBarProps): JSX.Ele
       >
         Restore {formatNumber(selected.count)} selected…
       </button>
-      <button
-        type="button"
-        title="Restore everything deleted since the row that you click"
-        onClick={() => setIntent(since.intent)}
-      >
-        Restore {formatNumber(since.count)} since revision {chosenRow.revisionBefore + 1}…
-      </button>
+      {since && (
+        <button
+          type="button"
+          title="Restore everything deleted since the row that you click"
+          onClick={() => setIntent(since.intent)}
+        >
+          Restore {formatNumber(since.count)} since revision {chosenRow.revisionBefore + 1}…
+        </button>
+      )}
       <button
         type="button"
         data-does="undelete-all"
         title="Restore all deleted keys (B)"
         onClick={() => setIntent({ what: 'undelete', prefix, keys: undefined })}
       >
-        Restore all {formatNumber(count)}…
+        Restore all{count > 0 && ` ${formatNumber(count)}`}…
       </button>
     </div>
   )

@@ -36,14 +36,18 @@ export function DirectorySummary(): JSX.Element {
   const { sessionInfo, route, timeline, isReady, navigate, setIntent, deleted } = useApp()
   const { in: directory, at } = route
   const shorten = useShortKeys('.detail .recent .name')
-  const { result, params } = useLiveQuery(
+  const { result, params, error } = useLiveQuery(
     'recent',
     at || !isReady ? undefined : { prefix: directory },
     (update) => affectsPrefixes(update, [directory]),
   )
   const deletedRows = params?.prefix === directory ? (deleted.result?.rows ?? []) : []
-  if (result === undefined || result.count + deletedRows.length === 0) {
-    return <section class="detail" aria-label="Value" />
+  if (error !== undefined || result === undefined || result.count + deletedRows.length === 0) {
+    return (
+      <section class="detail" aria-label="Value">
+        {error && <p class="blank dim">The last changes are unknown.</p>}
+      </section>
+    )
   }
   const { prefix = directory } = params ?? {}
   const isProtected = sessionInfo.protected.some(

@@ -21,7 +21,7 @@ export function DirectoryTree(): JSX.Element {
   useEffect(() => {
     setExpanded((previous) => new Set([...previous, ...ancestorDirectories(route.in)]))
   }, [route.in])
-  const root = sessionInfo.prefix === '' || route.in === '' ? '' : sessionInfo.prefix
+  const root = route.in.startsWith(sessionInfo.prefix) ? sessionInfo.prefix : ''
   const select = (prefix: string): void => {
     setExpanded((previous) => new Set([...previous, prefix]))
     const target = isDirectory(prefix)

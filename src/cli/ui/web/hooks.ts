@@ -56,6 +56,7 @@ export interface AppState {
   /** The writes made in this session, newest first. */
   readonly writes: readonly WriteResult[]
   onWritten(result: WriteResult): void
+  setWrites(writes: readonly WriteResult[]): void
   /** The tsctl command that is equivalent to the previewed change. */
   readonly command: string | undefined
   setCommand(command: string | undefined): void

@@ -70,8 +70,15 @@ export function ListPane({ isTreeOpen, onToggleTree }: ListPaneProps): JSX.Eleme
 }
 
 function KeyList(): JSX.Element {
-  const { route, rowList } = useApp()
+  const { route, rowList, sessionInfo } = useApp()
   const { listing, search, error, isLoaded, retry } = rowList
+  if (error !== undefined && sessionInfo.readablePaths?.every((it) => !route.in.startsWith(it)))
+    return (
+      <div class="blank">
+        <h2>This user may not list {escapeInvisible(route.in) || 'all keys'}</h2>
+        <p>The tree has the prefixes and keys that the user may read.</p>
+      </div>
+    )
   const count = rowCount(listing)
   const isEmpty = isLoaded && count === 0 && search?.isDone !== false
   return (

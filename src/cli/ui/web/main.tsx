@@ -164,7 +164,7 @@ function App({ sessionInfo, openSource }: AppProps): JSX.Element {
     setIntent(undefined)
     // If nothing was written because of a conflict, the editor stays open with its text.
     if (written.writtenCount + written.deletedCount > 0) {
-      setWrites((previous) => [written, ...previous])
+      setWrites((previous) => [written, ...previous.filter(({ id }) => id !== written.id)])
       setEditing(undefined)
     }
     showToast(formatWriteResult(written))
@@ -192,6 +192,7 @@ function App({ sessionInfo, openSource }: AppProps): JSX.Element {
     showToast,
     writes,
     onWritten,
+    setWrites,
     intent,
     setIntent,
     editing,

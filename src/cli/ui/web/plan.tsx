@@ -151,7 +151,7 @@ export function PlanActions({
   /** Requests a new plan, because repeating the write of this one would fail again. */
   onStale(): void
 }): JSX.Element {
-  const { onWritten, setCommand, intent } = useApp()
+  const { onWritten, setWrites, setCommand, intent } = useApp()
   const [isWriting, setWriting] = useState(false)
   const [failure, setFailure] = useState<string>()
   useEffect(() => setFailure(undefined), [intent])
@@ -162,7 +162,9 @@ export function PlanActions({
     setWriting(true)
     setFailure(undefined)
     callMethod('write', { plan: plan.id })
-      .then(onWritten, (error: Error) => {
+      .then(onWritten, async (error: Error) => {
+        // A part may have been written, which `u` must then undo before any earlier change.
+        await callMethod('writes', {}).then(setWrites, () => undefined)
         setFailure(error.message)
         if (!isRetryable(error)) onStale()
       })

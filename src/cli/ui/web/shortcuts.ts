@@ -42,12 +42,15 @@ const elementObserver = new MutationObserver(() => tryPendingAction())
 let tryPendingAction = (): void => undefined
 
 /**
- * Clicks or focuses an element as soon as it exists, because the user may press a key before the
+ * Acts on an element as soon as it exists, because the user may press a key before the
  * data has loaded. The next key press or click cancels the wait.
  */
-function whenRendered(selector: string, ...methods: readonly ('click' | 'focus')[]): void {
+function whenRendered(
+  selector: string,
+  ...methods: readonly ('click' | 'focus' | 'select')[]
+): void {
   tryPendingAction = () => {
-    const target = findElement(selector)
+    const target = document.querySelector<HTMLInputElement>(selector)
     if (target === null) return
     elementObserver.disconnect()
     for (const method of methods) target[method]()
@@ -62,7 +65,7 @@ export function handleShortcut(event: KeyboardEvent, app: AppState): void {
   const { key, target, ctrlKey, metaKey, altKey } = event
   const isTyping =
     target instanceof Element && target.matches('input:not([type=checkbox]), textarea, select')
-  if ((ctrlKey || metaKey) && key === 'Enter') findElement('[data-does=write]')?.click()
+  if ((ctrlKey || metaKey) && key === 'Enter') confirmChange(app)
   else if (key === 'Escape') goBack(app)
   if (key === 'Escape' || isTyping || ctrlKey || metaKey || altKey) return
   const actions = shortcutActions(app)
@@ -70,6 +73,13 @@ export function handleShortcut(event: KeyboardEvent, app: AppState): void {
   if (action === undefined) return
   event.preventDefault()
   action()
+}
+
+/** A change is written only after its preview has been shown. */
+function confirmChange({ editing, intent, showToast }: AppState): void {
+  const button = findElement('[data-does=write]')
+  if (button !== null) button.click()
+  else if ((editing ?? intent) !== undefined) showToast('Not written: no change is previewed yet')
 }
 
 /**
@@ -112,7 +122,7 @@ function shortcutActions(app: AppState): Readonly<Record<string, () => void>> {
   return {
     '/'() {
       navigate({ view: 'keys' }, true)
-      whenRendered('#find', 'focus')
+      whenRendered('#find', 'focus', 'select')
     },
     '@': openMenu('moment'),
     c: openMenu('source'),

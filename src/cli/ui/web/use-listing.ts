@@ -204,9 +204,7 @@ class ListingLoader {
     }
     const { revision, rows = revision > this.#state.revision ? undefined : [] } = liveUpdate
     this.#state = { ...this.#state, revision: Math.max(this.#state.revision, revision) }
-    const changedRows = rows?.filter(({ key }) =>
-      find === undefined ? key.startsWith(prefix) : this.#hasKey(key),
-    )
+    const changedRows = rows?.filter(({ key }) => key.startsWith(prefix))
     if (changedRows?.length === 0) return
     if (changedRows !== undefined && at === undefined) {
       const listing =
@@ -214,7 +212,10 @@ class ListingLoader {
           ? withChanges(this.#state.listing, changedRows)
           : searchListing(withChangedMatches(loadedRows(this.#state.listing), changedRows))
       this.#updateState({ listing })
-    } else if (!this.#isReloadScheduled) {
+      // Only another search shows which keys match now.
+      if (find === undefined) return
+    }
+    if (!this.#isReloadScheduled) {
       this.#isReloadScheduled = true
       setTimeout(
         () => {
@@ -341,10 +342,6 @@ class ListingLoader {
   #delayNextReload(requestedAtMs: number): void {
     const nowMs = performance.now()
     this.#nextReloadAtMs = nowMs + reloadBackoffFactor * (nowMs - requestedAtMs)
-  }
-
-  #hasKey(key: string): boolean {
-    return this.#state.listing.pages.some(({ rows }) => rows?.some((row) => row.key === key))
   }
 
   #updateState(changes: Partial<ListingState>): void {

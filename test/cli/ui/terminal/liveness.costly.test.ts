@@ -68,3 +68,16 @@ test('pressing 2 again measures the space again', async () => {
   screen.type('2')
   await screen.waitForScreen(/\b2 keys/)
 })
+
+test('a search says as of when it is after a change, and can be repeated', async () => {
+  const { env, run } = await startServer()
+  await run('put a needle')
+  const screen = startBrowse([], env)
+  await screen.waitForScreen(/▸ a/)
+  screen.type('/needle\r')
+  await screen.waitForScreen(/Search results: /)
+  await run('put zz needle')
+  await screen.waitForScreen(/Search results as of revision 2/)
+  screen.type('/\x15needle\r')
+  await screen.waitForScreen(/Search results: .*zz/s)
+})

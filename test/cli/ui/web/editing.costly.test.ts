@@ -23,6 +23,8 @@ describeWithBrowser('changing keys in the web UI', () => {
     await cluster?.[Symbol.asyncDispose]()
   })
   beforeEach(async () => {
+    // A revision can be compacted only once.
+    await cluster.put('/reset', '')
     await cluster.clear()
     await cluster.run('compact', String(cluster.revision()))
   })
@@ -130,6 +132,43 @@ describeWithBrowser('changing keys in the web UI', () => {
     await button(/^Restore 2 since revision/).click()
     await confirm('Write 2 keys')
     expect(Object.keys(await cluster.contents())).toEqual(['/app/second0', '/app/third0'])
+  })
+
+  test('opens a deleted directory by its path, and restores its only, leased key', async () => {
+    await cluster.put('/a/k', 'v')
+    await cluster.run('put', '/gone/k', 'v', '--lease', await cluster.grantLease())
+    await cluster.delete('/gone/k')
+    await open({ in: '/a/' })
+    for (const path of ['/a/k', '/gone/']) {
+      await page.keyboard.press('/')
+      await page.keyboard.type(`${path}\n`)
+      await page.getByRole('heading', { name: path === '/a/k' ? path : 'No keys here' }).waitFor()
+    }
+    await page.keyboard.press('x')
+    await button('Restore all…').click()
+    await page.getByRole('checkbox', { name: /Include 1 key with a lease/ }).check()
+    await confirm('Write 1 key')
+    expect(await cluster.contents()).toEqual({ '/a/k': 'v', '/gone/k': 'v (leased)' })
+  })
+
+  test('u undoes a write whose response was lost', async () => {
+    await using failing = await startEditedCluster(shortTimeouts)
+    await failing.put('/k', 'old')
+    await open({ key: '/k' }, failing)
+    await button('Delete…').click()
+    await button(/^Delete 1 key/).waitFor()
+    let commitCount = 0
+    failing.server.server.service.store.onChange(
+      () => ++commitCount === 1 && failing.proxy.refuse(),
+    )
+    await button(/^Delete 1 key/).click()
+    await page.getByRole('alert').getByText('Writing failed').waitFor()
+    failing.proxy.resume()
+    await page.keyboard.press('Escape')
+    await page.keyboard.press('u')
+    await confirm('Write 1 key')
+    expect(await failing.contents()).toEqual({ '/k': 'old' })
+    await page.goto('about:blank')
   })
 
   test('copies text exactly, and offers no copy of a binary value', async () => {

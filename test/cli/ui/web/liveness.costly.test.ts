@@ -56,6 +56,29 @@ describeWithBrowser('the web UI', () => {
     }
   })
 
+  test('a search gains and loses matches as the keys change', async () => {
+    const { env, run } = await startServer()
+    await run('put /app/a needle')
+    const { page, row, waitForStatus } = await openUi(['/app/'], env)
+    await waitForStatus(/^ live$/)
+    await page.getByRole('searchbox').fill('needle')
+    await page.getByText('1 key found').waitFor()
+    await run('put /app/a other')
+    await run('put /app/zz needle')
+    await row(/zz/).waitFor()
+    await row(/other/).waitFor({ state: 'detached' })
+    expect(await row(/./).count()).toBe(1)
+  })
+
+  test('a user who may read one key sees it, and learns why its prefix is not listed', async () => {
+    const { endpoint } = await startServer()
+    const { userEnv } = await setUpRestrictedUser(endpoint, ['/db/host'])
+    const { page } = await openUi([], userEnv)
+    await page.getByRole('heading', { name: 'This user may not list /db/' }).waitFor()
+    await page.getByRole('region', { name: 'The value' }).getByText('old').waitFor()
+    expect(await page.getByText('Loading failed').count()).toBe(0)
+  })
+
   test('is not live without a quorum, still shows the keys, and recovers', async () => {
     await using cluster = await startCluster()
     const env = { ETCDCTL_ENDPOINTS: cluster.endpoints.join(',') }

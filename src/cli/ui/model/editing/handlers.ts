@@ -3,7 +3,7 @@ import type { CommandContext } from '../../../framework/command.js'
 import { openDestination } from '../../../framework/sources/destination.js'
 import { formatSuggestedCommand } from '../../../framework/suggested/suggested-command.js'
 import type { ValueDecoder } from '../../../output/text/decode.js'
-import type { EditingMethods, SessionInfo, WriteResult } from '../protocol.js'
+import type { EditingMethods, SessionInfo } from '../protocol.js'
 import { rejectRequest } from '../screen-error.js'
 import type { Handlers } from '../session/handler-types.js'
 import type { SourceCache } from '../session/source-cache.js'
@@ -24,7 +24,10 @@ interface EditedSession {
   start(): Promise<SessionInfo>
 }
 
-export function createEditingHandlers(deps: EditingDeps, session: EditedSession) {
+export function createEditingHandlers(
+  deps: EditingDeps,
+  session: EditedSession,
+): Handlers<EditingMethods> {
   const { cache, start } = session
   let planner: Promise<Planner> | undefined
   const openPlanner = (): Promise<Planner> =>
@@ -46,17 +49,16 @@ export function createEditingHandlers(deps: EditingDeps, session: EditedSession)
       await cache.reopenLatest().catch(() => undefined)
       return writeResult
     },
+    writes: async () => (await planner)?.undoableWrites() ?? [],
   }
-  return {
-    methods: session.canWrite ? writeHandlers : readOnlyHandlers,
-    listUndoableWrites: async (): Promise<WriteResult[]> => (await planner)?.undoableWrites() ?? [],
-  }
+  return session.canWrite ? writeHandlers : readOnlyHandlers
 }
 
 /** A read-only session gets these handlers, so it has no code path that writes. */
 const readOnlyHandlers: Handlers<EditingMethods> = {
   plan: async () => rejectRequest('this session is read-only'),
   write: async () => rejectRequest('this session is read-only'),
+  writes: async () => [],
 }
 
 /**

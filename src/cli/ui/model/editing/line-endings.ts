@@ -9,18 +9,22 @@ export const normalizeLineEndings = (text: string): string => text.replace(lineE
 
 /**
  * Returns `edited` with the line endings of `original`. An unchanged or rewritten line keeps its
- * own ending, and a new line gets that of the line before it.
+ * own ending, and a new line gets that of the line before it. A lone CR counts for that only in a
+ * text without LF, because it is otherwise a character in a line, as in a progress bar.
  */
 export function restoreLineEndings(edited: string, original: string): string {
   if (!original.includes('\r')) return edited
   const oldEndings = original.match(lineEnding) ?? []
   const lines = edited.split('\n')
   const oldIndexes = findOldIndexes(original.split(lineEnding), lines)
-  let ending = oldEndings[0] ?? '\n'
+  const hasLineFeed = original.includes('\n')
+  let newEnding = oldEndings.find((it) => it !== '\r') ?? '\r'
+  let ending = newEnding
   const parts: string[] = []
   for (const [index, line] of lines.slice(0, -1).entries()) {
     const previous = ending
-    ending = oldEndings[oldIndexes[index] ?? -1] ?? previous
+    ending = oldEndings[oldIndexes[index] ?? -1] ?? newEnding
+    if (ending !== '\r' || !hasLineFeed) newEnding = ending
     // An LF directly after a CR would merge with it into one line ending.
     if (index > 0 && line === '' && previous === '\r' && ending === '\n') ending = '\r'
     parts.push(line, ending)

@@ -65,6 +65,8 @@ interface WriteProgress {
   readonly writeId: number
   /** The steps whose transactions the cluster has confirmed. */
   readonly writtenSteps: Set<PlannedChange>
+  /** The steps whose responses were lost, so that they may have been written. */
+  readonly unconfirmedSteps: Set<PlannedChange>
   /** The last revision that was written, or 0. */
   revision: number
   /** The command that undoes each attempt, newest first. */
@@ -136,6 +138,7 @@ export class Planner {
     const progress = prepared.progress ?? {
       writeId: ++this.#lastId,
       writtenSteps: new Set(),
+      unconfirmedSteps: new Set(),
       revision: 0,
       undoCommands: [],
     }
@@ -144,10 +147,12 @@ export class Planner {
       skippedKeys = await this.#writeRemainingSteps(prepared, progress)
     } catch (error) {
       storeBounded(this.#plans, id, { ...prepared, progress })
-      const steps = [...progress.writtenSteps]
-      if (steps.length === 0) throw error
+      const { writtenSteps, unconfirmedSteps } = progress
+      const steps = prepared.steps.filter((it) => writtenSteps.has(it) || unconfirmedSteps.has(it))
       this.#recordWrite({ ...prepared, steps }, progress, [])
-      const done = `${formatNumber(steps.length)} of ${formatCount(prepared.steps.length, 'key')}`
+      if (writtenSteps.size === 0) throw error
+      const total = formatCount(prepared.steps.length, 'key')
+      const done = `${formatNumber(writtenSteps.size)} of ${total}`
       const message = `the change stopped after at least ${done}; repeat it to finish`
       throw new ScreenError(`${message}: ${errorMessage(error)}`, { cause: error })
     }
@@ -178,7 +183,10 @@ export class Planner {
       call,
       leaseFor: async (lease) => String(lease),
       onProgress: () => undefined,
-      onUnconfirmed: (batch) => undo.addUnconfirmed(batch),
+      onUnconfirmed(batch) {
+        for (const step of batch) progress.unconfirmedSteps.add(step)
+        undo.addUnconfirmed(batch)
+      },
       onLeaseEnded: (key) => endedLeaseKeys.push(key),
       async onWritten(batch, commit) {
         progress.revision = Math.max(progress.revision, commit.revision)
@@ -186,9 +194,9 @@ export class Planner {
         await undo.add(batch, commit)
       },
     }).finally(() => undo.finish())
-    const changedKeys = [...conflictingKeys, ...endedLeaseKeys]
     return [
-      ...changedKeys.map((key) => ({ key: bytesToArg(key), reason: 'changed' as const })),
+      ...conflictingKeys.map((key) => ({ key: bytesToArg(key), reason: 'changed' as const })),
+      ...endedLeaseKeys.map((key) => ({ key: bytesToArg(key), reason: 'leaseEnded' as const })),
       ...deniedKeys.map((key) => ({ key: bytesToArg(key), reason: 'denied' as const })),
     ]
   }
@@ -196,14 +204,19 @@ export class Planner {
   /** Keeps the steps that were executed, so that they can be undone. */
   #recordWrite(
     executed: PreparedPlan,
-    { writeId: id, revision, undoCommands }: WriteProgress,
+    { writeId: id, revision, undoCommands, writtenSteps }: WriteProgress,
     skippedKeys: WriteResult['skippedKeys'],
   ): WriteResult {
     const { title, steps } = executed
     const deletedCount = countDeletions(steps)
     const writtenCount = steps.length - deletedCount
     const result = { id, title, writtenCount, deletedCount, revision, skippedKeys }
-    storeBounded(this.#writes, id, { ...executed, command: undoCommands.join(' && '), result })
+    const notes = keyCountNote(steps.filter((step) => !writtenSteps.has(step)).length, [
+      'has no confirmed write, so the equivalent command omits it',
+      'have no confirmed write, so the equivalent command omits them',
+    ])
+    const command = undoCommands.join(' && ')
+    if (steps.length > 0) storeBounded(this.#writes, id, { ...executed, notes, command, result })
     return result
   }
 
@@ -327,7 +340,7 @@ export class Planner {
     const notes = keyCountNote(changedSinceCount, [
       'was changed again and is skipped',
       'were changed again and are skipped',
-    ])
+    ]).concat(executedPlan.notes)
     const { title, command } = executedPlan
     const undoneId = changedSinceCount === 0 ? writeId : undefined
     return { title: `Undo: ${title}`, steps, notes, command, undoneId }

@@ -7,6 +7,8 @@ export interface EditingMethods {
   plan: { params: ChangeIntent; result: Plan }
   /** Executes a plan exactly as it was previewed. After a failure, a further call finishes it. */
   write: { params: { plan: number }; result: WriteResult }
+  /** Lists the writes that can be undone, newest first, including those that failed halfway. */
+  writes: { params: object; result: WriteResult[] }
 }
 
 /** A change that the user wants to make. The `plan` method turns it into a `Plan`. */
@@ -79,9 +81,10 @@ export interface WriteResult {
   deletedCount: number
   revision: number
   /**
-   * The keys that were skipped because another client changed them or the user may not write them.
+   * The keys that were skipped because another client changed them, the user may not write them,
+   * or their lease has ended.
    */
-  skippedKeys: { key: string; reason: 'changed' | 'denied' }[]
+  skippedKeys: { key: string; reason: 'changed' | 'denied' | 'leaseEnded' }[]
 }
 
 export interface DeletedList {

@@ -62,6 +62,10 @@ export function formatDeletionMoment(
   return revision === undefined ? `after rev ${revisionBefore}` : `revision ${revision}`
 }
 
+/** Keys that had a lease are not listed, but the preview of a restore can include them. */
+export const hasDeletedKeys = ({ count, leasedCount }: DeletedList): boolean =>
+  count + leasedCount > 0
+
 /** Returns the sentences that say what was searched, and what the list omits. */
 export function describeDeletedList(list: DeletedList): string[] {
   const { rows, count, leasedCount, fromRevision, warnings } = list

@@ -77,7 +77,9 @@ async function* listPaths(
     const key = isDirectory ? next : (await kv.range(request, call)).kvs[0]?.key
     if (key === undefined) return
     const directory = largestDirectory(key, range)
-    yield bytesToArg(directory ?? key)
+    // A single key that ends with a slash would be taken for a readable directory.
+    const path = bytesToArg(directory ?? key)
+    if (directory !== undefined || !path.endsWith('/')) yield path
     next = directory === undefined ? keyAfter(key) : prefixRange(directory).range_end
   }
 }

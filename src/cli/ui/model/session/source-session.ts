@@ -4,6 +4,7 @@
 // presentation.
 
 import assert from 'node:assert'
+import { isPermissionDenied } from '../../../../connection/auth/login.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import type { SourceSpec } from '../../../../data/keyspace/sources/source-spec.js'
 import { causeChain, hasErrorCode } from '../../../../platform/operating-error.js'
@@ -24,6 +25,7 @@ import { splitKey } from '../format.js'
 import { findAdjacentChange } from '../history/adjacent-change.js'
 import { countChangesBelow } from '../history/change-counts.js'
 import { listDeletedKeys } from '../history/deleted-rows.js'
+import { hasDeletedKeys } from '../history/deleted-view.js'
 import { findRecentChanges } from '../history/recent-changes.js'
 import { TimelineLoader } from '../history/timeline-loader.js'
 import { listEntries, listSubdirectories } from '../keys/directory-entries.js'
@@ -52,6 +54,7 @@ import { ScreenError } from '../screen-error.js'
 import type { Handlers } from './handler-types.js'
 import { LiveFeed } from './live-feed.js'
 import { findReadablePaths, findReadableRanges, singleKeyRange } from './readable-paths.js'
+import { withReconnection } from './reconnection.js'
 import { SourceCache } from './source-cache.js'
 
 export interface SessionDeps extends ClusterDeps, EditingDeps {
@@ -98,7 +101,8 @@ const initialRowCount = 100
  * Creates a session without waiting for the source, because a cluster that is unreachable now may
  * respond later.
  */
-export function createSourceSession(deps: SessionDeps): SourceSession {
+export function createSourceSession(givenDeps: SessionDeps): SourceSession {
+  const deps = { ...givenDeps, ctx: withReconnection(givenDeps.ctx) }
   const { ctx, file } = deps
   const isCluster = file === undefined
   const live = new LiveFeed(ctx.clock)
@@ -127,14 +131,16 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
     )
     const info = await initialInfo.catch((error) => {
       initialInfo = undefined
-      throw error
+      if (deps.path !== '' || !isPermissionDenied(error)) throw error
+      const advice = 'start the command again with a readable prefix, such as /app/'
+      throw new ScreenError(`this user may not read all keys; ${advice}`)
     })
     // The first call to `start` reuses the revision that `loadInitialInfo` has just read, because
     // the UI shows nothing until that call returns.
     const revision = isFirst ? info.revision : await (await cache.at(undefined)).revision()
-    return { ...info, readablePaths: paths, revision, writes: await editing.listUndoableWrites() }
+    return { ...info, readablePaths: paths, revision, writes: await editing.writes({}) }
   }
-  const editing = createEditingHandlers(deps, {
+  const editing: Handlers<EditingMethods> = createEditingHandlers(deps, {
     canWrite: deps.canWrite && isCluster,
     cache,
     start,
@@ -164,7 +170,7 @@ export function createSourceSession(deps: SessionDeps): SourceSession {
           return page
         }),
       ...cluster.methods,
-      ...editing.methods,
+      ...editing,
     }),
     streams: {
       ...keyStreams,
@@ -235,7 +241,14 @@ function keyHandlers(
       const revision = /^\d+$/.test(at ?? '') ? Number(at) : await cache.resolve(at)
       return cache.withLatest((source) => findAdjacentChange(source, { prefix, revision, step }))
     },
-    locate: async ({ path, at }) => locatePath(await cache.at(at), path),
+    async locate({ path, at }) {
+      const location = await locatePath(await cache.at(at), path)
+      if (location !== undefined || !path.endsWith('/')) return location
+      // A directory whose keys were all deleted is opened too, so that they can be restored.
+      const query = { prefix: path, isRecent: false, timeOf: () => undefined }
+      const deleted = await cache.withLatest((it) => listDeletedKeys(it, query)).catch(ignoreDenial)
+      return deleted && hasDeletedKeys(deleted) ? { prefix: path, key: undefined } : undefined
+    },
     async levels({ prefix, at }) {
       // List both states, so that directories created or deleted since the moment appear with their
       // changes.

@@ -39,3 +39,8 @@ test('typing within a line changes no line ending', () => {
   })
   fc.assert(property, { numRuns: 1000 })
 })
+
+test('a new line after a lone CR gets the ending of the other lines', () => {
+  expect(restoreLineEndings('a\n1%\n2%\nb\nc', 'a\n1%\r2%')).toBe('a\n1%\r2%\nb\nc')
+  expect(restoreLineEndings('a\nb\nc', 'a\rb')).toBe('a\rb\rc')
+})

@@ -1,7 +1,9 @@
 // These tests check that a change that an outage has interrupted can be finished afterward.
 import { expect, test } from 'vitest'
 import { eventually } from '../../../../support/servers/cluster.js'
+import { startWebUiServer } from '../../../../support/servers/web-ui-server.js'
 import { type EditedCluster, shortTimeouts, startEditedCluster } from '../../edited-cluster.js'
+import { setUpRestrictedUser } from '../../live-fixture.js'
 
 const waitForReconnection = ({ ui }: EditedCluster) =>
   eventually('the UI has reconnected', () =>
@@ -31,6 +33,10 @@ test('a restore during which the server stops is finished later, and undone as a
   expect(await countKeys()).toBeLessThan(3000)
   proxy.resume()
   await waitForReconnection(cluster)
+  const [partial] = await ui.call('writes', {})
+  const partialUndo = await ui.call('plan', { what: 'undo', write: partial.id })
+  expect(partialUndo.deletedCount).toBe(await countKeys())
+  expect(partialUndo.notes.join()).toContain('the equivalent command omits')
   const result = await ui.call('write', { plan: plan.id })
   expect(result).toMatchObject({ writtenCount: 3000, skippedKeys: [] })
   expect(await countKeys()).toBe(3000)
@@ -38,4 +44,30 @@ test('a restore during which the server stops is finished later, and undone as a
   const undo = await ui.call('plan', { what: 'undo', write: result.id })
   await ui.call('write', { plan: undo.id })
   expect(await countKeys()).toBe(0)
+})
+
+test('a UI whose first login meets an outage logs in afterward', async () => {
+  await using cluster = await startEditedCluster()
+  const { server, proxy } = cluster
+  const { userEnv } = await setUpRestrictedUser(server.endpoint, ['/app/ --prefix'])
+  proxy.refuse()
+  const env = { ...userEnv, ...shortTimeouts, ETCDCTL_ENDPOINTS: `127.0.0.1:${proxy.port}` }
+  await using ui = await startWebUiServer(['ui'], env)
+  await expect(ui.call('start', {})).rejects.toMatchObject({ status: 502 })
+  proxy.resume()
+  expect((await ui.call('start', {})).prefix).toBe('/app/')
+})
+
+test('a key whose lease has ended since the preview is skipped for that reason', async () => {
+  await using cluster = await startEditedCluster()
+  const { ui } = cluster
+  const lease = await cluster.grantLease()
+  await cluster.run('put', '/k', 'v', '--lease', lease)
+  const deletion = await ui.call('plan', { what: 'delete', key: '/k' })
+  const written = await ui.call('write', { plan: deletion.id })
+  const undo = await ui.call('plan', { what: 'undo', write: written.id })
+  await cluster.run('lease', 'revoke', lease)
+  const { skippedKeys } = await ui.call('write', { plan: undo.id })
+  expect(skippedKeys).toEqual([{ key: '/k', reason: 'leaseEnded' }])
+  expect(await ui.call('writes', {})).toEqual([written])
 })

@@ -50,6 +50,17 @@ function restrictedUserSuite(start: () => Promise<{ endpoint: string } & AsyncDi
     expect((await ui.call('start', {})).readablePaths).toEqual(['/app/', '/db/'])
   })
 
+  test('does not take a single key for the directory of that name', async () => {
+    const { ui, asRoot } = await startUi([], ['/a/ --prefix=false', '/db/ --prefix'])
+    await asRoot('put /a/ 1')
+    expect((await ui.call('start', {})).prefix).toBe('/db/')
+  })
+
+  test('is told to name a prefix if no readable one is known', async () => {
+    const { ui } = await startUi([], [])
+    await expect(ui.call('start', {})).rejects.toThrow('with a readable prefix')
+  })
+
   test('is not restricted while authentication is off', async () => {
     const { ui, asRoot } = await startUi([], ['/app/ --prefix'])
     await asRoot('auth disable')
