@@ -81,7 +81,7 @@ export class JsonText {
     if (text.startsWith('"')) return decodeString(text)
     if (text === 'null') return null
     if (text === 'true' || text === 'false') return text === 'true'
-    return this.type === 'scalar' && String(Number(text)) === text ? Number(text) : this
+    return String(Number(text)) === text ? Number(text) : this
   }
 
   /** Returns the JSON without the member at a path of names. */

@@ -21,6 +21,8 @@ const expandedColumnsMax = 1000
 const objectStartPattern = /^(?:\xef\xbb\xbf|\xff\xfe|\xfe\xff)?[ \t\r\n\0[]*\{(?!\0?\{)/
 const objectStartBytesMax = 256
 
+const noKey = new Uint8Array()
+
 type FieldSource<Row> = (row: Row) => StoredValue | undefined
 
 /** Reads the fields of values for one run of a command. It decodes each row's value once. */
@@ -147,11 +149,13 @@ export class FieldReader {
     this.#lastProblem = undefined
     if (stored === undefined) return undefined
     this.#valueCount++
-    const { key, value } = stored
-    const document = this.#decode(value, key)
+    // Each read of a view's key or value creates a buffer, and only decryption needs the key.
+    const { value } = stored
+    const document = this.#decode(value, isEncrypted(value) ? stored.key : noKey)
     if (typeof document !== 'object') {
       this.#lastProblem = document ? `is unreadable (${document})` : describeUndecoded(value)
-      if (this.#lastProblem) this.#firstUnreadable ??= `${displayText(key)} ${this.#lastProblem}`
+      if (this.#lastProblem)
+        this.#firstUnreadable ??= `${displayText(stored.key)} ${this.#lastProblem}`
       return undefined
     }
     this.#documentCount++
