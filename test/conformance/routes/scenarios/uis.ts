@@ -44,7 +44,9 @@ export const uiScenarios: readonly Scenario[] = [
       expect(changes.map(({ revision }) => revision)).toEqual([3, 2])
       const { rows } = await call('deleted', { prefix: '/app/', isRecent: false })
       expect(rows.map(({ key }) => key)).toEqual(['/app/gone'])
-      expect((await call('access', {})).leases).toMatchObject([{ keys: ['/app/leased'] }])
+      expect((await call('access', {})).leases).toMatchObject({
+        listed: [{ keys: ['/app/leased'] }],
+      })
       const plan = await call('plan', { what: 'undelete', prefix: '/app/', keys: undefined })
       trial.record('write', await call('write', { plan: plan.id }))
       expect((await trial.state()).keys).toContain('/app/gone=last, version 1')
