@@ -61,6 +61,11 @@ export class JsonText {
     return new Map(entries)
   }
 
+  /** Returns the names of the `children()`, without the time that their values take. */
+  names(): string[] {
+    return this.#childSpans().map((span, index) => nameOf(this.text, span) ?? String(index))
+  }
+
   /** Returns the value at a path, each of whose names selects one of the `children()`. */
   at(path: readonly string[]): JsonText | undefined {
     const { text } = this

@@ -1,10 +1,10 @@
 // This module explains a `value.PATH` that no value has. It searches the values for the path that
 // the user has meant, so that the message can name it.
-import { parseIndex } from '../../../data/values/json-text.js'
+import { JsonText, parseIndex } from '../../../data/values/json-text.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import type { FieldUse, Finding } from '../columns/query-types.js'
 import type { Value } from '../columns/value.js'
-import { childrenOf, containerType, type FieldPath } from './field-path.js'
+import { childrenOf, containerType, type FieldPath, fieldAt } from './field-path.js'
 import {
   advisePath,
   anyChild,
@@ -93,18 +93,22 @@ export class MissingField {
   }
 
   /**
-   * Follows the path, and looks for a similar name where it ends. Returns whether it has passed a
-   * list or a name with a dot, for which the slower `findPath()` is needed.
+   * Follows the path, and looks for a similar name where it ends. Returns whether it ends in a
+   * list, or may mean a name with a dot. Only then is the slower `findPath()` needed.
    */
   #follow(parent: Value, depth: number): boolean {
     const type = containerType(parent)
     if (type === 'object') this.#objectDepth = Math.max(this.#objectDepth, depth)
     if (type === 'array') this.#listDepth = Math.max(this.#listDepth, depth)
     const typed = this.path[depth] ?? ''
-    const children = childrenOf(parent)
-    const names = [...children.keys()]
-    const isAmbiguous = type === 'array' || names.some((name) => /[.\\]/.test(name))
-    if (children.has(typed)) return this.#follow(children.get(typed), depth + 1) || isAmbiguous
+    const names = parent instanceof JsonText ? parent.names() : [...childrenOf(parent).keys()]
+    const child = fieldAt(parent, [typed])
+    const isLast = depth === this.path.length - 1
+    const isAmbiguous =
+      (type === 'array' && child === undefined) ||
+      (!isLast &&
+        names.some((name) => name.includes('.') && name.startsWith(typed.replace(/\\+$/, ''))))
+    if (child !== undefined) return this.#follow(child, depth + 1) || isAmbiguous
     const compared = this.#comparedNames[depth] ?? new Set()
     this.#comparedNames[depth] = compared
     for (const name of names.filter((it) => !compared.has(it))) {

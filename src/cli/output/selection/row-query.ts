@@ -38,7 +38,9 @@ export interface RowQueryOptions {
 
 export function createRowQuery(options: RowQueryOptions): RowQuery {
   const { conditions, requirements = [], nowMs, purpose = 'report', isLiteral = false } = options
-  const fields = new FieldReader(options.decode ?? decodeValue)
+  const fields = new FieldReader(options.decode ?? decodeValue, {
+    searchesAllValues: purpose !== 'report',
+  })
   const allEvidence = new Map([...conditions, ...requirements].map((it) => [it, {} as Evidence]))
   const reported = new Set<string>()
   let counts: RowCounts = { selected: 0, failed: 0 }

@@ -14,6 +14,9 @@ import { childrenOf, type FieldPath, fieldAt, parseFieldPath } from './field-pat
 import { describeMissingFields, MissingField } from './missing-field.js'
 import { isPathOf } from './select-rows.js'
 
+/** Unless a result depends on it, only the first values are searched for a misspelled field. */
+const searchedDocumentsMax = 1000
+
 /** Values with more names than this are maps, whose table would have mostly empty cells. */
 const expandedColumnsMax = 1000
 
@@ -28,6 +31,7 @@ type FieldSource<Row> = (row: Row) => StoredValue | undefined
 /** Reads the fields of values for one run of a command. It decodes each row's value once. */
 export class FieldReader {
   readonly #decode: Decode
+  readonly #searchedMax: number
   /** The requested fields that no value has had yet, by column name. */
   readonly #unseenFields = new Map<string, MissingField>()
   readonly #requestedNames = new Set<string>()
@@ -38,7 +42,8 @@ export class FieldReader {
   #lastDocument: Value
   #lastProblem: string | undefined
 
-  constructor(decode: Decode) {
+  constructor(decode: Decode, { searchesAllValues = false } = {}) {
+    this.#searchedMax = searchesAllValues ? Infinity : searchedDocumentsMax
     this.#decode = decode
   }
 
@@ -162,7 +167,7 @@ export class FieldReader {
     if (this.#unseenFields.size === 0) return document
     for (const [name, field] of this.#unseenFields) {
       if (fieldAt(document, field.path) !== undefined) this.#unseenFields.delete(name)
-      else field.search(document)
+      else if (this.#documentCount <= this.#searchedMax) field.search(document)
     }
     return document
   }
