@@ -60,6 +60,10 @@ export function parseCondition<Row>(
       const advice = `write ${`${typed}`[0]}= to compare, or add --literal if that text is meant`
       throw new UnsupportedFormatError(`invalid condition ${quoteGoString(argument)}; ${advice}`)
     }
+    if (!isLiteral && operator === '==' && `${typed}`.startsWith('=')) {
+      const advice = 'write = or ==, or add --literal if the text begins with ='
+      throw new UnsupportedFormatError(`invalid condition ${quoteGoString(argument)}; ${advice}`)
+    }
     const mayBeGone = operator.startsWith('!') && typed.length === 0
     return createEquality(find(field, { mayBeGone }), { operator, typed })
   }

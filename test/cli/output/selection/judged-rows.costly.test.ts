@@ -283,6 +283,7 @@ describe('an operator or a direction in another syntax', () => {
   test.each([
     `${del} --where value.x!=done_or_failed`,
     `${get} --where value.x=>3`,
+    `${get} --where value.x===a`,
     `${get} --where value.x=<now`,
     `${get} --where value.a>b=c`,
     `${get} --sort-by value.x:desc`,
@@ -296,6 +297,8 @@ describe('an operator or a direction in another syntax', () => {
     [
       [`${get} --where value.x=>3 --literal`, '0 | 1'],
       [`${get} --where value.x=<none>`, '0 | 2'],
+      [`${get} --where value.x==a<3`, '0 | 3'],
+      [`${get} --where value.x===a --literal --expect-count 0`, '0'],
       [`${get} --where value.x=a<3`, '0 | 3'],
       [`${get} --where value.a>b=c --literal`, '0 | 1'],
       [`${get} --sort-by value.x --order descend`, '0 | 3 1 2'],
