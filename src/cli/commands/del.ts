@@ -9,7 +9,7 @@ import {
   describeEmpty,
   type FlagsOf,
 } from '../framework/arguments/declaration.js'
-import { ValueError, withKind } from '../framework/arguments/flag-values.js'
+import { onlyPattern, withKind } from '../framework/arguments/flag-values.js'
 import { type CommandContext, defineCommand, goQuote, UsageError } from '../framework/command.js'
 import { declareWhereFlags } from '../framework/flags/check-flags.js'
 import {
@@ -54,11 +54,8 @@ const declareArgs = (command: ArgsDeclaration) =>
     .option('--regex <re>', 'only keys that match this regular expression', parsePattern)
     .conflicts('prev-kv', ['where', 'name', 'regex'])
 
-/** A pattern that is empty, or that replaces an earlier one, would select too many keys. */
-const parsePattern = withKind('name', (text: string, previous: string | undefined): string => {
-  if (previous !== undefined) throw new ValueError('only one pattern is allowed')
-  return text
-})
+/** An empty pattern would select too many keys. */
+const parsePattern = withKind('name', onlyPattern)
 
 export const delCommand = defineCommand({
   declareArgs,

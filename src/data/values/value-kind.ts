@@ -15,9 +15,8 @@ export type ClassifiedValue =
 
 export function classifyValue(value: Uint8Array): ClassifiedValue {
   if (hasKubernetesEncoding(value)) return { kind: 'kubernetes' }
+  if (!isUtf8(value)) return { kind: 'binary' }
   const text = bufferView(value).toString()
-  // Invalid bytes become U+FFFD, which is faster to find than they are.
-  if (text.includes('\ufffd') && !isUtf8(value)) return { kind: 'binary' }
   const json = JsonText.parse(text)
   if (json !== undefined) return { kind: 'json', text, json }
   return binaryPattern.test(text) ? { kind: 'binary' } : { kind: 'text', text }

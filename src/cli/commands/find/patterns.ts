@@ -1,7 +1,7 @@
 // This module implements --name and --regex, which `find` and `del` share.
 import { compileGlob, compileRegex, type Pattern } from '../../../data/keyspace/search/pattern.js'
 import type { Search } from '../../../data/keyspace/search/search-filter.js'
-import { emptyMeans, ValueError } from '../../framework/arguments/flag-values.js'
+import { emptyMeans, onlyPattern, ValueError } from '../../framework/arguments/flag-values.js'
 import { parseSeparator } from '../../framework/sources/sources.js'
 
 export const parseGlob = emptyMeans('itself', (text: string, previous?: unknown) => ({
@@ -13,12 +13,6 @@ export const parseRegex = emptyMeans('itself', (text: string, previous?: unknown
 )
 
 export const parseSubstring = emptyMeans('itself', onlyPattern)
-
-/** A pattern that replaced an earlier one would hide keys from a check. */
-function onlyPattern(text: string, previous?: unknown): string {
-  if (previous !== undefined) throw new ValueError('only one pattern is allowed')
-  return text
-}
 
 function compilePattern(compile: (text: string) => Pattern, text: string): Pattern {
   try {

@@ -54,6 +54,12 @@ export const emptyMeans = <Args extends unknown[], T>(
 /** Parses a value, a prefix or a pattern, which may be empty. */
 export const anyText = emptyMeans('itself', (text: string) => text)
 
+/** A pattern that replaced an earlier one would hide keys from a check, or delete too many. */
+export function onlyPattern(text: string, previous?: unknown): string {
+  if (previous !== undefined) throw new ValueError('only one pattern is allowed')
+  return text
+}
+
 /** Parses a text for which the empty string is the same as omitting the flag. */
 export const optionalText = emptyMeans('not given', anyText)
 

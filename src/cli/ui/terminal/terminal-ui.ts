@@ -131,7 +131,8 @@ class TerminalUi {
       const [state, effect] = Array.isArray(next) ? next : [next]
       const previousState = this.#state
       this.#state = state
-      const [search, previous] = [state.search, previousState.search]
+      const { search } = state
+      const previous = previousState.search
       if (search?.text !== previous?.text || search?.revision !== previous?.revision)
         this.#restartSearch()
       if (effect !== undefined) this.#startEffect(effect)
