@@ -38,7 +38,7 @@ import { createTableCellRenderer } from '../output/tables/table-cells.js'
 import { loadTerminal, type Terminal } from '../output/terminal.js'
 import type { TextStyle } from '../output/text/colors.js'
 import { escapeControlCharacters } from '../output/text/display-text.js'
-import { describeTooFew, requireCountable } from './status/member-count.js'
+import { describeTooFew, hasState, requireCountable, type StatusGoal } from './status/goal.js'
 import { buildStatusRows, type StatusRow, statusColumns } from './status/rows.js'
 import type { HealthWait } from './status/wait.js'
 
@@ -47,6 +47,12 @@ export const statusCommand = defineCommand({
     command
       .option('--watch', 'refresh every 2 seconds until interrupted', false)
       .conflicts('watch', ['wait', 'exit-code', 'expect-count', 'require', 'count-only', 'count'])
+      .option(
+        '--quorum',
+        'accept members that are down, if a voter serves a read and no alarm is active',
+        false,
+      )
+      .conflicts('quorum', ['watch'])
       .option(
         '--count <int>',
         'require at least this many members that match --where; exit with code 7 otherwise',
@@ -67,7 +73,7 @@ export const statusCommand = defineCommand({
           .default(defaultTimeoutMs, '800ms')
           .argParser(parseShortDurationMs),
       ),
-  options({ watch: isWatch, wait: waitMs, count, timeout: timeoutMs }, _args, line) {
+  options({ watch: isWatch, wait: waitMs, quorum, count, timeout: timeoutMs }, _args, line) {
     if (waitMs !== undefined && waitMs < 0) throw new UsageError('--wait must not be negative')
     if (count !== undefined && count < 1) throw new UsageError('--count must be at least 1')
     const waitsForRow = waitMs !== undefined && line.values.exitCode === true
@@ -75,7 +81,13 @@ export const statusCommand = defineCommand({
     const { expectCount = count } = line.values
     const name = count === undefined ? '--expect-count' : '--count'
     const countFlag = typeof expectCount === 'number' ? { name, value: expectCount } : undefined
-    const goal = { count, countFlag, rowCountMin, hasConditions: line.explicitFlags.has('where') }
+    const goal: StatusGoal = {
+      state: quorum ? 'available' : 'healthy',
+      count,
+      countFlag,
+      rowCountMin,
+      hasConditions: line.explicitFlags.has('where'),
+    }
     return { isWatch, waitMs, goal, timeout: timeoutFromFlag(timeoutMs, line) }
   },
   formats: 'rows',
@@ -87,7 +99,7 @@ export const statusCommand = defineCommand({
     const health = await withQuotas(ctx, survey, timeout)
     const rowCount = await printStatus(ctx, health)
     await printBackupHealth(ctx, await readBackup(ctx, health, timeout))
-    if (health.verdict === 'healthy') {
+    if (hasState(health, goal)) {
       if (rowCount >= goal.rowCountMin) return
       const suffix = waitMs === undefined ? '' : ` after ${waitMs / 1000}s`
       throw new CommandError(describeTooFew(rowCount, goal) + suffix, { code: 'conditionNotMet' })
@@ -96,12 +108,14 @@ export const statusCommand = defineCommand({
     if (hint !== undefined) ctx.hint(hint)
     if (!health.hasQuorum && health.members.every(({ isTimedOut }) => isTimedOut))
       ctx.hint('on a slow link, allow more time with --timeout=5s')
+    // A healthy cluster has no problems, although it may have rejected the read that --quorum needs.
+    const problems = describeProblems(health) || 'no voting member has served a read'
     if (waitMs !== undefined) {
-      const problem = `the cluster is not healthy after ${waitMs / 1000}s`
-      throw new CommandError(`${problem}: ${describeProblems(health)}`, { code: 'conditionNotMet' })
+      const problem = `the cluster is not ${goal.state} after ${waitMs / 1000}s`
+      throw new CommandError(`${problem}: ${problems}`, { code: 'conditionNotMet' })
     }
     const showsSummary = ctx.out.isTerminal && ctx.out.format.isForPeople
-    throw new CommandError(showsSummary ? '' : describeProblems(health))
+    throw new CommandError(showsSummary && health.verdict !== 'healthy' ? '' : problems)
   },
 })
 

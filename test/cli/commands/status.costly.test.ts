@@ -354,6 +354,43 @@ describe('--wait and --where', () => {
   })
 })
 
+describe('--quorum', () => {
+  const statusWith = (overrides: Record<string, object | undefined>) => async (ID: string) => {
+    if (ID in overrides && overrides[ID] === undefined) throw new Error('refused')
+    return statusResponse(ID, overrides[ID])
+  }
+  const oneDown = statusWith({ '3': undefined })
+
+  test.each([
+    ['a member is down', { '3': undefined }, 0, /^$/],
+    ['a member has no leader', { '2': { leader: '0' } }, 0, /^$/],
+    ['two are down', { '1': undefined, '2': { leader: '0' }, '3': undefined }, 1, /no quorum/],
+    ['an alarm is active', { '2': { errors: ['memberID:3 alarm:CORRUPT'] } }, 1, /CORRUPT/],
+    ['a database is full', { '2': { dbSizeQuota: '20480' } }, 1, /quota reached/],
+  ])('if %s', async (_, overrides, code, stderr) => {
+    const result = await runStatus(['--quorum'], statusWith(overrides))
+    expect([result.code, result.stderr]).toEqual([code, expect.stringMatching(stderr)])
+  })
+
+  test.each([
+    ['times out', new ContextError('deadlineExceeded'), /no quorum/],
+    ['is rejected', new Error('rejected'), /no voting member has served a read/],
+  ])('fails if the members name a leader, but every read %s', async (_, error, stderr) => {
+    const read = () => Promise.reject(error)
+    const result = await runStatus(['--quorum'], statusWith({}), { read })
+    expect([result.code, result.stderr]).toEqual([1, expect.stringMatching(stderr)])
+  })
+
+  test('combines with --wait and --require', async () => {
+    const codeOf = async (...args: string[]) => (await runStatus(args, oneDown)).code
+    const healthy = ['--quorum', '--wait=10s', '--where=health=healthy']
+    expect(await codeOf('--wait=10s')).toBe(7)
+    expect(await codeOf(...healthy, '--require=version=3.7.1')).toBe(0)
+    expect(await codeOf(...healthy, '--count=3')).toBe(7)
+    expect(await codeOf('--quorum', '--wait=10s', '--require=health=healthy')).toBe(7)
+  })
+})
+
 describe('--count', () => {
   const healthy = async (ID: string) => statusResponse(ID)
   const list = members.map((member) => ({ ...member, isLearner: member.ID === '3' }))

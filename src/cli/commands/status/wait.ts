@@ -1,4 +1,4 @@
-// This module implements `status --wait`, which repeats the survey until the cluster is healthy.
+// This module implements `status --wait`, which repeats the survey until its goal is met.
 
 import { isTransientFailure } from '../../../connection/failure-rules.js'
 import type { ClusterHealth } from '../../../health/cluster-health.js'
@@ -7,19 +7,19 @@ import { surveyHealth } from '../../framework/cluster/member-survey.js'
 import type { MemberTimeout } from '../../framework/cluster/member-timeout.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { scheduleWaitingNotice } from '../../framework/hints/waiting-notice.js'
-import { type MemberGoal, requireCountable } from './member-count.js'
+import { hasState, requireCountable, type StatusGoal } from './goal.js'
 import { buildStatusRows, statusColumns } from './rows.js'
 
 export interface HealthWait {
   readonly waitMs: number
   readonly timeout: MemberTimeout
-  readonly goal: MemberGoal
+  readonly goal: StatusGoal
 }
 
 const pollIntervalMs = 500
 
 /**
- * Returns the first healthy survey that meets `goal`, or the last one after `waitMs`. Throws if no
+ * Returns the first survey that meets `goal`, or the last one after `waitMs`. Throws if no
  * member has responded by then, and at once for a failure that waiting cannot cure.
  */
 export async function waitForHealth(
@@ -32,7 +32,7 @@ export async function waitForHealth(
   const suffix = countFlag ? ` and to reach ${countFlag.name} ${countFlag.value}` : ''
   const cancelNotice = scheduleWaitingNotice(
     ctx,
-    `waiting for the cluster to become healthy${suffix}`,
+    `waiting for the cluster to become ${goal.state}${suffix}`,
   )
   try {
     for (;;) {
@@ -46,7 +46,7 @@ export async function waitForHealth(
           acceptsPlaceholders: true,
         })
         const hasRows = await hasEnoughRows(ctx, health, goal)
-        if ((health.verdict === 'healthy' && hasRows) || isLast) return health
+        if ((hasState(health, goal) && hasRows) || isLast) return health
       } catch (error) {
         if (!isTransientFailure(error)) throw error
         if (isLast) {
@@ -64,7 +64,7 @@ export async function waitForHealth(
 async function hasEnoughRows(
   ctx: CommandContext,
   health: ClusterHealth,
-  goal: MemberGoal,
+  goal: StatusGoal,
 ): Promise<boolean> {
   if (!ctx.out.isCheck && goal.rowCountMin === 0) return true
   const { expectedCount } = ctx.out.plan

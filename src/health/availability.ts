@@ -1,0 +1,13 @@
+// `isAvailable` decides whether clients can use a cluster, although it may not be healthy.
+
+import type { ClusterHealth } from './cluster-health.js'
+import { describeRefusedWrites } from './health-summary.js'
+
+/**
+ * Returns whether a voter has served a linearizable read, which needs a quorum, and nothing is
+ * known to refuse writes. A member of another cluster has the quorum of that cluster.
+ */
+export const isAvailable = (health: ClusterHealth): boolean =>
+  health.hasQuorum &&
+  describeRefusedWrites(health) === '' &&
+  health.members.some(({ result, state }) => result?.isServing === true && state !== 'separate')
