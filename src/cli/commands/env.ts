@@ -64,7 +64,11 @@ export const envCommand = defineCommand({
       const value = env[spelling.toUpperCase()]
       if (value !== undefined) env[spelling] = value
     }
-    const exit = await supervise(ctx, command, { ...ctx.env, ...env }, { stdin: 'inherit' })
+    // A variable that --only names comes from a key or is unset, so no stale value takes its place.
+    const named = new Set([...spellings, ...(only ?? [])])
+    const inherited = Object.entries(ctx.env).filter(([name]) => !named.has(name))
+    const childEnv = { ...Object.fromEntries(inherited), ...env }
+    const exit = await supervise(ctx, command, childEnv, { stdin: 'inherit' })
     if (exit.kind === 'unstarted' && exit.error.code === 'E2BIG') throw tooLargeError(variables)
     throwIfFailed(exit)
   },

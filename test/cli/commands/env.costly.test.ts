@@ -76,8 +76,8 @@ test.each([
 const success = { code: 0, stderr: '' }
 
 /** Runs `env PREFIX` with a command that succeeds if the shell condition holds. */
-async function runEnv(args: readonly string[], condition: string) {
-  const env = { ETCDCTL_ENDPOINTS: server.endpoint, PATH: process.env.PATH ?? '' }
+async function runEnv(args: readonly string[], condition: string, inherited = {}) {
+  const env = { ETCDCTL_ENDPOINTS: server.endpoint, PATH: process.env.PATH ?? '', ...inherited }
   const argv = ['env', ...args, '--', 'sh', '-c', condition]
   const { code, stderr } = await run(argv, { env, connection: 'real' })
   return { code, stderr }
@@ -157,6 +157,13 @@ test('--only ignores all other keys, even those that cannot be variables', async
     /^1 .*controls which code programs run/,
   )
   expect(await tsctl('env', 'only', '--only=', 'true')).toMatch(/^128 .*variable names/)
+})
+
+test('--only passes no inherited value in place of a missing key', async () => {
+  await tsctl('put', 'partial/a', '1')
+  const inherited = { A: 'old', Host: 'old', HOST: 'old', OTHER: 'kept' }
+  const condition = 'test "$A,$Host,$HOST,$OTHER" = 1,,,kept'
+  expect((await runEnv(['partial', '--only=A,Host'], condition, inherited)).code).toBe(0)
 })
 
 test('env warns if a name loses a whole path segment', async () => {
