@@ -99,20 +99,24 @@ export const importCommand = defineCommand({
 
 async function importFrom(ctx: CommandContext, input: ImportInput, options: ImportOptions) {
   const { prune, onlyNew, leases = 'skip', toPrefix, force } = options
-  const report = createMistakeReporter(options, ctx.warning)
+  let { isSuspicious } = input
+  const report = createMistakeReporter(options, (message) => {
+    isSuspicious = true
+    ctx.warning(message)
+  })
   const target = relocateInput(input, toPrefix)
   if (prune && input.kind === 'export' && target.directory.prefix.length === 0)
     throw new UsageError('--prune needs a prefix: without one it could delete every key')
   if (prune) await requirePrunableInput(input, target.directory.prefix, report)
   function checkDestination(): void {
-    if (!prune || force || toPrefix === undefined) return
+    // A job that passes --force for its input must keep the guard against an unset variable.
+    if (!prune || (force && !isSuspicious) || toPrefix === undefined) return
     const typed = { ...target.directory, prefix: toPrefix }
     const source = input.kind === 'export' ? input.source.directory : undefined
-    checkPrunedDestination({ typed, name: '--to-prefix', source })
+    checkPrunedDestination({ typed, name: '--to-prefix', source, isForceUsed: force })
   }
   // This refusal offers --force, so it must follow that of names which repeat the prefix.
-  const mayRepeatPrefix = input.ambiguousKeys?.some(({ repeatsPrefix }) => repeatsPrefix)
-  if (!mayRepeatPrefix) checkDestination()
+  if (!input.ambiguousKeys?.some(({ repeatsPrefix }) => repeatsPrefix)) checkDestination()
   await checkHasValues(input, report)
   const destination = await openDestination(ctx, undefined, { isSpread: true })
   await withSource(ctx, destination, async (current) => {
@@ -125,7 +129,7 @@ async function importFrom(ctx: CommandContext, input: ImportInput, options: Impo
       },
     )
     if (prune) await checkPrunePlan({ input, changes }, report)
-    if (mayRepeatPrefix) checkDestination()
+    checkDestination()
     const ttlOf = (lease: bigint) => input.source.ttlOf(lease)
     const plan = {
       destination,

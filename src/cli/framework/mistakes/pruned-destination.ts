@@ -13,10 +13,13 @@ interface PrunedDestination {
   readonly name: string
   /** The prefix of the source, if it has one. */
   readonly source: KeyDirectory | undefined
+  /** Whether --force already accepts suspicious input, and so cannot accept the destination too. */
+  readonly isForceUsed?: boolean | undefined
 }
 
 /** A folder that keeps its name, as from `/staging/shop/` to `/prod/shop/`, is complete. */
-export function checkPrunedDestination({ typed, name, source }: PrunedDestination): void {
+export function checkPrunedDestination(destination: PrunedDestination): void {
+  const { typed, name, source, isForceUsed } = destination
   const { prefix, separator } = typed
   const lastName = lastNameOf(typed)
   const keepsName =
@@ -28,7 +31,10 @@ export function checkPrunedDestination({ typed, name, source }: PrunedDestinatio
       : `${name} ends with ${displayText(separator)}, ` +
         `so --prune could delete every folder below ${displayText(prefix)}`
   // Without its separator, the prefix would delete the same keys, so that is not offered.
-  const advice = 'End it with the name of the folder to prune, or add --force'
+  const otherwise = isForceUsed
+    ? 'correct the input, because --force does not accept both'
+    : 'add --force'
+  const advice = `End it with the name of the folder to prune, or ${otherwise}`
   throw new UsageError(`${problem}; is a shell variable unset? ${advice}`)
 }
 

@@ -75,6 +75,8 @@ export interface ImportInput {
   readonly lacksValues?: boolean
   /** Unlike the source's notices, these are about text that can be meant, and fail no command. */
   readonly warnings?: readonly string[]
+  /** Whether the input has needed --force. */
+  readonly isSuspicious?: boolean
 }
 
 /** Receives the messages about an input, each of which starts with the name of the file. */
@@ -92,10 +94,15 @@ const noPrefix = Buffer.alloc(0)
 export async function openInput(deps: InputDeps, options: InputOptions): Promise<ImportInput> {
   const warnings: string[] = []
   const warn = (message: string): void => void warnings.push(`Warning: ${message}`)
-  const reportMistake = createMistakeReporter(options, (message) => warnings.push(message))
+  let isSuspicious = false
+  const reportMistake = createMistakeReporter(options, (message) => {
+    isSuspicious = true
+    warnings.push(message)
+  })
   const input = await openAnyInput(deps, options, { warn, reportMistake })
   const notices = [...(input.source.notices ?? []), ...warnings]
-  return { ...input, source: { ...input.source, notices, isExport: input.kind === 'export' } }
+  const source = { ...input.source, notices, isExport: input.kind === 'export' }
+  return { ...input, source, isSuspicious }
 }
 
 async function openAnyInput(

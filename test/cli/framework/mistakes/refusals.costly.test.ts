@@ -350,6 +350,17 @@ test.each([
   },
 )
 
+test.each(['new: 1\npassword: #k7q\n', 'error: not found\n'])(
+  '--force for the suspicious input %j does not accept the destination too',
+  async (stdin) => {
+    const line = (prefix: string) =>
+      `import - --format yaml --to-prefix ${prefix} --prune -y --force`
+    expect(await refusalOf(line('/prod/'), { stdin })).toMatch(/^128 .*does not accept both/s)
+    await outputOf(line('/prod/shop'), { stdin })
+    expect(await listKeys()).toContain('/prod/billing/key')
+  },
+)
+
 test('a section with the name of the prefix does not lift the refusal of --prune', async () => {
   const stdin = 'prod:\n  new: 1\n'
   const line = 'import - --format yaml --to-prefix /prod/ --prune --yes'
