@@ -102,7 +102,7 @@ async function checkNight(store: ModelStore, origins: Map<string, Night>, night:
   const before = await readVisible()
   const { code, message, content } = await runNight(store, night)
   const after = await readVisible()
-  const added = [...after.keys()].filter((name) => !before.has(name))
+  const added = [...after.keys()].filter((name) => !before.has(name) && !name.endsWith('.keep'))
   const removed = [...before.keys()].filter((name) => !after.has(name))
   const changed = [...before].filter(([name, old]) => after.get(name)?.equals(old) === false)
   expect(
@@ -125,7 +125,8 @@ async function checkNight(store: ModelStore, origins: Map<string, Night>, night:
     .filter(({ id }) => id === night.id)
     .sort((a, b) => b.revision - a.revision || b.timeMs - a.timeMs)
   const ahead = newestFirst.filter(({ revision }) => revision > night.revision).map(nameOf)
-  const surplus = ahead.length > 0 ? [] : newestFirst.slice(night.keep - 1).map(nameOf)
+  const unmarked = newestFirst.map(nameOf).filter((name) => !before.has(`${name}.keep`))
+  const surplus = ahead.length > 0 ? [] : unmarked.slice(night.keep - 1)
   if (night.fault === 'killed') {
     expect(surplus, label).toEqual(expect.arrayContaining(removed))
     return { event: 'killed after saving' }
@@ -133,6 +134,7 @@ async function checkNight(store: ModelStore, origins: Map<string, Night>, night:
   expect(removed.sort(), label).toEqual(surplus.sort())
   expect(code, label).toBe(ahead.length > 0 ? 7 : 0)
   expect(message.match(/etcd-\S+/g)?.sort() ?? [], label).toEqual(ahead.sort())
+  for (const name of ahead) expect(after.has(`${name}.keep`), label).toBe(true)
   const leftover = new RegExp(`^\\.etcd-${night.id}-.*(new|lock)$`)
   expect(
     [...(await store.read()).keys()].filter((it) => leftover.test(it)),
@@ -156,7 +158,20 @@ test.each([
 describe.each([
   ['a folder', createFolderStore],
   ['a bucket', createBucketStore],
-])('200 nights in %s', (_, createStore) => {
+])('the nights in %s', (_, createStore) => {
+  test('keep the snapshots of a wiped cluster whose revision has risen again', async () => {
+    const store = await createStore(seededRandom(1))
+    const nights = [90, 100, 1, 95, 101, 102, 103].map((revision, number) => {
+      return { number, id: 'ab', revision, timeMs: number * dayMs, keep: 2, fault: undefined }
+    })
+    const codes: number[] = []
+    for (const night of nights) codes.push((await runNight(store, night)).code)
+    expect(codes).toEqual([0, 0, 7, 7, 0, 0, 0])
+    const snapshots = [...(await store.read()).keys()].filter((name) => name.endsWith('.db'))
+    const kept = nights.filter(({ revision }) => [90, 100, 102, 103].includes(revision))
+    expect(snapshots.sort()).toEqual(kept.map(nameOf))
+  })
+
   test.each(firstSeeds(repetitions({ always: 1, all: 50 })))('seed %i', async (seed) => {
     const random = seededRandom(seed)
     const store = await createStore(random)

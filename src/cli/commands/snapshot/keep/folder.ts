@@ -5,7 +5,8 @@ import { FileClaim } from '../../../../data/claim/file-claim.js'
 import { parseS3Location, type S3Location } from '../../../../data/s3/location.js'
 import {
   chooseSnapshotName,
-  parseSnapshotName,
+  markerNameOf,
+  parseSnapshotNames,
   type RotatedFile,
   type SnapshotOrigin,
 } from '../../../../data/snapshot/rotation.js'
@@ -26,6 +27,8 @@ export interface SnapshotFolder {
     origin: SnapshotOrigin,
     fill: (handle: FileHandle, file: string) => Promise<void>,
   ): Promise<string>
+  /** Protects a snapshot from all later runs. */
+  mark(name: string): Promise<void>
   remove(name: string): Promise<void>
 }
 
@@ -33,8 +36,6 @@ export function openSnapshotFolder(deps: FolderDeps, folder: string): Promise<Sn
   const location = parseS3Location(folder)
   return location === undefined ? openLocalFolder(deps, folder) : openPrefix(deps, location)
 }
-
-const parseNames = (names: readonly string[]) => names.flatMap((it) => parseSnapshotName(it) ?? [])
 
 async function openLocalFolder({ files, clock }: FolderDeps, dir: string): Promise<SnapshotFolder> {
   // The folder is not created, because it may be missing for want of a mounted volume.
@@ -47,7 +48,7 @@ async function openLocalFolder({ files, clock }: FolderDeps, dir: string): Promi
   return {
     pathOf,
     async list() {
-      const entries = parseNames(await files.list(dir))
+      const entries = parseSnapshotNames(await files.list(dir))
       const stats = await Promise.all(entries.map(({ name }) => files.stat(pathOf(name))))
       return entries.filter((_, index) => stats[index]?.isFile)
     },
@@ -60,6 +61,10 @@ async function openLocalFolder({ files, clock }: FolderDeps, dir: string): Promi
       const name = chooseSnapshotName(origin, timeMs, await files.list(dir))
       await claim.commit(name)
       return name
+    },
+    async mark(name) {
+      await (await files.open(pathOf(markerNameOf(name)), 'create')).close()
+      await files.syncDir(dir)
     },
     remove: (name) => files.remove(pathOf(name)),
   }
@@ -74,7 +79,7 @@ async function openPrefix(deps: FolderDeps, location: S3Location): Promise<Snaps
     (await bucket.list(prefix)).map(({ name }) => name.slice(prefix.length))
   return {
     pathOf,
-    list: async () => parseNames(await listNames()),
+    list: async () => parseSnapshotNames(await listNames()),
     async add(origin, fill) {
       const name = chooseSnapshotName(origin, deps.clock.wall(), await listNames())
       await writeOrUpload(deps, pathOf(name), async (file) => {
@@ -86,6 +91,7 @@ async function openPrefix(deps: FolderDeps, location: S3Location): Promise<Snaps
       })
       return name
     },
+    mark: (name) => bucket.write(`${prefix}${markerNameOf(name)}`, new Uint8Array()),
     remove: (name) => bucket.remove([`${prefix}${name}`]),
   }
 }

@@ -29,12 +29,12 @@ export async function saveAndRotate(deps: RotationDeps, options: RotationOptions
   const { folder, name, plan } = await save(deps, options).catch(rethrowAsNotSaved(deps))
   await deps.out.write(`Snapshot saved at ${folder.pathOf(name)}\n`)
   if (plan.ahead.length > 0) {
+    for (const file of plan.ahead) if (!file.isMarked) await folder.mark(file.name)
     const problem =
       "nothing was removed: the cluster's revision has fallen, so it may have lost data"
     const advice = `after an intended restore, move these files out of ${options.location}`
-    throw new CommandError(`${problem}; ${advice}: ${plan.ahead.join(' ')}`, {
-      code: 'conditionNotMet',
-    })
+    const names = plan.ahead.map((file) => file.name).join(' ')
+    throw new CommandError(`${problem}; ${advice}: ${names}`, { code: 'conditionNotMet' })
   }
   await removeExpired(deps, folder, plan.expired)
 }
