@@ -26,6 +26,7 @@ import type { SimpleRowWriter } from '../output/row-list.js'
 import { printKeys } from './find/existing.js'
 import { foundColumns, sortWords } from './find/listing.js'
 import { parseGlob, parseRegex, parseSubstring, toKeySearch } from './find/patterns.js'
+import { observeWildcards } from './find/wildcard-text.js'
 
 export const findCommand = defineCommand({
   isPaged: true,
@@ -68,7 +69,7 @@ export const findCommand = defineCommand({
       .option(...managedFieldsFlag)
       .option(...fromFlag)
       .option(...separatorFlag),
-  options(flags, args, { explicitFlags }) {
+  options(flags, args, { explicitFlags, values }) {
     const [prefix = ''] = args
     const { value, newerThan, larger: largerThan, lease, from } = flags
     const search: Search = {
@@ -90,7 +91,8 @@ export const findCommand = defineCommand({
     const includesLeased = flags.includeLeased || lease !== undefined
     const deleted = flags.deleted ? { since: flags.since, includesLeased } : undefined
     parseDecodeOptions(flags) // Only validates; `ctx.out.loadDecoder()` reads these flags.
-    return { directory, search, from, deleted, endsWithNul, isLong, sortWord }
+    const isLiteral = values.literal === true
+    return { directory, search, from, deleted, endsWithNul, isLong, sortWord, isLiteral }
   },
   formats: 'rows',
   async rows({ deleted }) {
@@ -118,7 +120,8 @@ export const findCommand = defineCommand({
     const columns = foundColumns({ isLong, decoder: decoding, separator: search.separator })
     const detail =
       decoding === undefined ? requiredDetail(search, isLong || sortWord === 'size') : 'values'
-    const matches = createMatcher(search)
+    const wildcards = options.isLiteral ? undefined : observeWildcards(search)
+    const matches = wildcards?.matches ?? createMatcher(search)
     const writeKey: SimpleRowWriter<KeyValueRow> = (out, kv) => {
       if (endsWithNul) out.bytes(kv.key).text('\0')
       else out.keyLine(kv)
@@ -151,6 +154,7 @@ export const findCommand = defineCommand({
       const withValues = detail === 'values'
       await printDeletedKeys(ctx, source, { ...listing, ...options.deleted, withValues })
     })
+    wildcards?.report(ctx)
     if (unreadableCount > 0) {
       const values = formatCount(unreadableCount, 'value is', 'values are')
       ctx.mistake(`${values} encrypted or corrupt and could not be searched`)

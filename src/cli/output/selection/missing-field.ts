@@ -31,6 +31,8 @@ const searchedChildrenMax = 100
 const comparedNamesMax = 1000
 
 const indexRule = 'a list needs an index'
+const stringRule =
+  'a path does not enter a string that holds JSON, so use fromjson of jq on -w jsonl --decode'
 const spellingRule = `names must match exactly, and ${dotRule}`
 
 /** What the values have shown about a requested field that none of them has had. */
@@ -45,6 +47,8 @@ export class MissingField {
   readonly #comparedNames: Set<string>[] = []
   #spelling: string | undefined
   #found: Correction | undefined
+  /** Whether the path continues inside a string that holds JSON. */
+  #isInString = false
   /** The largest numbers of names of `path` that have led to an object, and to a list. */
   #objectDepth = -1
   #listDepth = -1
@@ -73,13 +77,15 @@ export class MissingField {
 
   get severity(): Finding['severity'] {
     const { lacksIndex, isPartial = true } = this.#correction ?? {}
-    const isLikely = this.#spelling !== undefined || !(isPartial || (lacksIndex && this.#mayBeGone))
-    return isLikely ? 'likelyMistake' : 'warning'
+    const hasOtherPath = !(isPartial || (lacksIndex && this.#mayBeGone))
+    return this.#spelling !== undefined || this.#isInString || hasOtherPath
+      ? 'likelyMistake'
+      : 'warning'
   }
 
   /** Whether the problem is the form of the path, so that the field needs a message of its own. */
   get isMalformed(): boolean {
-    return this.#correction !== undefined || this.#foreignPath.brokenRule !== undefined
+    return this.#isInString || (this.#correction ?? this.#foreignPath.brokenRule) !== undefined
   }
 
   /** Looks for the intended field in a value that lacks the path. */
@@ -98,6 +104,7 @@ export class MissingField {
    */
   #follow(parent: Value, depth: number): boolean {
     const type = containerType(parent)
+    if (type === undefined) this.#isInString ||= hasPathInString(parent, this.path.slice(depth))
     if (type === 'object') this.#objectDepth = Math.max(this.#objectDepth, depth)
     if (type === 'array') this.#listDepth = Math.max(this.#listDepth, depth)
     const typed = this.path[depth] ?? ''
@@ -120,6 +127,7 @@ export class MissingField {
   }
 
   describeMalformed(): string {
+    if (this.#isInString) return `no value has the field ${this.name}; ${stringRule}`
     const { steps, brokenRule } = this.#foreignPath
     const correction = this.#correction
     const rules = [brokenRule ?? [], correction?.lacksIndex ? indexRule : []].flat()
@@ -140,6 +148,12 @@ export function describeMissingFields(fields: readonly MissingField[]): Finding[
   const names = others.map(({ name }) => name).join(' or ')
   const text = `no value has the field ${names}${found}; ${spellingRule}`
   return [...findings, { text, severity }]
+}
+
+function hasPathInString(field: Value, path: FieldPath): boolean {
+  const text = field instanceof JsonText ? field.toPrimitive() : field
+  if (typeof text !== 'string' || !/^\s*[[{]/.test(text)) return false
+  return JsonText.parse(text)?.at(path) !== undefined
 }
 
 /** Follows the steps, and allows for missing indexes, unescaped dots and mistyped names. */

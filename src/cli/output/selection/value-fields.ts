@@ -22,6 +22,8 @@ const expandedColumnsMax = 1000
 
 /** A template begins with `{{`. A byte order mark and UTF-16 do not make JSON plain text. */
 const objectStartPattern = /^(?:\xef\xbb\xbf|\xff\xfe|\xfe\xff)?[ \t\r\n\0[]*\{(?!\0?\{)/
+/** This is the start of an object, or of a list of objects, that was encoded twice. */
+const quotedObjectPattern = /^"(?:[ []|\\[nrt])*\{(?: |\\[nrt])*\\"/
 const objectStartBytesMax = 256
 
 const noKey = new Uint8Array()
@@ -177,6 +179,7 @@ export class FieldReader {
 function describeUndecoded(value: Uint8Array): string | undefined {
   const start = bufferView(value).toString('latin1', 0, objectStartBytesMax)
   if (objectStartPattern.test(start)) return 'is not valid JSON'
+  if (quotedObjectPattern.test(start)) return 'is JSON inside a string'
   return textOf(value) === undefined ? 'has a value that is binary or not UTF-8' : undefined
 }
 

@@ -56,6 +56,35 @@ const get = 'get /j/ --prefix --columns key'
 const del = 'del /j/ --prefix'
 const wait = 'wait /j/ --prefix --timeout 1ms'
 
+describe('JSON inside a string', () => {
+  const none = `${get} --expect-count 0 --where`
+  check(withField(['{"host":"a"}', '{broken', 'text']), [
+    [`${none} value.x.host=a`, /^4 .*does not enter a string/],
+    [`${del} --where value.x.host=a`, /^4 .*does not enter a string/, '1 2 3'],
+    [`${get} --where value.x.host=a`, /^0 .*does not enter a string/],
+    [`${none} value.x.port=1`, /^0 .*no value has the field/],
+    [`${none} value.x.host=a --literal`, '0'],
+  ])
+  check([JSON.stringify('{"x":1}')], [[`${none} value.x=1`, /^4 .*is JSON inside a string/]])
+  check([{ x: 2 }, '"{name} is text"'], [[`${none} value.x=1`, '0']])
+})
+
+describe('a star in the text of `find`', () => {
+  check(
+    ['a db host', '*.example.com', 'api.example.com'],
+    [
+      ...['--value *db*', '--value a*', '--text *db*host*'].map((flag) => [
+        `find /j ${flag} --expect-count 0`,
+        /^4 .*has no wildcards, and \/j\/1 matches/,
+      ]),
+      ['find /j --value *db*', /^0 .*has no wildcards/],
+      ['find /j --value *db* --expect-count 0 --literal', '0'],
+      ['find /j --value *cache* --expect-count 0', '0'],
+      ['find /j --value *.example.com --exit-code', '0 | 2'],
+    ],
+  )
+})
+
 describe('a text that a row has in another form', () => {
   const none = '--expect-count 0 --where'
   check(

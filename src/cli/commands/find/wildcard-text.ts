@@ -1,0 +1,49 @@
+// This module notices a --value or --text that was meant as a glob, such as `*x*`. A star can also
+// be meant, as in `*.example.com`, so the keys decide: none has the text, but one has its words.
+
+import { createMatcher, type Search } from '../../../data/keyspace/search/search-filter.js'
+import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
+import { type CommandContext, UsageError } from '../../framework/command.js'
+import { displayText } from '../../output/text/display-text.js'
+
+interface WildcardObserver {
+  matches(kv: KeyValueView): boolean
+  /** Reports the mistake, if the keys have shown one. A check fails, because it would pass. */
+  report(ctx: CommandContext): void
+}
+
+/** Returns undefined unless a text of the search begins or ends with a star. */
+export function observeWildcards(search: Search): WildcardObserver | undefined {
+  const valueSubstring = withoutStars(search.valueSubstring)
+  const keyOrValueSubstring = withoutStars(search.keyOrValueSubstring)
+  const isValuePlain = valueSubstring === search.valueSubstring
+  if (isValuePlain && keyOrValueSubstring === search.keyOrValueSubstring) return undefined
+  const matchesText = createMatcher(search)
+  const matchesWords = createMatcher({ ...search, valueSubstring, keyOrValueSubstring })
+  let hasMatch = false
+  let meantKey: string | undefined
+  return {
+    matches(kv) {
+      const isMatch = matchesText(kv)
+      hasMatch ||= isMatch
+      if (!hasMatch && meantKey === undefined && matchesWords(kv)) meantKey = displayText(kv.key)
+      return isMatch
+    },
+    report(ctx) {
+      if (hasMatch || meantKey === undefined) return
+      const flag = isValuePlain ? '--text' : '--value'
+      const problem = `${flag} has no wildcards, and ${meantKey} matches only without the *`
+      const text = `${problem}; remove the *, use --value-regex, or add --literal for a real *`
+      if (ctx.out.isCheck) throw new UsageError(text, 'unsupportedValue')
+      ctx.mistake(text)
+    },
+  }
+}
+
+/** Returns the longest part between the stars of a text that has one at an edge. */
+function withoutStars(text: Buffer | undefined): Buffer | undefined {
+  const parts = text?.toString('latin1').split('*') ?? []
+  const [longest] = parts.toSorted((a, b) => b.length - a.length)
+  const hasStarAtEdge = parts[0] === '' || parts.at(-1) === ''
+  return longest && hasStarAtEdge ? Buffer.from(longest, 'latin1') : text
+}
