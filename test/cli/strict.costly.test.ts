@@ -59,8 +59,6 @@ beforeAll(async () => {
   writeFileSync(inFolder('value'), 'content')
   writeFileSync(inFolder('empty.js'), '')
   symlinkSync(inFolder('value'), inFolder('link'))
-  await outputOf('export /app --to-dir DIR/released')
-  writeFileSync(inFolder('released/README'), 'text')
 })
 afterAll(async () => {
   contexts[Symbol.dispose]()
@@ -101,7 +99,6 @@ test.each([
     `export /none ${it}`,
     'no keys',
   ]),
-  ['export /app --to-dir DIR/released', 'no export wrote these files'],
   ['snapshot save DIR/link', 'is a link'],
   ['snapshot save DIR/snapshot.gz', 'is not compressed'],
   ['context show typo', 'readOnyl'],

@@ -95,9 +95,12 @@ export async function exportToFolder(
   metadataLines.push(toJsonLine({ end: paths.length } satisfies StoredExportEnd))
   await claim.writeFile(metadataFileName, Buffer.from(metadataLines.join('')))
   await claim.writeFile(fileListName, formatFileList(paths))
-  await (claim.isNew ? claim.commit() : replaceOldExport(ctx, claim, { ...options, paths, kept }))
+  let strayProblem: string | undefined
+  if (claim.isNew) await claim.commit()
+  else strayProblem = await replaceOldExport(ctx, claim, { ...options, paths, kept })
   await claim.release()
   await ctx.out.write(`${paths.length} keys in ${folder}\n`)
+  if (strayProblem !== undefined) throw new CommandError(strayProblem, { code: 'conditionNotMet' })
 }
 
 const toJsonLine = (value: Value): string => `${formatJson(value)}\n`

@@ -48,14 +48,19 @@ interface NewExport {
   readonly prune: boolean
 }
 
+/** Returns why the folder is not the same as the keys, if it keeps files that no export wrote. */
 export async function replaceOldExport(
   ctx: CommandContext,
   claim: FolderClaim,
   newExport: NewExport,
-): Promise<void> {
+): Promise<string | undefined> {
   const { paths, kept } = newExport
   const { path: folder, tempPath } = claim
-  const { removed, pruned, emptiedDirs } = await planReplacement(ctx, claim, newExport)
+  const { removed, pruned, emptiedDirs, strayProblem } = await planReplacement(
+    ctx,
+    claim,
+    newExport,
+  )
   await claim.writeFile(unfinishedListName, formatFileList([...removed, ...paths]))
   await claim.commit(async (files) => {
     const moveIn = async (name: string, newName = name): Promise<void> => {
@@ -86,6 +91,7 @@ export async function replaceOldExport(
     // The run that created the folder may have been killed before this sync.
     await files.syncDir(path.join(folder, '..'))
   })
+  return strayProblem
 }
 
 /** Writes the first byte again, so that the time is that of the file system's own clock. */
@@ -97,12 +103,19 @@ async function renewModificationTime(file: string, files: Files): Promise<void> 
   await handle.sync()
 }
 
+interface Replacement {
+  readonly removed: readonly string[]
+  readonly pruned: readonly string[]
+  readonly emptiedDirs: readonly string[]
+  readonly strayProblem: string | undefined
+}
+
 /** Decides what to remove, and throws if a file that no export has listed would be lost. */
 async function planReplacement(
   ctx: CommandContext,
   claim: FolderClaim,
   newExport: NewExport,
-): Promise<{ removed: string[]; pruned: string[]; emptiedDirs: string[] }> {
+): Promise<Replacement> {
   const { files } = ctx
   const { path: folder } = claim
   const { paths: newPaths, kept, prune } = newExport
@@ -150,19 +163,14 @@ async function planReplacement(
     const advice = 'move them, or add --prune to remove or replace them'
     throw new CommandError(`nothing exported: ${problem}: ${formatSample(lost)}; ${advice}`)
   }
-  if (unlisted.length > 0 && !prune) {
-    const problem = `no export wrote these files in ${folder}, so they stay`
-    const effect = '`import` reads them as keys'
-    ctx.mistake(`${problem}, and ${effect}: ${formatSample(unlisted)}; --prune removes them`)
-  }
-  reportForeignFiles(ctx, unknown.filter(isForeign), { folder, prune })
   const isOldDir = createMatcher((recorded ?? removed).flatMap(listParents))
   const isInTheWay = (dir: string): boolean => [dir, ...listParents(dir)].some(isNew)
   const isKeptDir = createMatcher([...kept.paths].flatMap(listParents))
   const emptiedDirs = content.dirs.filter(
     (dir) => !isKeptDir(dir) && ((prune && !isForeign(dir)) || isOldDir(dir) || isInTheWay(dir)),
   )
-  return { removed, pruned: [...pruned], emptiedDirs }
+  const stray = { unlisted: prune ? [] : unlisted, foreign: unknown.filter(isForeign) }
+  return { removed, pruned: [...pruned], emptiedDirs, strayProblem: describeStray(folder, stray) }
 }
 
 /** A final line ending does not count, because `import` removes it too. */
@@ -173,17 +181,16 @@ async function hasNewValue({ path: folder, tempPath, files }: FolderClaim, file:
   return content.equals(value) || stripLineEnding(content).equals(value)
 }
 
-function reportForeignFiles(
-  ctx: CommandContext,
-  paths: readonly string[],
-  { folder, prune }: { folder: string; prune: boolean },
-): void {
-  if (paths.length === 0) return
-  const text =
-    `these files in ${folder} belong to a repository or another export, so they stay, ` +
-    `and \`import\` would read them as keys: ${formatSample(paths)}; move their folder elsewhere`
-  if (prune) ctx.warning(text)
-  else ctx.mistake(text)
+function describeStray(
+  folder: string,
+  { unlisted, foreign }: Record<'unlisted' | 'foreign', readonly string[]>,
+): string | undefined {
+  const problem = `the keys were exported, but \`import\` would read other files in ${folder} as keys`
+  if (unlisted.length > 0)
+    return `${problem}: ${formatSample(unlisted)}; move them, or add --prune to remove them`
+  if (foreign.length === 0) return undefined
+  const advice = 'they belong to a repository or another export, so move their folder elsewhere'
+  return `${problem}: ${formatSample(foreign)}; ${advice}`
 }
 
 /** Throws if a mistyped prefix or folder may be the reason why some files are no keys. */

@@ -126,14 +126,14 @@ describe('an exported folder', () => {
       .sort()
       .join(' ')
 
-  test('keeps the files that no export wrote, and names them', async () => {
+  test('keeps the files that no export wrote, names them, and exits with 7', async () => {
     await mkdir(inFolder('scripts'))
     for (const name of ['README.md', 'scripts/deploy.sh', 'b/notes', 'b/.keep'])
       await writeFile(inFolder(name), 'x')
     await etcd.delete('app/b/c')
     await put({ 'app/b/d': '4' })
     expect(await exportAgain()).toMatch(
-      /^0 .*so they stay.*: README.md, b\/notes, scripts\/deploy.sh; --prune/,
+      /^7 .*`import` would read .*: README.md, b\/notes, scripts\/deploy.sh; .*--prune/s,
     )
     expect(listFiles()).toBe('README.md a b b/.keep b/d b/notes pem scripts scripts/deploy.sh')
   })
@@ -180,7 +180,7 @@ describe('an exported folder', () => {
     await symlink(outside, inFolder('link'))
     const listed = ['a', 'b/c', 'pem', '.git', 'link/c', `../${path.basename(outside)}/c`]
     await writeFile(inFolder('.tsctl-files'), listed.join('\r\n'))
-    expect(await exportAgain()).toMatch(/^0 .*so they stay.*: link; --prune/)
+    expect(await exportAgain()).toMatch(/^7 .*as keys: link; /)
     expect(listFiles()).toBe('.git a b b/c link pem')
     expect(await readdir(outside)).toEqual(['c'])
   })
@@ -193,10 +193,8 @@ describe('an exported folder', () => {
         await writeFile(inFolder('b', name), 'mine')
       const expected = listFiles().replace(' b/c', '').replace(' stray', '')
       await etcd.delete('app/b/c')
-      const prune = () => tsctl('export', 'app', '--to-dir', folder, '--prune', '--strict=all')
-      expect(await prune()).toMatch(/^0 .*removed .*stray$/)
-      expect(await prune()).toMatch(
-        /^0 .*so they stay, and `import` would read them as keys: .*b\/deep\/draft/s,
+      expect(await tsctl('export', 'app', '--to-dir', folder, '--prune')).toMatch(
+        /^7 .*`import` would read .*b\/deep\/draft.*belong to a repository/s,
       )
       expect(listFiles()).toBe(expected)
     },
@@ -210,7 +208,7 @@ describe('an exported folder', () => {
       await writeFile(file, 'mine')
     await symlink(outside, inFolder('link'))
     const args = ['export', 'app', '--to-dir', folder, '--strict']
-    expect(await tsctl(...args)).toMatch(/^1 .*--strict=false accepts it/)
+    expect(await tsctl(...args)).toMatch(/^7 .*add --prune/)
     const env = { ETCDCTL_ENDPOINTS: server.endpoint }
     const { code, stderr } = await run([...args, '--prune'], { env, connection: 'real' })
     expect([code, stderr]).toEqual([
@@ -242,7 +240,7 @@ describe('an exported folder', () => {
       if (code !== 0 && failing > 1)
         expect(await tsctl('ls', '--from', folder)).toMatch(/interrupted/)
       await etcd.delete('app/gone')
-      expect(await exportAgain()).toMatch(/^0 .*: README.md; --prune/)
+      expect(await exportAgain()).toMatch(/^7 .*as keys: README.md; /)
       expect(listFiles()).toBe('README.md a b b/c pem')
     }
   })
