@@ -3,7 +3,7 @@
 // example command, `!` reason why the example is not run for the docs, and `*` note for scripts.
 export const browsingPages = `# ls
 Lists the entries directly under PREFIX, like a directory listing. An entry that ends with a slash
-has more keys under it. The command skips over those keys, so it stays fast however many there are.
+has more keys under it. The command skips over those keys, so their number does not slow it down.
 - list the top level
 < tsctl put /app/db/host db1
 < tsctl put /app/db/port 5432
@@ -47,7 +47,7 @@ $ tsctl find /app --name 'h*' -0 | xargs -0 -r -n1 tsctl del
 - list deleted keys: the time and revision of the deletion, and the last size
 $ tsctl find /app --deleted -l
 * Keys may contain newlines, so use -0 or -w jsonl.
-* Size units match the output: 10k is 10,000 bytes, and 10Ki is 10,240.
+* A size of 10k is 10,000 bytes, and 10Ki is 10,240.
 * Start a regular expression with \`(?i)\` to ignore case.
 * A regular expression with lookaround or backreferences fails with exit code 1 if it needs too many
 steps, or more than 30 seconds for one key or value.
@@ -79,15 +79,13 @@ $ tsctl browse /app/
 - browse a snapshot, without a server
 $ tsctl browse --from backup.db
 ! interactive
-* This command needs a terminal. In scripts, use \`ls\`, \`get\`, \`find\` and \`history\`.
 
 # ui
 Serves a web UI on this machine and prints its URL. The UI shows the key tree with values and
 history, all retained revisions, space usage, member health and permissions. With --from, it shows a
 backup or the data directory of a stopped member.
 
-The UI is read-only unless --write is set. With --write, you can preview, apply and undo changes as
-in \`browse\`.
+The UI is read-only unless --write is set.
 - browse a cluster
 $ tsctl ui /app/
 ! runs until interrupted
@@ -103,13 +101,12 @@ can see it in the process list.
 
 # history
 Prints every change to a key, oldest first. With a trailing slash, prints the changes to all keys
-under that prefix. etcd keeps changes until they are compacted; for a key that has not changed since
+under that prefix. etcd keeps changes until they are compacted. For a key that has not changed since
 the last compaction, only its latest change remains.
 
 With --who, the command shows the user who made each change, if authentication was enabled. User
 names are recorded only in a member's write-ahead log (WAL), so --from must name the data directory
-of a stopped member, or a copy of that directory. For a Kubernetes object, --who shows the program
-that last modified the object.
+of a stopped member. For a Kubernetes object, --who shows the program that made the change.
 
 A deletion has no value: --where value.state=done omits deletions, and value.state!=done includes
 them.
@@ -128,15 +125,15 @@ $ tsctl history /app/ --who --from /var/lib/etcd
 
 # diff
 Compares the keys at and under PREFIX. \`+\` marks an added key, \`-\` a deleted key, and \`~\` a
-changed value. --from is the old side and --to is the new side; each defaults to the current state
-of the cluster. Only values are compared, not when or how often they were written.
+changed value. --from is the old side, and --to is the new side. Only values are compared, not when
+or how often they were written.
 
 With two prefixes, the command compares the keys under the first prefix with the keys under the
 second. The output shows each key with the second prefix.
 
 --from and --to also accept any file that \`import\` reads. The names in a settings file, or in a
-folder that you read with --files, are relative to PREFIX. A file that contains full keys, such as
-the output of \`get -w json\`, is compared without adding PREFIX.
+folder that you read with --files, are relative to PREFIX. The output of \`export\` and \`get\` has
+full keys instead.
 - compare with an older revision
 < tsctl put /app/mode live
 < tsctl put /app/port 80

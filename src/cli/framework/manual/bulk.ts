@@ -3,35 +3,26 @@
 // hidden setup, `$` example command, `!` reason why the example is not run for the docs, and `*`
 // note for scripts.
 export const bulkPages = `# export
-Prints the keys at and under PREFIX with their values, from the cluster or, with --from, from a
-backup or an older revision. Binary data is encoded in base64, in a field such as \`valueBase64\`.
-The last line marks the export as complete. Other commands can read the file with --from, like a
-backup.
+Prints the keys at and under PREFIX with their values. \`import\` reads the result, and other
+commands can read it with --from, like a backup. docs/reference/file-formats.md describes the
+formats.
 
-With --nested, the command writes nested YAML that you can edit, and then import with
-\`import --to-prefix PREFIX\`. Keys with a lease are left out, and the exit code is then 7, unless
-you add --leases skip. All other keys and their values must be text.
+With --nested, all keys and values must be text. Keys with a lease are left out, and the exit code
+is then 7, unless you add --leases skip.
 
-With --to-dir, the command writes one file per key, for up to 100,000 keys, into a directory that
-\`import\` can read. When you export into the same directory again, tsctl removes or changes files
-only if an earlier export wrote them, or if you add --prune. docs/reference/file-formats.md
-describes the file names.
+--to-dir writes up to 100,000 keys. A later export into the same directory removes or changes only
+the files that an earlier export wrote, unless you add --prune.
 
-With --manifest, the command writes Kubernetes objects for kubectl: a single object, all objects of
-a kind, a namespace, or a CustomResourceDefinition with its objects. It leaves out the objects that
-Kubernetes or an operator recreates. On standard error, it warns about anything that applying the
-export may not restore. If you export an earlier state of a cluster, it also prints the commands to
-run there. If an object cannot be read or converted, the exit code is 1. docs/guides/kubernetes.md
-has the procedures.
+With --manifest, the command writes Kubernetes objects for kubectl, except those that Kubernetes or
+an operator recreates. It warns about anything that applying the export may not restore. If an
+object cannot be read or converted, the exit code is 1. docs/guides/kubernetes.md has the
+procedures.
 
-With --manifest and --deleted, the command exports deleted objects as they were before their
-deletion began. It writes nothing unless it can read every object. To search the history of a
-backup, name the backup in --from. If you add a time or a revision, as in FOLDER@14:05, the search
-ends there. When you export a key or a prefix, --since skips the deletions before a given time or
-revision.
+With --manifest and --deleted, the command writes nothing unless it can read every object. To search
+the history of a backup, name the backup in --from. With FOLDER@14:05, the search ends at that time.
 
-With --format env, the command writes a line NAME=value for each key. The variables have the same
-names as in \`tsctl env\`. A variable for which \`env\` needs --allow causes only a warning.
+--format env writes the same variables as \`tsctl env\`. A variable for which \`env\` needs --allow
+causes only a warning.
 - export everything under app
 < tsctl put app/name shop
 < tsctl put app/port 80
@@ -78,21 +69,18 @@ $ tsctl env app --allow HTTPS_PROXY -- sh -c 'echo $DB_HOST $HTTPS_PROXY'
 - use the settings from a snapshot
 $ tsctl env app --from backup.db -- sh -c 'echo $DB_HOST'
 ! needs a snapshot file
-* The command inherits standard input and receives signals, and tsctl exits with its exit code. The
-exit code is 1 if a key prevents the command from starting, or if there are no keys.
+* The command inherits standard input, and tsctl exits with its exit code. The exit code is 1 if a
+key prevents the command from starting, or if there are no keys.
 
 # import
 Writes the keys from a file, or from standard input if the file is \`-\`. It accepts JSON or YAML
 (nested names become path segments), \`.env\`, Java's \`.properties\`, and the output of \`export\`,
-\`get -w json\`, \`get -w jsonl\` or \`consul kv export\`. Values are stored exactly as written, so
-1.10 stays 1.10. docs/reference/file-formats.md has the rules of each format.
+\`get -w json\`, \`get -w jsonl\` or \`consul kv export\`. Values are stored exactly as written.
+docs/reference/file-formats.md has the rules of each format.
 
 --prune deletes the keys that are not in the file. Unless the file was written by \`export\`, tsctl
 cannot check that it is complete. For such a file, --prune needs --to-prefix, and never deletes a
 key that has a lease, regardless of --leases.
-
-Input that is probably a mistake, such as \`password: #k7q\` in YAML, is refused unless you add
---force. A file that is not valid JSON is read as YAML only with --format yaml.
 
 A key is skipped if another client changes it during the import. By default, a key is also skipped
 if it has a lease in the file or in the cluster. After an interruption, run the same command again
@@ -116,18 +104,14 @@ $ tsctl import settings.json --to-prefix shop --prune --dry-run --exit-code
 Restores changed or deleted keys.
 
 --deleted restores the keys that no longer exist, with their last values, and changes no other key.
-If the keys were removed by several separate deletions, the command lists the deletions and asks for
-confirmation. If you add --from, the command restores every key that the cluster lacks and that the
-source has or once had.
+If you add --from, the command restores every key that the cluster lacks and that the source has or
+once had.
 
 --from without --deleted restores the keys as they were at a revision or time, or as they are in a
 backup or another cluster. On a terminal, the command asks before it overwrites a value. Keys that
 do not exist in the source are kept, unless you add --prune.
 
 --changes undoes the changes that were made in the given revisions.
-
-If you give a key without --deleted, --from or --changes, the command changes nothing and exits with
-128. It prints the command that would restore the key's previous value.
 
 A key is skipped if another client changes it during the rollback. By default, a key is also skipped
 if it has a lease in the cluster or in the source. After an interruption, run the same command again
@@ -149,19 +133,10 @@ $ tsctl rollback app --from backup.db --dry-run --diff
 * In a script, you must add --yes to delete keys, or to restore keys from several separate
 deletions. Without --yes, nothing is written and the exit code is 7.
 * If a key is skipped, or if the history does not cover the period of --since, the command does the
-rest and exits with 7. --leases skip accepts that keys with a lease are skipped. A rollback also
-exits with 0 if the key's lease has ended, or if the key has a lease both then and now.
-* With --moved-from, which undoes a \`copy --move\`, any skipped key gives exit code 7.
-* With --exit-code, the exit code is 7 after any skip, and if there are no keys to work on.
-* With --exit-code and --dry-run, the exit code is 7 if there is something to change, even in a key
-that would be skipped because of its lease. docs/reference/exit-codes.md has the details.
+rest and exits with 7. docs/reference/exit-codes.md has the exceptions, such as --leases skip.
 
 # copy
-Copies a key and everything under it to another prefix or, with --to, to another cluster. With
---prune, it also deletes destination keys that are not in the source.
-
---prune refuses a new prefix that is empty or ends with the separator, as \`/prod/$APP\` does if the
-variable is unset. It accepts one that ends with the same name as the source, and any with --force.
+Copies a key and everything under it to another prefix or, with --to, to another cluster.
 
 With --move, the command renames the keys within one cluster. One transaction writes the new key and
 deletes the old key. If a key is skipped, it keeps its old name, and the command exits with 7.

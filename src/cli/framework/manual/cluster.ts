@@ -5,12 +5,11 @@
 export const clusterPages = `# status
 Prints the state of the whole cluster, whichever member --endpoints points to: each member's role,
 health, database size, lag and response time, the alarms, and how many more failures the cluster can
-tolerate. The command also checks that the members agree on the cluster ID, the leader, the member
-list and the revision. To compare the members' data, use \`doctor\`.
+tolerate. To compare the members' data, use \`doctor\`.
 
-If the context names a continuous backup, the output on a terminal also shows how up to date the
-backup is. The command warns on standard error if the backup has stopped or cannot be restored, or
-if the cluster has lost its data and started empty. These warnings do not change the exit code.
+If the context names a continuous backup, the command warns if the backup has stopped or cannot be
+restored, or if the cluster has lost its data and started empty. These warnings do not change the
+exit code.
 - check whether the cluster is healthy
 $ tsctl status
 - refresh continuously until Ctrl-C
@@ -26,15 +25,11 @@ $ tsctl status --where role=leader --columns name
 * The exit code is 1 if a member is unhealthy or cannot be checked, or if an alarm is active. With
 --wait, the exit code is 7 instead. The command checks all members, even those that --where does not
 select.
-* With both --wait and --exit-code, the command also waits until a member matches --where. With
---require, it waits until every member meets that condition.
-* With --count, the exit code is 7 if the cluster is healthy but too few members match --where.
-Learners count too, unless you add \`--where role!=learner\`.
+* With --wait, the command also waits until a check such as --count or --require passes.
+* --count includes learners, unless you add \`--where role!=learner\`.
 * If the cluster has no leader, tsctl cannot log in to read the member list. It then prints one row
-for each endpoint, and exits with 1. If the server rejects the login, the exit code is 2.
-* The formats \`json\`, \`jsonl\`, \`yaml\` and \`csv\` print only the members, without the summary
-line. The same applies to the format \`simple\` with --columns. If the cluster is unhealthy, the
-error message names the problems.
+for each endpoint.
+* The formats \`json\`, \`jsonl\`, \`yaml\` and \`csv\` omit the summary line.
 
 # member
 A cluster of 3 members tolerates 1 failure, and a cluster of 5 tolerates 2. Change one member at a
@@ -48,14 +43,12 @@ $ tsctl member add m3 --learner --peer-urls http://10.0.0.3:2380
 $ tsctl member promote m3
 
 # member list
-Lists the members of the cluster with their ID, status, name, peer and client URLs, and whether they
-are learners.
+Lists the members of the cluster. To see which member is the leader, use \`status\`.
 - print a table
 $ tsctl member list -w table
 - print plain text for a script
 $ tsctl member list
 * A member that was added but has not started yet is \`unstarted\` and has no name.
-* The list does not show the leader. Use \`status\`, or \`endpoint status --cluster\`.
 * \`-w json\` prints IDs in decimal. Add --hex to get the hexadecimal IDs that other commands take.
 
 # member add
@@ -67,13 +60,12 @@ $ tsctl member add host-2 --learner --peer-urls=http://10.0.0.2:2380
 - add it in a script that may run again
 $ tsctl member add host-2 --learner --peer-urls=http://10.0.0.2:2380 --if-absent
 * \`--columns id\` prints only the member's ID, in hexadecimal, as other commands take it.
-\`-w json\` prints IDs in decimal, unless you add --hex.
-* The lines that begin with ETCD_ can be sourced by the shell that starts the member.
+* A shell can source the lines that begin with ETCD_.
 * With --if-absent, a member counts as already added if it has exactly the given peer URLs, and
-either has the given name or has not started yet. It may be a learner or a voting member. The exit
-code is 1 if a different member has the name or one of the URLs.
-* If the cluster has no quorum, --if-absent waits for --command-timeout. It then succeeds only if
-the member was already added and has not started yet. A login with a password always needs a quorum.
+either has the given name or has not started yet. The exit code is 1 if a different member has the
+name or one of the URLs.
+* Without a quorum, --if-absent succeeds only for a member that has not started yet, and only if you
+do not log in with a password.
 
 # member remove
 Permanently removes a member from the cluster. The member stops, and its data directory cannot be
@@ -85,20 +77,17 @@ $ tsctl member remove m3
 $ tsctl member remove 10.0.0.3 --if-present
 * You can also name the member by its host, if exactly one member has that host in a peer or client
 URL. Host names are not resolved in DNS. When tsctl is invoked as etcdctl, it accepts only IDs.
-* If --if-present finds no such member, the command says so on standard error, and exits with 0.
-* --if-present needs a quorum. The exit code is 1 if the argument matches several members, or if it
-only resembles a member, for example because it is the member's ID in decimal or its client URL.
-* A member has no name until it starts. While the cluster has such a member, --if-present fails for
-a name that it cannot find. Give an ID, a peer URL or an IP address instead.
+* --if-present needs a quorum. It fails if the argument is ambiguous or only resembles a member, as
+an ID in decimal does. An unknown name is ambiguous while the cluster has a member that has not
+started.
 
 # member replace
 Removes a member, and adds a learner with the same name. It then prints the commands that start and
 promote the new member. If the member has not failed, or if the quorum would be lost, the command
-needs --yes or a confirmation on a terminal. Without either, it exits with 7.
+needs --yes.
 
-To reuse the member's machine, run the command there with --data-dir, which also empties the data
-directory. The old files move to a dated folder. With --data-dir, you can also give the ID of a
-member that was already removed.
+To reuse the member's machine, run the command there with --data-dir. With that flag, you can also
+give the ID of a member that was already removed.
 - replace the lost machine of m3 with 10.0.0.9
 $ tsctl member replace m3 --peer-urls http://10.0.0.9:2380
 ! needs a cluster of three
@@ -140,16 +129,16 @@ $ tsctl endpoint health --local
 
 # endpoint status
 Prints the version, database size, leader, Raft term and index, and alarms of each endpoint. IN USE
-is the size that the database would have after \`defrag\`. For scripts that expect the columns of
-etcdctl 3.4 or 3.5, set TSCTL_STATUS_COLUMNS=3.5.
+is the size that the database would have after \`defrag\`. TSCTL_STATUS_COLUMNS=3.5 selects the
+columns of etcdctl 3.5.
 - print a table
 $ tsctl endpoint status -w table
 * An endpoint that does not respond is left out of the output, even with -w json. It is named on
 standard error, and the command fails. \`endpoint health -w json\` lists every endpoint.
 
 # endpoint hashkv
-Prints a hash of all keys and their history up to a revision. Members at the same revision must have
-the same hash; if they do not, one of them has corrupt data.
+Prints a hash of all keys and their history up to a revision. If members at the same revision have
+different hashes, one of them has corrupt data.
 - compare all members
 $ tsctl endpoint hashkv --cluster -w table
 
@@ -189,22 +178,18 @@ $ tsctl defrag --cluster --compact 0 --disarm
 - defragment a member that cannot start because its disk is full
 $ tsctl defrag --data-dir /var/lib/etcd
 ! needs a data directory
-* The exit code is 1 if any endpoint fails. The other endpoints are still defragmented.
-* Without --rolling, each member must finish within --command-timeout, which is 5 seconds by
-default. A member that takes longer fails with "context deadline exceeded". For a large database,
-pass --command-timeout 5m.
-* Skipping a member because of --min-free is not a failure. If the free space of a member is
-unknown, the member is defragmented. On etcd 3.4, the free space is always unknown after --compact
-has run.
+* The exit code is 1 if any endpoint fails. The command continues with the other endpoints, except
+with --rolling.
+* Without --rolling, each member must finish within --command-timeout. For a large database, pass
+--command-timeout 5m.
+* --min-free does not skip a member whose free space is unknown, as it is on etcd 3.4 after
+--compact.
 * --compact N first runs \`compaction --keep N --physical\`. With --rolling, nothing is compacted if
 a member is unhealthy.
-* --disarm clears only the alarm NOSPACE, never CORRUPT. If a member fails, or is still over its
-quota, the alarm stays active and the exit code is 1. The alarm is cleared even if
---skip-unreachable has skipped a member.
-* --rolling stops at the first failure and lists the remaining members.
-* If a member is down, --cluster waits for it and then fails. With --skip-unreachable, the command
-skips that member, names it on standard error, and succeeds. It does not skip a member that
-\`status\` shows as "not checked", because that member may be running.
+* If a member fails, or is still over its quota, --disarm leaves the alarm active, and the exit code
+is 1. The alarm is cleared even if --skip-unreachable has skipped a member.
+* --skip-unreachable does not skip a member that \`status\` shows as "not checked", because that
+member may be running.
 
 # move-leader
 Transfers leadership to another member, for example before you stop the leader. --endpoints must
@@ -219,9 +204,6 @@ $ tsctl move-leader m2 --cluster
 - list the IDs of the members that can take over
 $ tsctl endpoint status --cluster --where isLeader=false --where isLearner=false --columns id
 ! needs a cluster of three
-* With --cluster, tsctl connects to the leader's client URL. If that fails, it tries to reach the
-leader through --endpoints. Other members may be down.
-* The variable ETCDCTL_CLUSTER does not apply to this command.
 
 # downgrade
 Prepares a cluster for members of the previous minor version. Run \`validate\`, then \`enable\`, and

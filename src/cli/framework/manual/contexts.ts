@@ -7,13 +7,10 @@ A context is a named cluster configuration: endpoints, certificates, user, and r
 commands may change. Select one for a single command with \`--context NAME\` or TSCTL_CONTEXT, or
 make it the default context for all later commands with \`context use\`.
 
-If you pass --endpoints or set ETCDCTL_ENDPOINTS, only the restrictions of the default context
-apply, and only if it lists one of those endpoints. If you pass --endpoints and also name a context,
-the restrictions of that context always apply. Its settings for TLS, the login and the proxy apply
-only if the context lists those endpoints.
+--endpoints and ETCDCTL_ENDPOINTS override the default context, but its restrictions still apply to
+the endpoints that it lists. docs/reference/contexts.md has the rules.
 
-Contexts are stored in \`$XDG_CONFIG_HOME/tsctl/config.yaml\` or \`~/.config/tsctl/config.yaml\`,
-which you can also edit by hand.
+By default, contexts are stored in \`~/.config/tsctl/config.yaml\`, which you can also edit by hand.
 - save the settings of a cluster
 $ tsctl context set prod --endpoints https://10.0.0.1:2379 --cacert ca.crt
 - use them for all later commands
@@ -23,8 +20,7 @@ $ tsctl context list
 
 # context set
 Creates or updates a context from the global flags on the command line. An empty value removes a
-setting. Without flags, it saves the ETCDCTL_ environment variables that are set. --protect adds to
-the protected prefixes, and --unprotect removes from them.
+setting. Without flags, it saves the ETCDCTL_ environment variables that are set.
 - save a TLS cluster whose password is in a password manager
 $ tsctl context set prod --endpoints https://10.0.0.1:2379,https://10.0.0.2:2379 --cacert ca.crt
 --user root --password-command 'pass show etcd/prod'
@@ -45,8 +41,7 @@ $ tsctl context use --none
 * When tsctl is invoked as etcdctl, a line that etcdctl accepts ignores the default context.
 
 # context list
-Lists the names of all contexts. On a terminal, it also shows their endpoints, and marks the context
-that is in use. Other output formats show more details.
+Lists the names of all contexts.
 - list the names, then show a table
 < tsctl context set dev --endpoints 10.0.0.1:2379
 < tsctl context set prod --endpoints 10.0.0.2:2379 --protect /registry/
@@ -54,8 +49,7 @@ $ tsctl context list
 $ tsctl context list -w table
 
 # context show
-Prints the settings of a context, by default the current one. With --effective, it prints the
-effective value of every global flag and where it comes from.
+Prints the settings of a context, by default the current one.
 - check which cluster a command would connect to
 < tsctl context set prod --endpoints 10.0.0.1:2379 --user root
 $ tsctl --context prod context show --effective | grep endpoints
@@ -73,7 +67,7 @@ Creates a context from kubeadm's files on a control plane node: the certificates
 are taken from the API server's manifest. You can also specify another directory or a single
 manifest file. If the pod starts etcd with --config-file, as on RKE2, that file is read too.
 
-Keys under /registry/ are protected from deletion; pass --unprotect /registry/ to turn that off.
+Keys under /registry/ are protected from deletion, unless you pass --unprotect /registry/.
 - import on a control plane node
 $ sudo tsctl context import kubeadm
 $ sudo tsctl --context kubernetes endpoint health

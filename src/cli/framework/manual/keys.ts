@@ -48,15 +48,13 @@ $ tsctl get /limits --raw > limits.json
 $ tsctl get /app/mode --default live
 - exit with code 7 if no key begins with /jobs/
 $ tsctl get /jobs/ --prefix --keys-only --limit 1 --exit-code
-* A missing key prints nothing, and the exit code is 0. With --raw, the exit code is 7.
+* A missing key prints nothing, and the exit code is 0.
 * Each key and each value is followed by a newline. If your values contain newlines, use -w jsonl,
 which prints one object per line.
 * Keys and values are printed as raw bytes. To see unprintable bytes, use -w table or --hex.
-+ --raw prints the value without a final newline. It ignores ETCDCTL_WRITE_OUT and ETCDCTL_HEX. An
-empty value gives exit code 0.
-+ With --columns value.PATH, --raw prints that field of a JSON value. A missing field gives exit
-code 7.
-+ --default replaces only a missing key or field. If the request fails, the command still fails.
++ --raw adds no newline, and ignores ETCDCTL_WRITE_OUT and ETCDCTL_HEX.
++ With --columns value.PATH, --raw and --default apply to that field of a JSON value.
++ --default does not hide a failed request.
 
 # put
 Stores a value under a key. Without VALUE, it reads the value from standard input, byte for byte.
@@ -86,13 +84,12 @@ $ tsctl put worker/3 http://10.0.0.7:80 --while -- ./serve
 * If the condition of --if-absent, --if-rev or --if-value is false, nothing is written and the exit
 code is 7.
 * With --while, tsctl exits with the exit code of your command.
-+ A value on standard input may be as large as --max-request-bytes, which is 2 MiB by default. tsctl
-stops reading a larger one, and exits with 1. The server has its own limit, 1.5 MiB by default.
++ The size of a value is limited by --max-request-bytes. The server has its own limit, 1.5 MiB by
+default.
 + If the key already exists, --while does not start your command, and the exit code is 7.
-+ If the machine that runs \`put --while\` fails, the key expires after 10 seconds. --ttl changes
-that time.
-+ If the key expires during an outage, \`put --while\` writes the key again. If the cluster rejects
-the user or the client certificate for that write, tsctl terminates your command and exits with 1.
++ With --while, the key has a lease of 10 seconds, unless you set --ttl. If the key expires during
+an outage, tsctl writes it again. If the cluster then rejects your credentials, tsctl terminates
+your command and exits with 1.
 
 # del
 Deletes a single key, with --range all keys from KEY up to RANGE_END, or, with --prefix, all keys
@@ -111,14 +108,10 @@ $ tsctl del tmp/ --prefix --prev-kv
 < tsctl put /jobs/2 '{"state":"running"}'
 $ tsctl del /jobs/ --prefix --where value.state=done
 * Deleting a missing key prints 0, and the exit code is 0.
-* Two arguments need --range. If KEY is empty or /, --prefix and --from-key need --yes. Without that
-flag, a terminal asks, and a script gets exit code 7.
-+ If the context protects one of the keys, --dry-run prints the keys and exits with 7.
-+ With --where, --name or --regex, tsctl first reads the keys, and then deletes them in batches. The
-deletion is therefore not atomic. If another client changes a key after tsctl has read it, that key
-is kept, and the exit code is 7.
-+ With --where, a key is not deleted if its value lacks the field that the condition tests. A key is
-also kept if it cannot be judged, as text cannot by < or >. The exit code is then 4.
+* If KEY is empty or /, --prefix and --from-key need --yes. Without that flag, the exit code is 7.
++ With --where, --name or --regex, the deletion is not atomic. If another client changes a key after
+tsctl has read it, that key is kept, and the exit code is 7.
++ --where [selects more cautiously](output-formats.md#conditions-in-del) than in \`get\`.
 
 # txn
 Runs a transaction atomically: if all comparisons are true, one list of requests runs, and otherwise
@@ -150,19 +143,14 @@ $ tsctl txn --if 'create("leader") = "0"' --then 'put leader host-2'
 * Each --then or --else takes one request. A value with spaces needs its own quotes, as in --then
 'put a "b c"'.
 * A request cannot span lines. Inside double quotes, write a line break as \\n and a quote as \\".
-+ A request that deletes a range needs --range, and one that deletes all keys needs --yes, as in
---then 'del "" --prefix --yes'.
-+ If standard input is a pipe that stays open, the command waits up to one second after the third
-section, because it refuses any further text.
 
 # compaction
 Discards the history of all keys before a revision. Current values are kept. The freed space is
 reused for new data; run \`defrag\` to return it to the file system.
 
-If the context names a continuous backup, the command first checks that the backup has the revisions
-that will be discarded. It gives the backup a few seconds to catch up, and warns if revisions are
-still missing or the backup cannot be read. With --keep, the command then needs --yes or a
-confirmation on a terminal. With a revision, it compacts despite the warning.
+If the context names a continuous backup, the command gives it a few seconds to catch up. It warns
+if the backup cannot be read, or still lacks revisions that will be discarded. With --keep, the
+command then needs --yes. With a revision, it compacts despite the warning.
 - keep only the latest value of each key
 < tsctl put a 1
 < tsctl put a 2
@@ -170,8 +158,7 @@ $ tsctl compaction 3
 - older revisions can no longer be read
 $ tsctl get a --rev 2
 * A revision that is already compacted or in the future is an error, with exit code 1.
-* With --keep, the command succeeds even if the old revisions are already compacted. The exit code
-is 7 if it lacks the confirmation to compact past the backup.
+* With --keep, the command succeeds even if the old revisions are already compacted.
 
 # watch
 Prints changes to a key, a range or, with --prefix, all keys that begin with KEY, until it is
@@ -200,58 +187,32 @@ and ETCD_WATCH_REVISION. The first three are in double quotes, with escapes such
 command fails, the watch exits with 1.
 * If no server is reachable, the watch keeps trying. If --timeout expires during an outage, the
 exit code is 2.
-* The exit code is 5 if the revision in --rev has been compacted, or if the member that serves the
-watch loses its leader. With --timeout or --state, the watch waits for a leader instead.
+* The exit code is 5 if changes were compacted before the watch received them, if the cluster was
+restored, or if the watch's member loses its leader. With --timeout or --state, the watch waits for
+a leader instead.
 + The value of a DELETE event is an empty line.
-+ If KEY begins with /, and RANGE_END does not or names a file, RANGE_END is probably a command that
-lacks its \`--\`. Such a range needs --range.
-+ On Linux, the watch exits with 0 when the program that reads its output exits, as in
-\`tsctl watch KEY | grep -m1 done\`. On other systems, or with flags such as --count, -i or
---strict, the watch may keep running until it prints the next event. To wait for one event on any
-system, use \`tsctl watch KEY --count 1 --where value=done\`.
-+ The watch resumes after a lost connection, and after a quick restart of its member.
-+ As in etcdctl, the watch exits with 5 once its member has had no leader for some seconds. With
---state or --timeout, the watch reports the outage and waits instead.
-+ When --timeout expires, the watch checks that the cluster responds. During an outage or just after
-one, it takes up to --command-timeout more to reach a server and to report the changes that it has
-missed.
++ With --user or --initial, the watch fails if no server is reachable at the start. To make it wait,
+add --timeout or --state.
++ If --timeout expires during or just after an outage, the watch takes up to --command-timeout more
+to report the changes that it has missed.
 + Once --timeout has expired, a running command finishes, and no other is started, except to catch
-up after an outage. Events that are left may have been printed, but do not count for --count. With
---state, the next run handles them. Without --state, the exit code is 5.
-+ With --user, the watch exits with 2 if no server is reachable at the start. To make it wait for a
-server, add --timeout or --state.
-+ With --initial, the watch begins by reading the existing keys. If no server responds to that read
-within --command-timeout, the exit code is 1. With --timeout or --state, the watch repeats the read.
-+ For the existing keys that --initial reports, ETCD_WATCH_REVISION is the revision at which tsctl
-read the keys.
+up after an outage. The remaining events do not count for --count. With --state, the next run
+handles them. Without --state, the exit code is 5.
++ --initial can [continue after a compaction](file-formats.md#state-file-of-a-watch). For the keys
+that it lists, ETCD_WATCH_REVISION is the revision at which tsctl read them.
 + With \`-w jsonl\`, your command also gets the event on standard input, as one line of JSON. Read
 large values from there, because tsctl then omits any ETCD_WATCH_ variable that exceeds the system's
 size limit (128 KiB on Linux).
-+ With --state, the watch resumes where its previous run stopped. The file of other keys is
-refused. A missing or empty file means that this is the first run.
-+ The state file is saved after each batch of events or keys. If your command fails within a batch,
-or a signal or --timeout stops the watch, the next run continues after the last success. It repeats
-the event whose command received the signal, and after SIGKILL the whole batch.
-+ A repeated event has the value of that time, even if you have corrected it since. To start again
-from the current values, delete the state file and use --initial. Also delete what your command has
-stored, because that run reports no earlier deletions.
-+ If your command has failed in the first batch of --initial, and no earlier run has saved a part of
-that batch, the next run reports the keys that were deleted since then, and lists all current
-values. Your command must accept the deletion of a key that it has not received. It runs for all of
-those deletions, even after --timeout. If they exceed --count, or cannot be read in time, the run
-repeats the old values and then reports each change.
-+ The watch exits with 5 if it finds that the cluster was restored, or if changes were compacted
-before it received them. With --initial, it continues after a compaction unless one of its keys was
-deleted, and reports the keys that have changed, or all keys if the cluster has ever been restored.
-With --initial --only put, it always continues.
-+ An event that does not match --where is not printed, does not count for --count, and does not run
-your command.
-+ A deletion has no value. \`--where value.state=done\` therefore omits deletions, and
-\`--where value.state!=done\` includes them. A condition with <, <=, > or >=, such as
-\`--where 'value.n<3'\`, also omits deletions.
++ The state file is saved after each batch of events. If your command fails or is interrupted, the
+next run continues after the last success. After SIGKILL, it repeats the whole batch.
++ A repeated event has its original value. To start again from the current values, delete the state
+file and use --initial. Also delete what your command has stored, because that run reports no
+earlier deletions.
++ If your command fails in the first batch of --initial, the next run may report the keys that were
+deleted since then, and list the current values. Your command must therefore accept the deletion of
+a key that it has not received.
 + With -i, each line of standard input is \`progress\` or \`watch KEY\`. Such a line accepts only
---prefix, --range, --rev, --prev-kv and --progress-notify. Put --decode and --where on the command
-line.
+--prefix, --range, --rev, --prev-kv and --progress-notify.
 
 # edit
 Opens the value of a key in the editor set by VISUAL or EDITOR, and stores the result when the
@@ -273,7 +234,7 @@ $ tsctl get limits
 is unchanged.
 
 # wait
-Waits until a key exists, is deleted or has a value. Use it in scripts that start services in order.
+Waits until a key exists, is deleted or has a value.
 
 A key matches if it exists and meets --value and --where. With --prefix and --count N, the command
 waits until at least N keys match at the same time. With --deleted, it waits until no key matches.
@@ -292,12 +253,12 @@ $ tsctl wait jobs/finished --where 'value>=10'
 $ tsctl wait jobs/ --prefix --deleted --where value.state=running
 * The exit code is 7 if the timeout expires, or 2 if it expires during an outage. The command first
 takes up to --command-timeout more to reach a server and to check the changes that it has missed.
-* A key that --where cannot judge neither matches nor is gone. If it is still there at the timeout,
-the exit code is 4.
+* The exit code is 4 if a key that --where cannot judge still exists at the timeout.
 
 # lease
-A lease is a timer on the server. When it expires, its keys are deleted. A program renews its lease
-while it runs, so the keys disappear if the program dies.
+A lease is a timer on the server. When it expires, its keys are deleted, and a watch of those keys
+gets DELETE events. A program renews its lease while it runs, so the keys disappear if the program
+dies.
 - list the leases with their remaining time and keys
 $ tsctl lease list --columns id,ttl,keys
 - create a lease of 60 seconds, and print its ID
@@ -313,9 +274,7 @@ $ tsctl lease revoke 32695410dcc0ca06
 Creates a lease that expires after TTL seconds, and prints its ID.
 - create a one-minute lease
 $ tsctl lease grant 60
-* You cannot watch a lease, but you can watch its keys. When the lease ends, each key gets a DELETE
-event.
-* The ID is the second field of the output. To print only the ID, add \`--columns id\`.
+* To print only the ID, add \`--columns id\`.
 
 # lease revoke
 Revokes a lease immediately and deletes its keys.
@@ -333,8 +292,7 @@ $ tsctl lease timetolive 32695410dcc0ca06 --keys
 exits with 7.
 
 # lease list
-Prints the IDs of all leases. On a terminal, -w table also shows each lease's remaining time and its
-first few keys.
+Prints the IDs of all leases.
 - list all leases
 $ tsctl lease list
 - show the TTL that each lease was granted, and its keys

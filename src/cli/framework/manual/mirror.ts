@@ -24,8 +24,7 @@ $ tsctl mirror follow /app --to dr
 - use another prefix, and serve metrics
 $ tsctl mirror follow /app /standby/app --to dr --metrics 127.0.0.1:9380
 ! runs until interrupted
-* The exit code is 0 after SIGINT or SIGTERM, or if \`mirror promote\` ends the mirror while the
-agent runs.
+* The exit code is 0 after SIGINT or SIGTERM, or if the mirror is promoted while the agent runs.
 * The exit code is 7 if the mirror has stopped, was promoted earlier, or cannot start.
 
 # mirror status
@@ -35,9 +34,8 @@ source cluster. An idle mirror shows a lag of up to 15 seconds.
 - check all mirrors from a monitoring system
 $ tsctl mirror status --to dr --max-lag 1m
 ! needs a second cluster
-* The exit code is 1 if there is no mirror, if a mirror has stopped or cannot be read, or if another
-client has changed the copy.
-* With --max-lag, the exit code is also 1 if a mirror lags by more than that time, or was promoted.
+* The exit code is 1 if there is no mirror or if another client has changed the copy. It is also 1
+if a mirror has stopped, cannot be read, or fails --max-lag.
 
 # mirror promote
 Ends a mirror, so that applications can write to the copy. First stop the applications that write to
@@ -56,7 +54,6 @@ $ tsctl mirror promote /app --to dr
 $ tsctl mirror promote /app --to dr --force
 ! needs a second cluster
 * The exit code is 7 if a check refused the promotion, or if --force promoted an unusable copy.
-* The exit code is 1 or 2 if a cluster does not respond, for example because it has no quorum.
 
 # mirror reset
 Makes the copy equal to the source, as \`copy --prune\` does, so that an agent can continue.
@@ -67,6 +64,4 @@ $ tsctl mirror reset /app --to dr
 ! needs a second cluster
 * In a script, you must add --yes to overwrite or delete keys, or to reset a mirror that was
 promoted.
-* If a reset fails partway, the copy may be incomplete, and the mirror stays stopped until a reset
-succeeds.
 `

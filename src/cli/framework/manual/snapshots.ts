@@ -13,8 +13,7 @@ $ tsctl backup status /backup/prod --max-lag 1m
 # backup follow
 Runs the backup agent, which takes a snapshot and then records every change until it is stopped.
 After a crash, it resumes where it left off. The agent verifies each new snapshot, and replaces a
-snapshot that can no longer be used. With --keep-for, it also removes old data. The backup can also
-be in an S3 bucket: s3://BUCKET/PREFIX.
+snapshot that can no longer be used. FOLDER may also be s3://BUCKET/PREFIX.
 - back up to a directory
 $ tsctl backup follow /backup/prod --keep-for 14d
 ! needs a running backup agent
@@ -46,8 +45,7 @@ cluster has lost its data and started empty.
 
 # backup verify
 Reads the whole backup, and checks that each snapshot equals the previous snapshot plus the changes
-that were recorded in between. With --live, it also compares the backup's hash with the cluster's.
-Without FOLDER, it uses the backup that the context names.
+that were recorded in between. Without FOLDER, it uses the backup that the context names.
 - verify a backup against the cluster
 $ tsctl backup verify /backup/prod --live
 ! needs a running backup agent
@@ -81,10 +79,9 @@ Saves a snapshot of a member to a file. Among several endpoints, the command cho
 member. The file appears only once it is completely on disk. Use \`-\` to write to standard
 output.
 
-With --keep, the argument is an existing folder or s3://BUCKET/PREFIX. The command saves a snapshot
-of a healthy member there, under the name etcd-CLUSTER-TIME-rREVISION.db, and verifies it. It then
-removes the oldest files that have such a name and belong to the same cluster.
-docs/reference/backup.md has the rules.
+With --keep, the argument is an existing folder or s3://BUCKET/PREFIX. The command saves and
+verifies a snapshot there, and then removes the cluster's oldest snapshots. docs/reference/backup.md
+has the rules.
 - save a snapshot with the date in its name
 $ tsctl snapshot save "backup-$(date +%F).db"
 - keep the 14 newest snapshots in a folder
@@ -105,14 +102,10 @@ $ tsctl snapshot save s3://backups/prod.db
 $ tsctl snapshot save salvaged.db --from /var/lib/etcd --salvage
 ! needs a stopped member
 * If the command is interrupted, it leaves no file behind and exits with code 5.
-* An existing file is replaced, unless --if-absent is set. If the path is a symbolic link, the
-snapshot replaces the link itself, and the command warns.
+* An existing file is replaced, unless --if-absent is set.
 * With --keep, the exit code is 7 if the cluster's revision is lower than that of an earlier
 snapshot in the folder, as after a restore. The new snapshot is saved, but no old snapshot is
 removed.
-* If the cluster has lost its data and started empty, you must tell --from which state of its
-continuous backup to save. For example, FOLDER@h1 is the last state before the cluster's first loss
-or restore. If you give only FOLDER, the exit code is 7.
 * --salvage never writes to its source. If the saved snapshot may be incomplete, the command prints
 what may be missing, and exits with code 7.
 
@@ -121,8 +114,6 @@ Prints the hash, revision, key count and size of a snapshot file, and checks the
 digest, which is the checksum at the end of the file.
 
 You can also pass several files, or the folder or S3 prefix that \`snapshot save --keep\` writes to.
-The output then has the additional column \`file\`. When tsctl is invoked as etcdctl, it accepts
-only one file.
 - inspect a snapshot
 < tsctl put a 1
 < tsctl snapshot save backup.db
@@ -138,9 +129,8 @@ member/snap/db has no digest, so damage inside its values goes unnoticed.
 Reads every page and record of a snapshot file and reports any problems. Like \`snapshot status\`,
 it takes several files.
 
-Damage inside a value can be detected only through the digest, which is the checksum at the end of
-the file. A copy of member/snap/db has no digest. For such a file, the command checks only the
-structure and prints "digest missing", and a restore needs --skip-hash-check.
+A copy of member/snap/db lacks the digest, which is the checksum at the end of a snapshot, so damage
+inside its values goes unnoticed. For such a file, the command prints "digest missing".
 - verify a snapshot
 < tsctl snapshot save backup.db
 $ tsctl snapshot verify backup.db
@@ -162,16 +152,12 @@ the data directory. The directory keeps its owner, mode, links and mount points.
 interrupted while it moves files, etcd does not start until you run the command again.
 
 To restore a cluster of several members, stop all of them, and restore the same file once for each
-member, with the same --start-revision. docs/guides/disaster-recovery.md has the procedure. Without
---initial-cluster, --replace takes the members, the name and the peer URLs from the old files, and
-prints them. In a new or empty directory, give each member its own --name and
---initial-advertise-peer-urls, and give all members the same --initial-cluster.
+member, with the same --start-revision and --initial-cluster. docs/guides/disaster-recovery.md has
+the procedure.
 
 Clients may have seen revisions that are newer than the snapshot. --start-revision keeps the
-restored cluster from using those numbers again. Unless you pass it or --bump-revision, --replace
-starts a cluster of one member at \`clock\`, and refuses a cluster of several members. If the
-snapshot, the backup or the old member has reached the clock's revision, \`clock\` means a billion
-above the highest revision of these.
+restored cluster from using those numbers again. With --replace, it defaults to \`clock\` for a
+cluster of one member. docs/reference/recovery.md has the rules.
 - restore a single member
 < tsctl snapshot save backup.db
 $ tsctl snapshot restore backup.db --data-dir restored.etcd
@@ -184,20 +170,9 @@ $ tsctl snapshot restore backup.db --data-dir later.etcd --start-revision clock
 - restore the stopped member of a cluster of one in place
 $ tsctl snapshot restore backup.db --data-dir /var/lib/etcd --replace
 ! needs a stopped member
-* The error "snapshot missing hash" means that the file is an incomplete snapshot, or a copy of a
-member's database. Use --skip-hash-check only for such a copy. \`snapshot verify\` checks either
-file.
-* The database file of a member, DATA/member/snap/db, may lack the last writes, which are only in
-the member's write-ahead log (WAL). To include those writes, run \`snapshot save FILE --from DATA\`,
-and restore FILE. If you restore the database file itself with --skip-hash-check, the command warns
-about the WAL and continues.
-* Without --replace, the command exits with 1 if the data directory is not empty.
+* Use --skip-hash-check only for a copy of DATA/member/snap/db. That file may lack the last writes,
+which \`snapshot save FILE --from DATA\` includes.
 * With --replace, --data-dir must be the directory that etcd runs with, such as
-/var/lib/etcd/default on Debian. If a direct subfolder has a member, the restore is refused unless
-you add --force.
-* --replace needs --initial-cluster if the directory is empty or unreadable, or if it lists a
-learner or a member that has never started.
-* If you name DATA/member instead of DATA, --replace is refused. If DATA/member is itself a data
-directory with a database, the command restores into it, and warns that a server that uses DATA will
-not see the restored data. If such a server is running, the restore is refused.
+/var/lib/etcd/default on Debian. If you name DATA/member instead of DATA, and that folder is itself
+a data directory, the command restores into it and only warns.
 `

@@ -44,16 +44,15 @@ $ tsctl check datascale --load s
 ! takes a minute
 
 # top
-Shows which prefixes are written most, and why the cluster is slow. It reports the load and the disk
-latency of each member, and the writes and the growth of each prefix. It also lists the problems
-that it finds, with their remedies.
+Shows which prefixes are written most, and why the cluster is slow. It lists the problems that it
+finds, with their remedies. docs/guides/monitoring.md describes the report.
 
-On a terminal, it shows the last 10 seconds and redraws every second. Press ? to list the shortcuts.
-If you pass --for, choose an output format or redirect the output, the command measures once and
-prints a report. By default, it measures for 10 seconds.
+On a terminal, it shows the last 10 seconds continuously. Press ? to list the shortcuts. If you pass
+--for, choose an output format or redirect the output, the command prints one report. By default, it
+measures for 10 seconds.
 
-It changes nothing: it reads the members' /metrics and the alarms, and watches the prefix. etcd's
-API shows neither which keys are read nor which client writes.
+The command reads the members' /metrics and watches the prefix. etcd's API shows neither which keys
+are read nor which client writes.
 - watch the cluster live
 $ tsctl top
 ! runs until you press q
@@ -65,33 +64,24 @@ $ tsctl top --from /backup/prod --since 02:00 --until 03:00
 ! needs a backup
 * The problems that the command finds do not change the exit code. The exit code is 1 if nothing
 could be measured.
-* docs/guides/monitoring.md describes the columns and the fields of a report.
 
 # doctor
 Diagnoses connection and cluster problems, and prints the command or flag that fixes each. It checks
-every step of a request: name, address, TCP, TLS, HTTP/2, version, login, permissions, quorum,
-leader, a read and a write. It then checks the quota, fragmentation, alarms, clock, history, and the
-backup that the context names. The members' metrics reveal slow disks, slow peers and unusual load.
+every step of a request, from the host name to a write. It then checks the members' space, alarms,
+clocks, latency and load, and the backup that the context names. docs/reference/recovery.md lists
+the problems.
 
 The command also compares the members' data. The comparison needs the role root, and makes each
 member in turn read its whole database. If the database is nearly full, the command reads keys for
 up to 20 seconds to find out what fills it.
 
-The command changes nothing. Its test write is a transaction whose condition is always false: it is
-committed to the log, but uses no quota, creates no revision, and works even if the database is
-full.
+The command changes nothing. Its test write is a transaction whose condition is always false, so it
+uses no quota and creates no revision.
 
-With --from, the command checks the data directory of a stopped member, and needs no server. It
-checks whether etcd will start on that directory, and whether etcd will then have the right data. It
-also reports which etcd versions can open the files, and what would break an upgrade. If you add
---endpoints or --context, it also checks that the running members have all writes of the stopped
-member.
-
---from also accepts a snapshot or a backup. The command then skips the checks that need a member's
-write-ahead log (WAL).
-
-If the data directory is damaged, the command prints a recovery plan that loses as little data as
-possible. docs/guides/disaster-recovery.md has the procedures.
+With --from, the command checks whether etcd can start on the data directory of a stopped member,
+whether the data is intact, and what would break an upgrade. If the directory is damaged, the
+command prints a recovery plan. For a snapshot or a backup, it skips the checks that need a
+write-ahead log.
 - diagnose the cluster
 $ tsctl doctor
 ! prints times and sizes that vary
@@ -108,12 +98,7 @@ $ tsctl doctor --from /var/lib/etcd --lost m2 --lost m3
 $ tsctl doctor --where 'problem!=' --columns problem
 ! depends on the cluster
 * The exit code is 1 if a check fails or, with --strict, if there is a warning.
-* On a terminal, the command prints one line for each kind of check that passed, and then the
-problems.
 * A failing endpoint is only a warning if another endpoint works.
-* A member counts as down if it does not respond within a second. That limit grows on a slow link,
-or if you pass a longer --command-timeout. --timeout sets a fixed limit instead.
-* The login check fails if the login takes longer than --dial-timeout.
 
 # completion
 Prints a shell script that completes commands, flags, flag values, keys and lease IDs.
@@ -133,8 +118,7 @@ $ tsctl completion powershell | Out-String | Invoke-Expression
 ! only PowerShell has these commands
 
 # options
-Lists the global flags, which every command accepts. The help of each command lists only a few of
-them.
+Lists the global flags, which every command accepts.
 
 # help
 Prints the description, flags and examples of a command. It also has the topics \`environment\`,
@@ -166,13 +150,11 @@ standard error. If both streams have the same destination, only log lines are wr
 
 # run
 Starts an in-memory server on a free port, runs a command, and stops the server when the command
-exits. It is intended for tests and CI jobs. The server's address is passed to the command in
-ETCDCTL_ENDPOINTS and TSCTL_SERVER_URL. The variables for TLS, the user, discovery and the context
-are removed from the command's environment.
+exits. The server's address is passed to the command in ETCDCTL_ENDPOINTS and TSCTL_SERVER_URL. The
+variables for TLS, the user, discovery and the context are removed from the command's environment.
 
-The --load-* flags fill the server before the command starts. They load keys as \`import\` does, and
-users and roles as \`auth import\` does. If the file of --load-access enables authentication, the
-command has to log in.
+The --load-* flags load keys as \`import\` does, and users and roles as \`auth import\` does. If the
+file of --load-access enables authentication, the command has to log in.
 
 Unlike \`tsctl server\`, this server logs only warnings and errors by default, and does not warn
 about slow requests.
@@ -202,20 +184,16 @@ expires.
 * The exit code is 1 if the cluster does not respond. Even with a very short --wait, tsctl waits up
 to --command-timeout for that response.
 * The command receives the lock's key in ETCD_LOCK_KEY and its revision in ETCD_LOCK_REV.
-* The command gets no standard input, as in etcdctl. With --stdin, it inherits the standard input of
-tsctl.
 * The lock is released when the command exits, even if its background processes keep running.
-* While it waits for the lock, tsctl outlasts any outage that ends within --wait. To cancel a job
-that waits, revoke its lease. tsctl notices that within a third of --ttl, and takes it for an expiry
-if an outage that is longer than --ttl begins first.
-* If the lease of the holder is lost or its key is deleted, tsctl exits with 1. The command and the
-processes that it started first receive SIGTERM, and then SIGKILL. docs/reference/exit-codes.md
-describes the delays, and how tsctl forwards signals.
+* To cancel a job that waits for the lock, revoke its lease. tsctl notices that within a third of
+--ttl, and takes it for an expiry if an outage that is longer than --ttl begins first.
+* If the lock is lost, tsctl terminates the command and its processes, and exits with 1.
+docs/reference/exit-codes.md has the details.
 
 # elect
 Campaigns to become the leader in the election NAME. The proposal is the value that the leader
 publishes, usually its host name. Once elected, it prints the key and the proposal, and remains
-leader until it is interrupted. With --listen, it prints each leader instead of campaigning.
+leader until it is interrupted.
 - become the leader
 $ tsctl elect scheduler host-1
 ! runs until interrupted

@@ -26,13 +26,11 @@ $ tsctl --user root:secret auth disable
 
 # auth export
 Prints all users with their roles, all roles with their permissions, and whether authentication is
-enabled, as the YAML file that \`auth import\` reads. With -w json, the file is JSON. Formats with
-columns, such as \`table\` and \`csv\`, print one row for each permission of a role, and one row for
-each role of a user. Passwords cannot be read, and are never exported. This command requires the
-root role.
+enabled, as the YAML file that \`auth import\` reads. With -w json, the file is JSON. Passwords
+cannot be read, and are never exported. This command requires the root role.
 
-With --from, it reads a snapshot, a data directory or a backup. For a continuous backup, the command
-prints the users and roles from the last snapshot before the chosen revision or time.
+For a continuous backup in --from, the command prints the users and roles from the last snapshot
+before the chosen revision or time.
 - export users and roles
 < tsctl user add ann:secret
 < tsctl role add app
@@ -44,15 +42,13 @@ $ tsctl auth export -w table
 
 # auth import
 Makes users, roles and permissions match a YAML or JSON file, or standard input if the file is
-\`-\`. Each user in the file gets exactly the listed roles, and each role gets exactly the listed
-permissions. Users and roles that are not in the file are kept, unless --prune is set. The user root
-and the user who runs the command are never deleted and never lose the role root.
+\`-\`. Users and roles that are not in the file are kept, unless --prune is set. The user root and
+the user who runs the command are never deleted and never lose the role root.
 docs/reference/file-formats.md describes the file. This command requires the root role.
 
-When the command creates a user, it reads the password from the variable or file that the user's
-field \`passwordFrom\` names. Existing users keep their passwords, unless --reset-passwords is set.
-If a user with \`certificateOnly\` could still log in with a password, or one with \`passwordFrom\`
-has no password, the exit code is 7.
+Existing users keep their passwords, unless --reset-passwords is set. If a user with
+\`certificateOnly\` could still log in with a password, or one with \`passwordFrom\` has no
+password, the exit code is 7.
 
 The whole file is checked before the first change. Additions are applied first, and authentication
 is enabled last. After an interruption, run the same command again to finish.
@@ -71,12 +67,11 @@ Prints whether authentication is enabled.
 $ tsctl auth status
 
 # auth token
-Logs in and prints a token. Without a token, every command logs in, which takes about 100 ms. A
-script is therefore several times faster if it logs in once, and puts the token in
-ETCDCTL_AUTH_JWT_TOKEN. Later commands then use the token instead of the user and password.
+Logs in and prints a token. Commands use the token in ETCDCTL_AUTH_JWT_TOKEN instead of logging in,
+which saves about 100 ms each.
 
 By default, a token lasts 5 minutes. tsctl does not renew the token, so use --user for commands that
-run longer. docs/reference/contexts.md lists the events that invalidate a token.
+run longer.
 - log in once for a whole script
 $ token=$(tsctl --user root:secret auth token) && export ETCDCTL_AUTH_JWT_TOKEN=$token
 $ tsctl get /app/name
@@ -143,7 +138,7 @@ Prints the roles of a user.
 $ tsctl user get ann --detail
 
 # user list
-Prints the names of all users. On a terminal, -w table adds their roles.
+Prints the names of all users.
 - list all users
 < tsctl user add ann:secret
 $ tsctl user list
@@ -155,8 +150,8 @@ Changes a user's password. It prompts for the password or, with --interactive=fa
 standard input as \`user add\` does.
 
 With --data-dir, it changes the password in the data directory of a stopped member, which lets you
-reset a lost root password. It prints the steps that set the password on the other members. If the
-member uses --wal-dir, pass that flag too.
+reset a lost root password. It prints the steps for the other members. If the member uses --wal-dir,
+pass that flag too.
 - reset a lost root password
 $ tsctl user passwd root --data-dir /var/lib/etcd
 ! needs a data directory
@@ -215,8 +210,7 @@ $ tsctl role list
 # role grant-permission
 Grants a role permission to read, write or both (\`readwrite\`) on a single key, the range up to
 ENDKEY, or, with --prefix, all keys that begin with KEY. A grant replaces the role's earlier
-permission for the same keys. For example, granting \`write\` after \`read\` removes \`read\`. On a
-terminal, the command warns about that.
+permission for the same keys. For example, granting \`write\` after \`read\` removes \`read\`.
 - allow reading and writing everything under /app/
 < tsctl role add editor
 $ tsctl role grant-permission editor readwrite /app/ --prefix
