@@ -35,9 +35,16 @@ export function findSharedRows(options: readonly Option[]): string[] {
   })
 }
 
+/** Most commands that print a list have all of these shared flags, so one name stands for them. */
+const reportFlagNames = [
+  ...['where', 'literal', 'allow-unjudged', 'sort-by', 'order', 'limit'],
+  ...['count-only', 'exit-code', 'expect-count', 'require'],
+]
+
 export const sharedFlagsSection = (sharedRows: readonly string[]): string => `## Shared flags
 
 These descriptions apply wherever a command lists the flag as shared. \`-y\` is short for \`--yes\`.
+The *report flags* are ${formatNames(reportFlagNames)}.
 
 ${formatTable(sharedRows)}`
 
@@ -48,11 +55,11 @@ export function describeFlags(options: readonly Option[], sharedRows: readonly s
   const own = options.filter((option) => !shared.includes(option) && !settings.includes(option))
   const parts: string[] = []
   if (own.length > 0) parts.push(formatTable(own.map(rowOf)))
-  if (shared.length > 0) parts.push(`[Shared flags](#shared-flags): ${formatNames(shared)}\n`)
+  if (shared.length > 0) parts.push(`[Shared flags](#shared-flags): ${formatShared(shared)}\n`)
   if (settings.length >= serverFlagCount) {
     parts.push('[Server flags](server-flags.md) describes all other flags.\n')
   } else if (settings.length > 0) {
-    parts.push(`[Server flags](server-flags.md): ${formatNames(settings)}\n`)
+    parts.push(`[Server flags](server-flags.md): ${formatNames(namesOf(settings))}\n`)
   }
   return parts
 }
@@ -66,8 +73,18 @@ const isServerSetting = (option: Option): boolean =>
   option.name() !== 'enable-log-rotation' &&
   allSettings.some(({ flag, about }) => flag === option.name() && about === option.description)
 
-const formatNames = (options: readonly Option[]): string =>
-  options.map((option) => code(`--${option.name()}`)).join(', ')
+function formatShared(options: readonly Option[]): string {
+  const names = namesOf(options)
+  if (!reportFlagNames.every((name) => names.includes(name))) return formatNames(names)
+  const otherNames = names.filter((name) => !reportFlagNames.includes(name))
+  if (otherNames.length === 0) return 'the report flags'
+  return `${formatNames(otherNames)} and the report flags`
+}
+
+const namesOf = (options: readonly Option[]): string[] => options.map((option) => option.name())
+
+const formatNames = (names: readonly string[]): string =>
+  names.map((name) => code(`--${name}`)).join(', ')
 
 const formatTable = (rows: readonly string[]): string =>
   `| flag | meaning |\n| --- | --- |\n${rows.join('')}`
