@@ -17,7 +17,7 @@ import { startEmbedded } from '../../test/support/servers/embedded.js'
 interface BrokenExample {
   /** The command as the last release's manual has it. */
   readonly command: string
-  /** The first cell of the row under "Upgrade steps" in CHANGELOG.md that announces the break. */
+  /** The second cell of the row under "Upgrade steps" in CHANGELOG.md that announces the break. */
   readonly row: string
   /** What that row says to type. It runs after `command` has failed, and must succeed. */
   readonly replacement: string
@@ -44,12 +44,12 @@ const brokenExamples: readonly BrokenExample[] = [
 
 const root = path.join(import.meta.dirname, '../..')
 
-/** Returns the first cell of each row of the newest upgrade steps. */
+/** Returns the second cell of each row of the newest upgrade steps. */
 async function readUpgradeRows(): Promise<string[]> {
   const changelog = await readFile(path.join(root, 'CHANGELOG.md'), 'utf8')
   const [, section = ''] = changelog.split(/^### Upgrade steps$/m)
   const [steps = ''] = section.split(/^#/m)
-  return [...steps.matchAll(/^\| (.+?) \| /gm)].map(([, cell = '']) => cell)
+  return [...steps.matchAll(/^\| [^|]+ \| (.+?) \| /gm)].map(([, cell = '']) => cell)
 }
 
 /** Returns the commands of each page. */
