@@ -20,3 +20,6 @@ export class SnapshotError extends OperatingError {
 
 export const invalidRecordMessage = (name: string, offset: number): string =>
   `${name} is damaged at byte ${offset} (invalid record); use another snapshot`
+
+export const damagedSnapshotMessage = (path: string): string =>
+  `${path} is damaged: its SHA-256 digest is wrong; use another snapshot`

@@ -10,6 +10,7 @@ import { compactRevisionAt, openMomentRecords } from '../../backup/read/moment.j
 import { defaultTtlSeconds, saveRecords } from '../../backup/read/save-records.js'
 import { rejectHiddenBackup } from '../../backup/store/open-store.js'
 import { ignoreUnlessTransient } from '../../s3/errors.js'
+import { damagedSnapshotMessage } from '../../snapshot/errors.js'
 import { withUnpackedSnapshot } from '../../snapshot/file/compressed.js'
 import { findDigestProblem } from '../../snapshot/file/digest.js'
 import { openSnapshot } from '../../snapshot/keys/key-bucket.js'
@@ -24,7 +25,6 @@ import {
 } from '../backups/backup-moment.js'
 import { isBackup } from '../backups/backup-source.js'
 import { checkRestoredMoment, type RestoreRules } from '../backups/restore-checks.js'
-import { damagedSnapshotMessage } from './snapshot-source.js'
 import {
   compactedRevisionMessage,
   futureRevisionMessage,

@@ -8,6 +8,7 @@ import { hasErrorCode } from '../../../platform/operating-error.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { Change, KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { isDatabaseFile } from '../../documents/file-text.js'
+import { damagedSnapshotMessage } from '../../snapshot/errors.js'
 import { findDigestProblem } from '../../snapshot/file/digest.js'
 import { readRecordChanges } from '../../snapshot/keys/changes.js'
 import { toInterval } from '../../snapshot/keys/interval.js'
@@ -229,6 +230,3 @@ class SnapshotSource extends RecordsSource {
     }
   }
 }
-
-export const damagedSnapshotMessage = (path: string): string =>
-  `${path} is damaged: its SHA-256 digest is wrong; use another snapshot`

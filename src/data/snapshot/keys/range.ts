@@ -18,7 +18,9 @@ import {
   revisionFilter,
   type SortableKeyValue,
 } from '../../../storage/mvcc/range-order.js'
+import { damagedSnapshotMessage, SnapshotError } from '../errors.js'
 import { unpackSnapshot } from '../file/compressed.js'
+import { findDigestProblem } from '../file/digest.js'
 import type { Interval } from './interval.js'
 import { toInterval } from './interval.js'
 import { KeyReader } from './key-reader.js'
@@ -53,7 +55,17 @@ export async function* snapshotRangeChunks(
   if (partialRequest.key === undefined || partialRequest.key.length === 0)
     throw new EtcdError('emptyKey')
   await using unpacked = await unpackSnapshot(file, options)
-  yield* serveRangeFromRecords(await openRecords(file, unpacked), partialRequest)
+  const records = await openRecords(file, unpacked)
+  try {
+    // A snapshot has no checksum for each value. A list of keys works on a damaged file too.
+    const hasValues = !partialRequest.keys_only && !partialRequest.count_only
+    if (hasValues && (await findDigestProblem(file, unpacked)) !== undefined)
+      throw new SnapshotError(damagedSnapshotMessage(file), { file })
+  } catch (error) {
+    await records.close()
+    throw error
+  }
+  yield* serveRangeFromRecords(records, partialRequest)
 }
 
 /**

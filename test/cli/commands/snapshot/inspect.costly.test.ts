@@ -87,6 +87,7 @@ test('status prints its result and then fails for a file with a damaged value', 
 })
 
 const knownErrors = [
+  /^s is damaged: its SHA-256 digest is wrong/,
   /^database s is damaged at byte \d+ .*, expected .*$/,
   /^snapshot file (integrity check|verification) failed\. \d+ (errors|problems) found\.$/,
   /^expected sha256 \[[\d ]+\], got \[[\d ]+\]$/,
@@ -142,7 +143,9 @@ test('every command detects a flipped bit at any offset', async () => {
       expect(result.code).toBe(1)
       expectClearOutcome(result)
     }
-    expectClearOutcome(await run(['get', '--snapshot=s', '--prefix', ''], { files }))
+    const read = await run(['get', '--snapshot=s', '--prefix', ''], { files })
+    expect([read.code, `${read.stdout}`]).toEqual([1, ''])
+    expectClearOutcome(read)
     bytes.writeUInt8(before, offset)
   }
 })
