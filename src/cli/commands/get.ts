@@ -125,11 +125,10 @@ export const getCommand = defineCommand({
   async run(ctx, options) {
     const mode = chooseMode(ctx, options)
     const { exitCode, expectedCount } = options
-    const testFlag = exitCode ? '--exit-code' : expectedCount !== undefined && '--expect-count'
-    if (mode !== 'rows' && testFlag && options.countOnly && options.hasRevisionFilter) {
+    const isEtcdctlLine = ctx.isDropIn && !exitCode && expectedCount === undefined
+    if (mode !== 'rows' && !isEtcdctlLine && options.countOnly && options.hasRevisionFilter) {
       throw new UsageError(
-        `${testFlag} cannot be combined with both --count-only and a revision filter, because ` +
-          "etcd's count ignores the filter; remove --write-out",
+        "this format prints etcd's own count, which ignores a revision filter; remove --write-out",
       )
     }
     const get = { response: getResponse, rows: getRows, raw: printRawValue }[mode]

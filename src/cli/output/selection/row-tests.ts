@@ -62,6 +62,7 @@ export function createEqualityTest<Row>(
       const reason = column.describeUnreadable?.(row)
       if (reason !== undefined) return reason
       const value = column.value(row)
+      if (!value && bytes.length > 0) requireRecorded(column, row)
       const hasText = isEqual(value)
       evidence.hasEqualRow ||= hasText
       if (!evidence.hasEqualRow) {
@@ -96,13 +97,15 @@ export const createComparisonTest = <Row>({ column, test }: Comparison<Row>): Ro
   column,
   judge(row) {
     const value = column.value(row)
-    if (!value && column.isRecorded?.(row) === false) throw unrecordedError(column)
+    if (!value) requireRecorded(column, row)
     return column.describeUnreadable?.(row) ?? test(value)
   },
 })
 
-const unrecordedError = ({ name }: Column<never>): Error =>
-  new GeneralError(
-    `the source does not record ${name}, so a condition cannot compare it; ` +
+function requireRecorded<Row>(column: Column<Row>, row: Row): void {
+  if (column.isRecorded?.(row) !== false) return
+  throw new GeneralError(
+    `the source does not record ${column.name}, so a condition cannot compare it; ` +
       'an export has no revisions or versions, and kine has no versions',
   )
+}

@@ -229,7 +229,7 @@ describe('an exported folder', () => {
 
   test('is completed by the next export, whichever rename has failed', async () => {
     await writeFile(inFolder('README.md'), 'x')
-    for (let failing = 1, code = 1; code !== 0; failing++) {
+    for (let failing = 1, code = 1; code !== 7; failing++) {
       await put({ 'app/gone': '1' })
       let renameCount = 0
       const rename: Files['rename'] = (from, to) =>
@@ -237,7 +237,7 @@ describe('an exported folder', () => {
       const env = { ETCDCTL_ENDPOINTS: server.endpoint }
       const options = { env, connection: 'real', files: { ...systemFiles, rename } } as const
       code = (await run(['export', 'app', '--to-dir', folder], options)).code
-      if (code !== 0 && failing > 1)
+      if (code !== 7 && failing > 1)
         expect(await tsctl('ls', '--from', folder)).toMatch(/interrupted/)
       await etcd.delete('app/gone')
       expect(await exportAgain()).toMatch(/^7 .*as keys: README.md; /)

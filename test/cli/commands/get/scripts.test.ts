@@ -60,7 +60,7 @@ describe('get --exit-code', () => {
   })
 
   test('refuses a count with a revision filter, which the count ignores', async () => {
-    const result = await tsctl('get a/ --prefix --count-only -w fields --min-mod-rev 9 --exit-code')
+    const result = await tsctl('get a/ --prefix --count-only -w fields --min-mod-rev 9')
     expect(result).toMatchObject({ code: 128, dialled: [] })
   })
 

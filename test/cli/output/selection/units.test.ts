@@ -228,11 +228,11 @@ test('a field that the source does not record can be printed, but not compared',
   const fromExport = (line: string) =>
     run([...line.split(' '), '--columns', 'name', '--from', file])
   for (const command of ['get /j/ --prefix', 'find /j']) {
-    for (const field of ['version', 'modRevision', 'createRevision']) {
-      const { code, stdout, stderr } = await fromExport(`${command} --where ${field}<5`)
-      expect([code, `${stdout}`, stderr]).toEqual([1, '', expect.stringContaining(field)])
+    for (const condition of ['version<5', 'modRevision>1', 'createRevision=2', 'version!=1']) {
+      const { code, stdout, stderr } = await fromExport(`${command} --where ${condition}`)
+      expect([code, `${stdout}`, stderr]).toEqual([1, '', expect.stringContaining('not record')])
     }
-    const kept = await fromExport(`${command} --where version!=1 --sort-by modRevision`)
+    const kept = await fromExport(`${command} --sort-by modRevision`)
     expect([kept.code, `${kept.stdout}`]).toEqual([0, 'a\nb\n'])
   }
   const deleted = 'find /j/b --deleted --columns name'
