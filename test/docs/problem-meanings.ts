@@ -1,97 +1,58 @@
 // What each value of the field `problem` of `doctor` and `top` means. Each group becomes one table
 // of docs/reference/recovery.md, below the comment `<!-- problems: GROUP -->`.
 
+/** These problems need no row in the table, because their message says what they mean. */
+const selfExplanatory = (names: string): Record<string, string> =>
+  Object.fromEntries(
+    names
+      .trim()
+      .split(/\s+/)
+      .map((name) => [name, '']),
+  )
+
 const connection = {
-  badEndpoint: 'No endpoint is a valid address.',
-  noSuchHost: 'The host name does not exist.',
-  noNameServer: 'The DNS lookup failed or timed out.',
-  noSocket: 'The Unix socket does not exist.',
-  forbidden: 'You may not open the Unix socket.',
+  ...selfExplanatory(`
+    badEndpoint noSuchHost noNameServer noSocket forbidden proxyDown notProxy proxyLoginFailed
+    proxyTargetFailed refused noAnswer other silent hungUp otherService httpProxy badGateway
+    gatewayBadRequest gatewayDenied gatewaySizeLimit gatewayRateLimit gatewayFailed grpcOnly
+    noHttp2OverTls notEtcd unknownRequest
+  `),
   noRoute:
     'There is no route to an endpoint, or tsctl [cannot reach a member](#reaching-a-member).',
-  proxyDown: 'The proxy in `--proxy-url` cannot be reached.',
-  notProxy: 'The server at `--proxy-url` is not the kind of proxy that the URL names.',
-  proxyLoginFailed: 'The proxy in `--proxy-url` refuses the login.',
-  proxyTargetFailed: 'The proxy in `--proxy-url` does not connect to the endpoint.',
-  refused: 'Nothing listens at the endpoint.',
-  noAnswer: 'The endpoint does not respond. Its machine is down, or a firewall blocks the port.',
-  other: 'The endpoint cannot be reached for another reason, which the field `seen` describes.',
-  silent: 'The endpoint accepts connections, but never responds.',
-  hungUp: 'The endpoint closes the connection without a response.',
-  otherService: 'The endpoint speaks another protocol, so it is not etcd.',
   peerPort:
     "The endpoint is etcd's peer port instead of its client port. If a member advertises that " +
     "port to clients, correct the member's `--advertise-client-urls`.",
-  httpProxy: 'A proxy in front of etcd does not forward HTTP/2.',
-  badGateway: 'A proxy in front of etcd cannot reach etcd.',
-  gatewayBadRequest: 'A proxy or web server rejected the request as invalid (HTTP status 400).',
-  gatewayDenied: 'A proxy or web server denied access.',
-  gatewaySizeLimit: 'A proxy rejected the request as too large (HTTP status 413).',
-  gatewayRateLimit: 'A proxy limits the rate of requests (HTTP status 429).',
-  gatewayFailed: 'A proxy or web server failed to handle the request (HTTP status 500).',
-  grpcOnly: 'The endpoint serves only gRPC, and no HTTP paths such as `/metrics`.',
-  noHttp2OverTls: 'The endpoint speaks TLS, but not HTTP/2.',
-  notEtcd: 'The endpoint speaks HTTP/2, but does not respond as etcd does.',
-  unknownRequest: 'The server does not implement a request.',
   oldServer: 'The server runs etcd 3.4 or older, which no longer receives fixes.',
 }
 
 const tls = {
-  speaksTls: 'The server expects TLS, but tsctl connected without TLS.',
-  speaksPlain: 'The server does not use TLS, but tsctl connected with TLS.',
-  unknownAuthority: "The server's certificate is signed by an unknown CA.",
-  expired: "The server's certificate, or the certificate of its CA, has expired.",
-  notYetValid: "The server's certificate is not valid yet, according to your machine's clock.",
-  wrongName: "The server's certificate is for another name or address.",
-  noNames: "The server's certificate lists no host names.",
-  wrongPurpose: "The server's certificate is valid only for clients.",
-  certificateMissing: 'The server requires a client certificate.',
-  certificateRefused: 'The server refuses your client certificate.',
-  ownExpired: 'Your client certificate has expired.',
+  ...selfExplanatory(`
+    speaksTls speaksPlain unknownAuthority expired notYetValid wrongName noNames wrongPurpose
+    certificateMissing certificateRefused ownExpired tlsFailed missingFile unreadableFile
+    unfitFile noKeyInFile keyEncrypted keyOfAnother noKey noCertificate
+  `),
   expiresSoon:
     'A server, peer or client certificate has less than 30 days left. ' +
     'An expired peer certificate has this name too.',
-  tlsFailed: 'The TLS handshake failed for another reason.',
-  missingFile: 'The file in `--cert`, `--key` or `--cacert` does not exist.',
-  unreadableFile: 'You may not read the file in `--cert`, `--key` or `--cacert`.',
-  unfitFile: 'The file in `--cert` or `--cacert` contains no certificate.',
-  noKeyInFile: 'The file in `--key` contains no readable private key.',
-  keyEncrypted: 'The private key is encrypted.',
-  keyOfAnother: 'The private key does not match the certificate.',
-  noKey: '`--cert` is given without `--key`.',
-  noCertificate: '`--key` is given without `--cert`.',
 }
 
 const login = {
-  authFailed: 'The user name or the password is wrong.',
-  userEmpty: 'The cluster requires a user, but you have not named a user.',
-  passwordMissing: 'The password is missing or empty.',
-  passwordCommandFailed: "The context's password command failed.",
-  invalidAuthToken: 'The cluster does not accept the token.',
-  loginTimeout: 'The login does not finish within `--dial-timeout`.',
+  ...selfExplanatory(`
+    authFailed userEmpty passwordMissing passwordCommandFailed invalidAuthToken loginTimeout
+    permissionDenied rootNeeded
+  `),
   slowLogin: 'The login takes more than a second, not counting network delay.',
   authOff: 'You have named a user, but authentication is off.',
-  permissionDenied: 'The user lacks a permission.',
-  rootNeeded: 'A request needs the role root, which the user does not have.',
 }
 
 const members = {
+  ...selfExplanatory(`
+    noMajority noLeader memberCutOff memberStalled memberNotServing notServing neverMet
+    noClusterBehind learnerOnly severalClusters membershipDiffers dataDiffers tooSlow
+  `),
   memberDown: 'A member does not respond, or has never joined. The cluster works without it.',
-  noMajority: 'Too few members respond for a quorum.',
-  noLeader: 'The members respond, but have no leader.',
-  memberCutOff: 'A member responds, but has no connection to the leader.',
-  memberStalled: 'A member is behind the leader, and makes no progress.',
-  memberNotServing: 'A member reports its status, but does not serve a linearizable read.',
-  notServing: 'The cluster has a leader, but no member serves a linearizable read.',
-  neverMet: 'A member has not yet connected to the other members of its new cluster.',
-  noClusterBehind: 'The endpoint is a proxy, and the cluster behind the proxy does not respond.',
-  learnerOnly: 'The endpoint is a learner, which cannot serve the request.',
-  severalClusters: 'Your endpoints belong to different clusters.',
   separateCluster: "Another cluster responds at a member's URL.",
-  membershipDiffers: 'The members have different member lists.',
-  dataDiffers: 'The members have different data.',
   clockDiffers: "A member's clock differs from your machine's clock by more than 5 seconds.",
-  tooSlow: 'The cluster is reachable, but did not respond in time.',
   checkFailed: 'A check failed with an unexpected error. `doctor --from` also uses this name.',
 }
 

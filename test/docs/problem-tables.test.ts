@@ -1,4 +1,4 @@
-// Tests that docs/reference/recovery.md explains every value of the field `problem` that `doctor`
+// Tests that docs/reference/recovery.md lists every value of the field `problem` that `doctor`
 // and `top` declare. UPDATE_GOLDEN=1 writes the tables into the page.
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
@@ -42,12 +42,19 @@ test('the tables of problems are up to date', () => {
     const marker = `<!-- problems: ${group} -->`
     expect(page.includes(marker), `add ${marker} to docs/reference/recovery.md`).toBe(true)
     const table = `${marker}\n\n${formatTable(meanings)}`
-    page = page.replace(new RegExp(`${marker}\\n(\\n(\\|.*\\n)+)?`), () => table)
+    page = page.replace(
+      new RegExp(`${marker}\\n(\\nThe message .*\\n)?(\\n(\\|.*\\n)+)?`),
+      () => table,
+    )
   }
   expectGolden(page, pageUrl)
 })
 
 function formatTable(meanings: Readonly<Record<string, string>>): string {
-  const rows = Object.entries(meanings).map(([name, meaning]) => `| \`${name}\` | ${meaning} |\n`)
-  return `| \`problem\` | meaning |\n| --- | --- |\n${rows.join('')}`
+  const entries = Object.entries(meanings)
+  const names = entries.flatMap(([name, meaning]) => (meaning === '' ? `\`${name}\`` : []))
+  const list =
+    names.length > 0 ? `The message explains each of these: ${names.join(', ')}.\n\n` : ''
+  const rows = entries.map(([name, meaning]) => meaning && `| \`${name}\` | ${meaning} |\n`)
+  return `${list}| \`problem\` | meaning |\n| --- | --- |\n${rows.join('')}`
 }
