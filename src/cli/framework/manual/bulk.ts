@@ -51,7 +51,8 @@ $ kubectl apply --server-side --field-manager restore -f shop
 Runs a command with the keys at and under PREFIX as environment variables. With the prefix \`app\`,
 the key \`app/db/host\` becomes DB_HOST. The keys are read once, before the command starts, and
 override existing variables of the same name. If --only spells a name with lowercase letters, as in
-TF_VAR_region, that spelling is set too. An empty key for a folder, such as \`app/db/\`, is ignored.
+TF_VAR_region, that spelling is set too. A variable that --only names is unset if its key is
+missing. An empty key for a folder, such as \`app/db/\`, is ignored.
 
 The command is not started if two keys map to the same variable, or if a value is not text. It is
 also not started if a key maps to PATH, NODE_OPTIONS, BASH_ENV, LD_… or DYLD_…, because these

@@ -17,6 +17,8 @@ $ tsctl status --watch
 ! runs until interrupted
 - wait for a cluster that is starting
 $ tsctl status --wait 1m --columns name,health
+- wait until a job can use the cluster, even if a member is down
+$ tsctl status --quorum --wait 1m --columns name,health
 - wait until three members have joined, and all are healthy
 $ tsctl status --wait 5m --count 3
 ! needs a cluster of three
@@ -25,6 +27,8 @@ $ tsctl status --where role=leader --columns name
 * The exit code is 1 if a member is unhealthy or cannot be checked, or if an alarm is active. With
 --wait, the exit code is 7 instead. The command checks all members, even those that --where does not
 select.
+* --quorum requires only that a voting member serves a linearizable read, and that no alarm or full
+database refuses writes. It writes nothing, and needs no permission.
 * With --wait, the command also waits until a check such as --count or --require passes.
 * --count includes learners, unless you add \`--where role!=learner\`.
 * If the cluster has no leader, tsctl cannot log in to read the member list. It then prints one row

@@ -73,6 +73,7 @@ export const exitCodeDescriptions: Readonly<
         '[found nothing](output-formats.md#counts-and-exit-codes).',
       '`rollback`, `copy` or `import` [did only a part of its work](#rollback-copy-and-import).',
       '`export --nested` left out a key with a lease, and had no `--leases skip`.',
+      '`export --to-dir` kept other files in the folder, which `import` would read as keys.',
       'Another client changed a key that `del --where` was about to delete.',
       '`wait` or `status --wait` timed out, or another client held the lock until `lock --wait` ' +
         'ended.',
