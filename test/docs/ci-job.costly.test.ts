@@ -108,7 +108,11 @@ for (const program of ['tsctl', 'etcd'] as const) {
     test.each<[string, JobChanges, RegExp]>([
       ['a bad number', { mail: cart.replace('3', '1') }, /^7\n.*mail\.json.*not meet --require/s],
       ['broken JSON', { mail: '{"owner": "ann",' }, /^7\n.*mail\.json is not valid JSON/s],
-      ['a wrong password', { env: { ETCDCTL_PASSWORD: 'wrong' } }, /^2\n.*authentication failed/s],
+      [
+        'a wrong password',
+        { env: { ETCDCTL_PASSWORD: 'wrong' } },
+        /^2\n(?!.*healthy).*authentication failed/s,
+      ],
       ['an unset variable', { env: { APP: undefined } }, /^[12]\n.*APP: parameter/s],
     ])('the job fails with %s, and changes nothing', async (_, changes, reason) => {
       const { log, fileOf } = await runJob(changes)

@@ -5,7 +5,6 @@ import type { BackupHealth } from '../../data/keyspace/backups/backup-health.js'
 import { assessCluster, type ClusterHealth } from '../../health/cluster-health.js'
 import {
   describeLimits,
-  describeProblems,
   describeRouteRemedy,
   summarizeCluster,
 } from '../../health/health-summary.js'
@@ -38,7 +37,15 @@ import { createTableCellRenderer } from '../output/tables/table-cells.js'
 import { loadTerminal, type Terminal } from '../output/terminal.js'
 import type { TextStyle } from '../output/text/colors.js'
 import { escapeControlCharacters } from '../output/text/display-text.js'
-import { describeTooFew, hasState, requireCountable, type StatusGoal } from './status/goal.js'
+import {
+  completeSurvey,
+  describeTooFew,
+  describeUnmetState,
+  hasState,
+  requireCountable,
+  type StatusGoal,
+  type Survey,
+} from './status/goal.js'
 import { buildStatusRows, type StatusRow, statusColumns } from './status/rows.js'
 import type { HealthWait } from './status/wait.js'
 
@@ -94,12 +101,12 @@ export const statusCommand = defineCommand({
   rows: ({ count }) => ({ columns: statusColumns, isCheck: count !== undefined }),
   async run(ctx, { isWatch, waitMs, goal, timeout }) {
     if (isWatch) return watchStatus(ctx, timeout)
-    const survey = await readHealth(ctx, { timeout, waitMs, goal })
-    requireCountable(survey, goal)
-    const health = await withQuotas(ctx, survey, timeout)
+    const { health: surveyed, isCutOff } = await readSurvey(ctx, { timeout, waitMs, goal })
+    requireCountable(surveyed, goal)
+    const health = await withQuotas(ctx, surveyed, timeout)
     const rowCount = await printStatus(ctx, health)
     await printBackupHealth(ctx, await readBackup(ctx, health, timeout))
-    if (hasState(health, goal)) {
+    if (hasState({ health, isCutOff }, goal)) {
       if (rowCount >= goal.rowCountMin) return
       const suffix = waitMs === undefined ? '' : ` after ${waitMs / 1000}s`
       throw new CommandError(describeTooFew(rowCount, goal) + suffix, { code: 'conditionNotMet' })
@@ -108,14 +115,13 @@ export const statusCommand = defineCommand({
     if (hint !== undefined) ctx.hint(hint)
     if (!health.hasQuorum && health.members.every(({ isTimedOut }) => isTimedOut))
       ctx.hint('on a slow link, allow more time with --timeout=5s')
-    // A healthy cluster has no problems, although it may have rejected the read that --quorum needs.
-    const problems = describeProblems(health) || 'no voting member has served a read'
+    const problems = describeUnmetState({ health, isCutOff })
     if (waitMs !== undefined) {
       const problem = `the cluster is not ${goal.state} after ${waitMs / 1000}s`
       throw new CommandError(`${problem}: ${problems}`, { code: 'conditionNotMet' })
     }
     const showsSummary = ctx.out.isTerminal && ctx.out.format.isForPeople
-    throw new CommandError(showsSummary && health.verdict !== 'healthy' ? '' : problems)
+    throw new CommandError(showsSummary && goal.state === 'healthy' ? '' : problems)
   },
 })
 
@@ -128,12 +134,14 @@ const refreshIntervalMs = 2000
 /** Reading a backup costs more than polling the members, so --watch does it less often. */
 const refreshesPerBackupRead = 15
 
-async function readHealth(
+async function readSurvey(
   ctx: CommandContext,
   { waitMs, ...options }: Omit<HealthWait, 'waitMs'> & { waitMs: number | undefined },
-) {
-  if (waitMs === undefined)
-    return surveyHealth(ctx, { ...options.timeout, acceptsPlaceholders: true })
+): Promise<Survey> {
+  if (waitMs === undefined) {
+    const health = await surveyHealth(ctx, { ...options.timeout, acceptsPlaceholders: true })
+    return completeSurvey(ctx, health, options.goal)
+  }
   const { waitForHealth } = await import('./status/wait.js')
   return waitForHealth(ctx, { waitMs, ...options })
 }

@@ -40,9 +40,10 @@ function runStatus(
     onMemberList = (_ID: string) => {},
     read = (_ID: string, _deadlineMs: number) => {},
     list = members,
+    endpoints = ['http://10.0.0.1:2379', 'http://10.0.0.2:2379'],
   } = {},
 ): Promise<Run> {
-  return run(['--endpoints=http://10.0.0.1:2379,http://10.0.0.2:2379', 'status', ...args], {
+  return run([`--endpoints=${endpoints}`, 'status', ...args], {
     clock: skippingClock(),
     connection({ endpoints, user }) {
       if (user !== undefined) throw new Error('etcdserver: no leader')
@@ -374,11 +375,25 @@ describe('--quorum', () => {
 
   test.each([
     ['times out', new ContextError('deadlineExceeded'), /no quorum/],
-    ['is rejected', new Error('rejected'), /no voting member has served a read/],
+    ['is rejected', new Error('rejected'), /has served a read/],
   ])('fails if the members name a leader, but every read %s', async (_, error, stderr) => {
     const read = () => Promise.reject(error)
     const result = await runStatus(['--quorum'], statusWith({}), { read })
     expect([result.code, result.stderr]).toEqual([1, expect.stringMatching(stderr)])
+  })
+
+  test('fails if only members outside --endpoints serve a read', async () => {
+    const read = (ID: string) => {
+      if (ID === '1') throw new ContextError('deadlineExceeded')
+    }
+    const status = async (ID: string) => statusResponse(ID, { leader: ID === '1' ? '0' : '2' })
+    const codeAt = async (ID: string, ...args: string[]) => {
+      const endpoints = [`http://10.0.0.${ID}:2379`]
+      return (await runStatus(['--quorum', ...args], status, { read, endpoints })).code
+    }
+    expect([await codeAt('1'), await codeAt('1', '--wait=5s'), await codeAt('2')]).toEqual([
+      1, 7, 0,
+    ])
   })
 
   test('combines with --wait and --require', async () => {

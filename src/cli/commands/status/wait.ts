@@ -7,7 +7,7 @@ import { surveyHealth } from '../../framework/cluster/member-survey.js'
 import type { MemberTimeout } from '../../framework/cluster/member-timeout.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
 import { scheduleWaitingNotice } from '../../framework/hints/waiting-notice.js'
-import { hasState, requireCountable, type StatusGoal } from './goal.js'
+import { completeSurvey, hasState, requireCountable, type StatusGoal, type Survey } from './goal.js'
 import { buildStatusRows, statusColumns } from './rows.js'
 
 export interface HealthWait {
@@ -25,7 +25,7 @@ const pollIntervalMs = 500
 export async function waitForHealth(
   ctx: CommandContext,
   { waitMs, timeout, goal }: HealthWait,
-): Promise<ClusterHealth> {
+): Promise<Survey> {
   const endMs = ctx.clock.now() + waitMs
   const remainingMs = (): number => Math.max(0, endMs - ctx.clock.now())
   const { countFlag } = goal
@@ -46,7 +46,8 @@ export async function waitForHealth(
           acceptsPlaceholders: true,
         })
         const hasRows = await hasEnoughRows(ctx, health, goal)
-        if ((hasState(health, goal) && hasRows) || isLast) return health
+        const survey = await completeSurvey(ctx, health, goal)
+        if ((hasState(survey, goal) && hasRows) || isLast) return survey
       } catch (error) {
         if (!isTransientFailure(error)) throw error
         if (isLast) {

@@ -27,10 +27,10 @@ $ tsctl status --where role=leader --columns name
 * The exit code is 1 if a member is unhealthy or cannot be checked, or if an alarm is active. With
 --wait, the exit code is 7 instead. The command checks all members, even those that --where does not
 select.
-* --quorum requires only that a voting member serves a linearizable read, and that no alarm or full
-database refuses writes. It writes nothing, and needs no permission.
+* --quorum requires only that a voting member in --endpoints serves a linearizable read, and that no
+alarm or full database refuses writes. It writes nothing, and its user needs no role.
 * With --wait, the command also waits until a check such as --count or --require passes.
-* --count includes learners, unless you add \`--where role!=learner\`.
+* --count includes learners and members that are down, unless --where excludes them.
 * If the cluster has no leader, tsctl cannot log in to read the member list. It then prints one row
 for each endpoint.
 * The formats \`json\`, \`jsonl\`, \`yaml\` and \`csv\` omit the summary line.
