@@ -159,14 +159,15 @@ describe.each([
   ['a folder', createFolderStore],
   ['a bucket', createBucketStore],
 ])('the nights in %s', (_, createStore) => {
-  test('keep the snapshots of a wiped cluster whose revision has risen again', async () => {
+  test('keep the snapshots of a wiped cluster, even if no save succeeds until it has caught up', async () => {
     const store = await createStore(seededRandom(1))
-    const nights = [90, 100, 1, 95, 101, 102, 103].map((revision, number) => {
-      return { number, id: 'ab', revision, timeMs: number * dayMs, keep: 2, fault: undefined }
+    const nights = [90, 100, 1, 101, 102, 103].map((revision, number): Night => {
+      const fault = revision === 1 ? 'cut' : undefined
+      return { number, id: 'ab', revision, timeMs: number * dayMs, keep: 2, fault }
     })
     const codes: number[] = []
     for (const night of nights) codes.push((await runNight(store, night)).code)
-    expect(codes).toEqual([0, 0, 7, 7, 0, 0, 0])
+    expect(codes).toEqual([0, 0, 5, 0, 0, 0])
     const snapshots = [...(await store.read()).keys()].filter((name) => name.endsWith('.db'))
     const kept = nights.filter(({ revision }) => [90, 100, 102, 103].includes(revision))
     expect(snapshots.sort()).toEqual(kept.map(nameOf))

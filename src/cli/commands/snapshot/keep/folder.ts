@@ -11,6 +11,7 @@ import {
   type SnapshotOrigin,
 } from '../../../../data/snapshot/rotation.js'
 import type { FileHandle } from '../../../../platform/files/files.js'
+import { hasErrorCode } from '../../../../platform/operating-error.js'
 import { type CommandContext, CommandError } from '../../../framework/command.js'
 import { type UploadDeps, writeOrUpload } from '../upload.js'
 
@@ -63,7 +64,11 @@ async function openLocalFolder({ files, clock }: FolderDeps, dir: string): Promi
       return name
     },
     async mark(name) {
-      await (await files.open(pathOf(markerNameOf(name)), 'create')).close()
+      const marker = await files.open(pathOf(markerNameOf(name)), 'create').catch((error) => {
+        // An overlapping run has marked the file.
+        if (!hasErrorCode(error, 'EEXIST')) throw error
+      })
+      await marker?.close()
       await files.syncDir(dir)
     },
     remove: (name) => files.remove(pathOf(name)),

@@ -29,7 +29,6 @@ export async function saveAndRotate(deps: RotationDeps, options: RotationOptions
   const { folder, name, plan } = await save(deps, options).catch(rethrowAsNotSaved(deps))
   await deps.out.write(`Snapshot saved at ${folder.pathOf(name)}\n`)
   if (plan.ahead.length > 0) {
-    for (const file of plan.ahead) if (!file.isMarked) await folder.mark(file.name)
     const problem =
       "nothing was removed: the cluster's revision has fallen, so it may have lost data"
     const advice = `after an intended restore, move these files out of ${options.location}`
@@ -65,6 +64,8 @@ async function save(deps: RotationDeps, { location, keep, openSender }: Rotation
   const earlier = await folder.list()
   const { origin, download } = await openSender()
   const plan = planRotation(earlier, origin, keep)
+  // Mark first, because the revision may have risen again before a save succeeds.
+  for (const file of plan.ahead) if (!file.isMarked) await folder.mark(file.name)
   const name = await folder.add(origin, async (handle, file) => {
     await download(handle, file)
     const revision = await verifyAndReadRevision(deps, file)
