@@ -1,5 +1,5 @@
-// This module notices a --value or --text that was meant as a glob, such as `*x*`. A star can also
-// be meant, as in `*.example.com`, so the keys decide: none has the text, but one has its words.
+// This module notices a --value or --text that was meant as a glob, such as `*x*`. The stars can
+// also be meant, so the keys decide: none has the text, but one has the part between the stars.
 
 import { createMatcher, type Search } from '../../../data/keyspace/search/search-filter.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
@@ -12,7 +12,7 @@ interface WildcardObserver {
   report(ctx: CommandContext): void
 }
 
-/** Returns undefined unless a text of the search begins or ends with a star. */
+/** Returns undefined unless a text of the search is enclosed in stars. */
 export function observeWildcards(search: Search): WildcardObserver | undefined {
   const valueSubstring = withoutStars(search.valueSubstring)
   const keyOrValueSubstring = withoutStars(search.keyOrValueSubstring)
@@ -32,18 +32,16 @@ export function observeWildcards(search: Search): WildcardObserver | undefined {
     report(ctx) {
       if (hasMatch || meantKey === undefined) return
       const flag = isValuePlain ? '--text' : '--value'
-      const problem = `${flag} has no wildcards, and ${meantKey} matches only without the *`
-      const text = `${problem}; remove the *, use --value-regex, or add --literal for a real *`
+      const problem = `${flag} has no wildcards, and ${meantKey} matches only without the stars`
+      const text = `${problem}; remove them, use --value-regex, or add --literal for real stars`
       if (ctx.out.isCheck) throw new UsageError(text, 'unsupportedValue')
       ctx.mistake(text)
     },
   }
 }
 
-/** Returns the longest part between the stars of a text that has one at an edge. */
+/** A star at only one edge is often meant, as in `*.example.com` or `s3:*`. */
 function withoutStars(text: Buffer | undefined): Buffer | undefined {
-  const parts = text?.toString('latin1').split('*') ?? []
-  const [longest] = parts.toSorted((a, b) => b.length - a.length)
-  const hasStarAtEdge = parts[0] === '' || parts.at(-1) === ''
-  return longest && hasStarAtEdge ? Buffer.from(longest, 'latin1') : text
+  const [, inner] = /^\*([^*]+)\*$/.exec(text?.toString('latin1') ?? '') ?? []
+  return inner?.trim() ? Buffer.from(inner, 'latin1') : text
 }

@@ -71,16 +71,20 @@ describe('JSON inside a string', () => {
 
 describe('a star in the text of `find`', () => {
   check(
-    ['a db host', '*.example.com', 'api.example.com'],
+    ['a db host', '*bold*', 'bold.com'],
     [
-      ...['--value *db*', '--value a*', '--text *db*host*'].map((flag) => [
+      ...['--value *db*', '--text *db_host*'].map((flag) => [
         `find /j ${flag} --expect-count 0`,
         /^4 .*has no wildcards, and \/j\/1 matches/,
       ]),
       ['find /j --value *db*', /^0 .*has no wildcards/],
       ['find /j --value *db* --expect-count 0 --literal', '0'],
       ['find /j --value *cache* --expect-count 0', '0'],
-      ['find /j --value *.example.com --exit-code', '0 | 2'],
+      ...['*.com', 'a*', '*_*', '*_*_*'].map((it) => [
+        `find /j --value ${it} --expect-count 0`,
+        '0',
+      ]),
+      ['find /j --value *bold* --exit-code', '0 | 2'],
     ],
   )
 })
