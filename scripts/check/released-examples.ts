@@ -17,7 +17,7 @@ import { startEmbedded } from '../../test/support/servers/embedded.js'
 interface BrokenExample {
   /** The command as the last release's manual has it. */
   readonly command: string
-  /** The second cell of the row under "Upgrade steps" in CHANGELOG.md that announces the break. */
+  /** How the second cell begins in the row under "Upgrade steps" that announces the break. */
   readonly row: string
   /** What that row says to type. It runs after `command` has failed, and must succeed. */
   readonly replacement: string
@@ -39,6 +39,16 @@ const brokenExamples: readonly BrokenExample[] = [
     command: "tsctl context set staging --endpoints 10.0.0.9:2379 --protect '/app/*'",
     row: '`--protect` with a pattern or a list, such as `/app/*`',
     replacement: 'tsctl context set staging --endpoints 10.0.0.9:2379 --protect /app/',
+  },
+  {
+    command: "tsctl get /jobs/ --prefix --where 'value.tags>1' --columns key",
+    row: 'a `--where` that meets a value of another kind',
+    replacement: "tsctl get /jobs/ --prefix --where 'value.tags>1' --columns key --allow-unjudged",
+  },
+  {
+    command: "tsctl get /jobs/ --prefix --where 'value.state=run*' --columns key",
+    row: 'a mistyped condition',
+    replacement: "tsctl get /jobs/ --prefix --where 'value.state=run*' --columns key --literal",
   },
 ]
 
@@ -125,7 +135,8 @@ const release = findLastRelease()
 if (release === undefined) throw new Error('this clone lacks the last release')
 const upgradeRows = await readUpgradeRows()
 for (const { row } of brokenExamples) {
-  if (!upgradeRows.includes(row)) throw new Error(`the upgrade steps have no row for ${row}`)
+  if (!upgradeRows.some((cell) => cell.startsWith(row)))
+    throw new Error(`the upgrade steps have no row for ${row}`)
 }
 const staleCommands = new Set(brokenExamples.map(({ command }) => command))
 let successCount = 0
