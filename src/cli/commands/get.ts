@@ -128,7 +128,7 @@ export const getCommand = defineCommand({
     const isEtcdctlLine = ctx.isDropIn && !exitCode && expectedCount === undefined
     if (mode !== 'rows' && !isEtcdctlLine && options.countOnly && options.hasRevisionFilter) {
       throw new UsageError(
-        "this format prints etcd's own count, which ignores a revision filter; remove --write-out",
+        "this format prints etcd's own count, which ignores a revision filter; use -w simple",
       )
     }
     const get = { response: getResponse, rows: getRows, raw: printRawValue }[mode]

@@ -185,12 +185,13 @@ function describeStray(
   folder: string,
   { unlisted, foreign }: Record<'unlisted' | 'foreign', readonly string[]>,
 ): string | undefined {
-  const problem = `the keys were exported, but \`import\` would read other files in ${folder} as keys`
-  if (unlisted.length > 0)
-    return `${problem}: ${formatSample(unlisted)}; move them, or add --prune to remove them`
-  if (foreign.length === 0) return undefined
-  const advice = 'they belong to a repository or another export, so move their folder elsewhere'
-  return `${problem}: ${formatSample(foreign)}; ${advice}`
+  const problem = `the keys are exported, but \`import\` would read other files in ${folder} as keys`
+  const foreignAdvice = 'they belong to a repository or another export, so move their folder'
+  const lists = [
+    unlisted.length > 0 && `${formatSample(unlisted)}; move them, or add --prune to remove them`,
+    foreign.length > 0 && `${formatSample(foreign)}; ${foreignAdvice}`,
+  ].filter(Boolean)
+  return lists.length === 0 ? undefined : `${problem}: ${lists.join('; and also ')}`
 }
 
 /** Throws if a mistyped prefix or folder may be the reason why some files are no keys. */
