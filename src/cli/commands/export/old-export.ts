@@ -185,7 +185,7 @@ function describeStray(
   folder: string,
   { unlisted, foreign }: Record<'unlisted' | 'foreign', readonly string[]>,
 ): string | undefined {
-  const problem = `the keys are exported, but \`import\` would read other files in ${folder} as keys`
+  const problem = `the keys are exported, but \`import\` would read more files in ${folder} as keys`
   const foreignAdvice = 'they belong to a repository or another export, so move their folder'
   const lists = [
     unlisted.length > 0 && `${formatSample(unlisted)}; move them, or add --prune to remove them`,
