@@ -11,12 +11,15 @@ import { needsEtcd, startRealEtcd } from '../support/servers/real-etcd.js'
 const keys = ['/a', '/a/', '/a/x', '/a0', '/b', '/b/', '/c']
 const key = fc.constantFrom(...keys)
 const range = fc.oneof(
-  fc.tuple(key),
+  // A grant of a single key that ends with a slash must say that no prefix is meant.
+  fc.tuple(key, fc.constant('--prefix=false')),
   fc.tuple(fc.constantFrom('', '/', ...keys), fc.constant('--prefix')),
   fc.tuple(key, fc.constant('--from-key')),
   fc.uniqueArray(key, { minLength: 2, maxLength: 2 }).map((pair) => pair.toSorted()),
 )
-const grants = fc.array(fc.tuple(fc.constantFrom('read', 'write', 'readwrite'), range), {
+// A grant refuses an empty prefix, and takes --from-key for all keys.
+const grantedRange = range.map((args) => (args[0] === '' ? ['', '--from-key'] : args))
+const grants = fc.array(fc.tuple(fc.constantFrom('read', 'write', 'readwrite'), grantedRange), {
   minLength: 1,
   maxLength: 4,
 })
@@ -108,6 +111,7 @@ describe.for([
 
 function toRange([start = '', end = '']: readonly string[]): KeyRange {
   const key = Buffer.from(start)
+  if (end === '--prefix=false') return { key, range_end: Buffer.alloc(0) }
   if (end === '--prefix') return prefixRange(key)
   return end === '--from-key' ? fromKeyRange(key) : { key, range_end: Buffer.from(end) }
 }
