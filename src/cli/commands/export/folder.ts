@@ -14,6 +14,7 @@ import type {
   StoredExportListEntry,
   StoredExportRow,
 } from '../../../data/keyspace/export/export-file.js'
+import { readFileList } from '../../../data/keyspace/export/export-folder.js'
 import {
   disambiguateName,
   fileListName,
@@ -32,13 +33,7 @@ import { startProgressBar } from '../../framework/terminal/progress-line.js'
 import { formatJson, type Value } from '../../output/columns/value.js'
 import { displayText } from '../../output/text/display-text.js'
 import { KeptFiles } from './kept-files.js'
-import {
-  exportEntryNames,
-  formatFileList,
-  inBatches,
-  readFileList,
-  replaceOldExport,
-} from './old-export.js'
+import { exportEntryNames, formatFileList, inBatches, replaceOldExport } from './old-export.js'
 
 export interface FolderExportOptions {
   /** The file system directory to write to. */

@@ -9,7 +9,7 @@
 import path from 'node:path'
 import type { FolderClaim } from '../../../data/claim/folder-claim.js'
 import { stripLineEnding } from '../../../data/documents/file-text.js'
-import { readMetadata } from '../../../data/keyspace/export/export-folder.js'
+import { readFileList, readMetadata } from '../../../data/keyspace/export/export-folder.js'
 import {
   fileListName,
   isIgnoredName,
@@ -243,14 +243,6 @@ async function listContent(folder: string, files: Files): Promise<FolderContent>
   }
   await walk('')
   return content
-}
-
-/** Returns the files of the earlier export, or undefined if its version did not list them. */
-export async function readFileList(folder: string, files: Files): Promise<string[] | undefined> {
-  const listFile = path.join(folder, fileListName)
-  // Git may have changed the line endings.
-  if (await files.exists(listFile)) return `${await files.readFile(listFile)}`.split(/\r?\n/)
-  return (await files.exists(path.join(folder, metadataFileName))) ? undefined : []
 }
 
 /** Moves the key files. A folder that still exists holds other files, and is entered. */

@@ -20,7 +20,7 @@ import {
   validateHeader,
 } from './export-file.js'
 import { createExportSource, type ExportContents, type ExportSource } from './export-source.js'
-import { fileNamesToKey, metadataFileName } from './file-names.js'
+import { fileListName, fileNamesToKey, metadataFileName } from './file-names.js'
 import {
   createKeyFileReader,
   type EmptyFolderListener,
@@ -33,8 +33,8 @@ interface FolderOptions {
   files: Files
   folder: string
   /**
-   * If false, the directory must have at least as many files as were exported, because with --prune
-   * a missing file would cause its key to be deleted.
+   * If false, the directory must have as many of the exported files as its `count` says, because
+   * with --prune a missing file would cause its key to be deleted.
    */
   mayLackFiles: boolean
   onEmptyFolder?: EmptyFolderListener | undefined
@@ -50,14 +50,7 @@ export async function openExportFolder(options: FolderOptions): Promise<ExportSo
   const entries = await findExportedFiles(options, metadata.directory)
   if (entries.length === 0 && metadata.keyCount > 0)
     throw new SourceError(`${folder} contains no key files`)
-  if (!mayLackFiles && entries.length < metadata.keyCount) {
-    const problem =
-      `files are missing: ${folder} has ${entries.length} of the ${metadata.keyCount} keys ` +
-      'of the export that created it'
-    const metadataFile = path.join(folder, metadataFileName)
-    const advice = `if that is intended, set "count" to ${entries.length} in ${metadataFile}`
-    throw new SourceError(`${problem}; ${advice}`)
-  }
+  if (!mayLackFiles) await requireExportedFiles(options, { entries, metadata })
   const readKeyValue = async ({ key, file }: KeyFile): Promise<KeyValueView> => {
     const content = await files.readFile(file)
     const { lease = 0n, endsLine = false } = metadata.keys.get(key.toString('latin1')) ?? {}
@@ -73,6 +66,42 @@ export async function openExportFolder(options: FolderOptions): Promise<ExportSo
     keyValues: createKeyFileReader(entries, readKeyValue),
   })
 }
+
+/** Counts only the listed files, so that an added file does not hide a missing one. */
+async function requireExportedFiles(
+  { files, folder }: FolderOptions,
+  { entries, metadata }: { entries: readonly KeyFile[]; metadata: FolderMetadata },
+): Promise<void> {
+  const layout = keyLayoutOf(metadata.directory)
+  const listed = await readFileList(folder, files)
+  const listedKeys = new Set(
+    listed?.filter(Boolean).map((it) => fileNamesToKey(it.split('/'), layout)?.toString('latin1')),
+  )
+  const count = entries.filter(
+    ({ key }) => !listed || listedKeys.has(key.toString('latin1')),
+  ).length
+  if (count >= metadata.keyCount) return
+  const problem =
+    `files are missing: ${folder} has ${count} of the ${metadata.keyCount} keys ` +
+    'of the export that created it'
+  const metadataFile = path.join(folder, metadataFileName)
+  throw new SourceError(
+    `${problem}; if that is intended, set "count" to ${count} in ${metadataFile}`,
+  )
+}
+
+/** Returns the files that the export has written, or undefined if its version did not list them. */
+export async function readFileList(folder: string, files: Files): Promise<string[] | undefined> {
+  const listFile = path.join(folder, fileListName)
+  // Git may have changed the line endings.
+  if (await files.exists(listFile)) return `${await files.readFile(listFile)}`.split(/\r?\n/)
+  return (await files.exists(path.join(folder, metadataFileName))) ? undefined : []
+}
+
+const keyLayoutOf = (directory: KeyDirectory) => ({
+  keyPrefix: childPrefix(directory),
+  separator: directory.separator,
+})
 
 interface FolderMetadata extends Omit<ExportContents, 'name' | 'keyValues' | 'close'> {
   /**
@@ -132,7 +161,7 @@ function findExportedFiles(
   { files, folder, onEmptyFolder }: FolderOptions,
   directory: KeyDirectory,
 ): Promise<KeyFile[]> {
-  const keyLayout = { keyPrefix: childPrefix(directory), separator: directory.separator }
+  const keyLayout = keyLayoutOf(directory)
   const toKey = (segments: readonly string[]): Buffer => {
     const key = fileNamesToKey(segments, keyLayout)
     if (key !== undefined && key.length > 0) return key

@@ -96,6 +96,8 @@ describe('an exported folder', () => {
     await writeFile(inFolder('my key'), 'new')
     await rm(inFolder('b'), { recursive: true })
     expect(await tsctl('import', folder)).toBe('0 | 1 written, 0 deleted')
+    const index = await readFile(inFolder('%export.jsonl'), 'utf8')
+    await writeFile(inFolder('%export.jsonl'), index.replace('"count":3', '"count":2'))
     expect(await tsctl('import', folder, '--prune', '--yes')).toBe('0 | 0 written, 1 deleted')
     expect(await allKeys()).toEqual(['app/a=1', 'app/my key=new', 'app/pem=x\n', 'application=9'])
   })
@@ -274,6 +276,11 @@ describe('import fails and changes nothing, given', () => {
       /1 of the 3 keys.*set "count" to 1 in/,
     ],
     [
+      'a copy that lost a file, and has another one',
+      () => rm(inFolder('a')).then(() => writeFile(inFolder('notes'), '')),
+      /2 of the 3 keys.*set "count" to 2 in/,
+    ],
+    [
       'a link out of the folder',
       () => symlink('/etc/hostname', inFolder('link')),
       /a link to .*; links must lead to files in /,
@@ -314,6 +321,21 @@ describe('import fails and changes nothing, given', () => {
     expect((await allKeys())[0]).toBe('app/a=old')
   })
 })
+
+test.each(['count', 'list'])(
+  'import --prune takes a renamed file after a change of the %s',
+  async (edit) => {
+    await put({ 'app/a': '1', 'app/x:y/B': '2', 'app/x:y/b': '3' })
+    await tsctl('export', 'app', '--to-dir', folder)
+    await rm(inFolder('a'))
+    await writeFile(inFolder('new'), '1')
+    const index = await readFile(inFolder('%export.jsonl'), 'utf8')
+    if (edit === 'list') await rm(inFolder('.tsctl-files'))
+    else await writeFile(inFolder('%export.jsonl'), index.replace('"count":3', '"count":2'))
+    expect(await tsctl('import', folder, '--prune', '--yes')).toMatch(/^0 /)
+    expect(await allKeys()).toEqual(['app/new=1', 'app/x:y/B=2', 'app/x:y/b=3'])
+  },
+)
 
 test('a folder with too many files is rejected without reading them', async () => {
   await put({ 'app/a': '1' })
