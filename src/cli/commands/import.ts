@@ -87,7 +87,7 @@ export const importCommand = defineCommand({
     const separator = parseSeparator(options.separator)
     const input = await openInput(ctx, { ...options, separator, isWholeState: options.prune })
     try {
-      reportInputMistakes(ctx, input, options)
+      reportInputMistakes(ctx, input.source, options)
       if (input.source.keyCount === 0 && !options.prune)
         ctx.mistake(`${input.source.name} has no keys`)
       await importFrom(ctx, input, options)

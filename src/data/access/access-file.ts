@@ -10,12 +10,7 @@
 
 import { openEnd } from '../../protocol/etcd/key-order.js'
 import { type KeyRange, prefixRange } from '../../protocol/etcd/key-range.js'
-import {
-  type DocumentNode,
-  decodeBase64,
-  WrittenProblem,
-  WrittenWarning,
-} from '../documents/document.js'
+import { type DocumentNode, decodeBase64, WrittenProblem } from '../documents/document.js'
 import { decodeTextFile } from '../documents/file-text.js'
 import { formatOfFileName } from '../documents/input-format.js'
 import { parseDocument, parseFileText } from '../documents/parse-document.js'
@@ -62,14 +57,13 @@ export const accessFileFields = {
 
 /**
  * Parses the content of an access file. If the file is valid, `onMistake` then receives a message
- * for each likely mistake. `onWarning` is called at once, because it may explain an error.
+ * for each likely mistake.
  * @throws InputError naming the file, the line and the cause
  */
 export async function parseAccessFile(
   content: Buffer,
   name: string,
   onMistake?: (message: string) => void,
-  onWarning = onMistake,
 ): Promise<AccessFile> {
   const fileText = decodeTextFile(content, name)
   return parseFileText(fileText, { file: name, formats: 'YAML or JSON' }, async (text) => {
@@ -80,8 +74,7 @@ export async function parseAccessFile(
       format: formatOfFileName(name),
       onMistake(problem) {
         // Such a mistake may be the cause of an unknown field, so it is reported first.
-        const report = problem instanceof WrittenWarning ? onWarning : onMistake
-        report?.(`${name}, line ${problem.line}: ${problem.message}`)
+        onMistake?.(`${name}, line ${problem.line}: ${problem.message}`)
       },
     })
     const { enabled, roles, users } = readFields(document, 'the file', accessFileFields.file)

@@ -63,9 +63,6 @@ export class WrittenProblem extends OperatingError {
 /** Receives text that is valid, but almost certainly does not mean what its author intended. */
 export type MistakeListener = (mistake: WrittenProblem) => void
 
-/** Text that may be a mistake, but can also be meant. A `MistakeListener` only prints it. */
-export class WrittenWarning extends WrittenProblem {}
-
 /** A JSON syntax error. The text may still be valid in another format, such as YAML. */
 export class SyntaxProblem extends WrittenProblem {}
 

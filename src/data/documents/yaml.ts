@@ -19,7 +19,6 @@ import {
   type ScalarNode,
   tooDeepMessage,
   WrittenProblem,
-  WrittenWarning,
 } from './document.js'
 import { toVisibleName } from './invisible-characters.js'
 import {
@@ -297,7 +296,7 @@ class YamlConverter {
     { nameLine, isFlow }: { nameLine: number; isFlow: boolean },
   ): DocumentNode {
     if (isPlain(value)) this.#checkPlainValue(value)
-    if (isPlain(value) && !isFlow) this.#warnOfJoinedFields(value)
+    if (isPlain(value) && !isFlow) this.#checkJoinedFields(value)
     if (value !== null) return this.convert(value, isFlow)
     const advice = isFlow
       ? 'put a space after its colon, or quote text that starts with {'
@@ -355,8 +354,7 @@ class YamlConverter {
       this.#reportMistake(line + 1, 'the list item is indented too far, so YAML reads it as text')
   }
 
-  /** Such lines may also be a list of images or hosts, so they are not a likely mistake. */
-  #warnOfJoinedFields(node: yaml.Scalar): void {
+  #checkJoinedFields(node: yaml.Scalar): void {
     if (this.#aliasDepth > 0 || node.tag !== undefined) return
     const [from, to] = node.range ?? [0, 0]
     if (!looksLikeFields(this.#source.slice(from, to))) return
@@ -365,7 +363,7 @@ class YamlConverter {
     const problem =
       `${missingSpaceMessage}, so YAML joins the lines into one value; ` +
       'add the spaces, or quote the text'
-    this.#onMistake?.(new WrittenWarning(this.lineOf(node), problem))
+    this.#reportMistake(this.lineOf(node), problem)
   }
 
   /** Reports a value that is empty only because YAML gives its first character a meaning. */

@@ -126,8 +126,7 @@ async function readKeys(
     }
     const input = await openInput({ files: deps.files }, options)
     try {
-      for (const notice of [...(input.warnings ?? []), ...(input.source.notices ?? [])])
-        deps.warn(`${notice}\n`)
+      for (const notice of input.source.notices ?? []) deps.warn(`${notice}\n`)
       const { desired, directory } = relocateInput(input, toPrefix)
       let skippedCount = 0
       for (const range of directoryRanges(directory)) {

@@ -51,7 +51,6 @@ export async function importAccess(ctx: CommandContext, options: AuthImportOptio
     await (isPiped ? ctx.input.readAll() : ctx.files.readFile(options.file)),
     isPiped ? 'standard input' : options.file,
     reportMistake,
-    (text) => ctx.warning(`Warning: ${text}`),
   )
   for (const text of describePatterns(file)) ctx.warning(text)
   const passwordDeps = { env: ctx.env, files: ctx.files, folder: path.dirname(options.file) }

@@ -32,7 +32,7 @@ export async function withSide(
   if (file === undefined || !(await isImportInput(ctx.files, file, side)))
     return withSource(ctx, location, (source) => action(source, {}))
   const { openInput } = await import('../../../data/keyspace/import/open-input.js')
-  const { source, kind, warnings, ...namedKeys } = await openInput(ctx, {
+  const { source, kind, ...namedKeys } = await openInput(ctx, {
     file,
     toPrefix,
     settingsPrefix: directory.prefix,
@@ -48,7 +48,7 @@ export async function withSide(
       const problem = `--file-prefix does not apply to ${source.name}, which is an export`
       throw new UsageError(`${problem}; pass the prefix of each side as an argument instead`)
     }
-    reportInputMistakes(ctx, { source, warnings }, side)
+    reportInputMistakes(ctx, source, side)
     await action(source, namedKeys)
   } finally {
     await source.close()

@@ -69,10 +69,9 @@ export function printNotices(
 /** Reports the notices of an input of `import`, which all say that it may be misread. */
 export function reportInputMistakes(
   ctx: CommandContext,
-  { source, warnings }: { source: Source; warnings?: readonly string[] | undefined },
+  source: Source,
   { force }: { force?: boolean | undefined },
 ): void {
-  printNotices(ctx, warnings)
   for (const notice of source.notices ?? []) ctx[force ? 'warning' : 'mistake'](notice)
 }
 

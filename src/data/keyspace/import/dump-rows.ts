@@ -15,17 +15,22 @@ export interface DumpRows {
 
 /**
  * Returns undefined unless the first row is an item of `get -w json`, or the rows seem to be the
- * items of `consul kv export`, which have integer flags, plain keys and base64 values.
+ * items of `consul kv export`, which have integer flags, plain keys and base64 values, or items
+ * that have lost their revisions.
  */
 export async function examineDumpRows(text: TextInput): Promise<DumpRows | undefined> {
   const keys = new FieldTally()
   const values = new FieldTally()
   let isConsul = false
+  const doubt =
+    `${text.name} has keys or values that may be base64, but all would be read as they are ` +
+    'written; to decode them, name each such field keyBase64 or valueBase64'
   for await (const { rows } of readJsonRows(text, startOfText)) {
     for (const { fields } of rows) {
       if (keys.count === 0 && !isDumpItem(fields, { position: 'lines' })) {
         isConsul = Number.isInteger(fields.flags)
-        if (!isConsul) return undefined
+        if (!isConsul)
+          return hasEncodedKeys(rows) ? { isBase64: false, hasValues: true, doubt } : undefined
       }
       keys.add(fields.key)
       if (fields.value) values.add(fields.value)
@@ -38,10 +43,18 @@ export async function examineDumpRows(text: TextInput): Promise<DumpRows | undef
   const hasEncodedValues = hasValues && values.printableCount === values.count
   const isInDoubt =
     isConsul || (!isBase64 && (isAllBase64 || keys.printableCount > 0 || hasEncodedValues))
-  const doubt =
-    `${text.name} has keys or values that may be base64, but all would be read as they are ` +
-    'written; to decode them, name each such field keyBase64 or valueBase64'
   return { isBase64, hasValues, doubt: isInDoubt ? doubt : undefined }
+}
+
+/**
+ * Recognizes the output of `jq -c '.kvs[] | {key, value}'` by its first rows. A word such as `blog`
+ * may be the base64 of text by chance, and so may a few of many hexadecimal IDs.
+ */
+function hasEncodedKeys(rows: readonly { fields: RowFields }[]): boolean {
+  const keys = new FieldTally()
+  for (const { fields } of rows) keys.add(fields.key)
+  const hasEvidence = rows.some(({ fields }) => /^.{5}|=$/.test(`${fields.key}`))
+  return keys.isAllBase64 && keys.printableCount > keys.count / 2 && hasEvidence
 }
 
 /** Returns the row with the field names of `get -w jsonl`. etcd omits an empty value. */

@@ -26,6 +26,7 @@ import { findTextMistakes } from '../../documents/text-mistakes.js'
 import type { KeyEntry } from './entry-source.js'
 import {
   mayBeEmptyDump,
+  mayBeFilteredList,
   parseConsulExport,
   parseGetDocument,
   parseGetOutput,
@@ -146,6 +147,12 @@ function fromDocument(root: DocumentNode, text: string, options: ParseOptions): 
   const { entries, ...names } = flattenMapping(root, options)
   if (mayBeEmptyDump(entries)) {
     const problem = 'the input looks like the output of `get -w json` without any keys'
+    options.onMistake?.(new WrittenProblem(root.line, problem))
+  }
+  if (mayBeFilteredList(root)) {
+    const problem =
+      'the input looks like a filtered export or `get -w json`, but its list would become the ' +
+      'value of one key; keep its header or its revision fields'
     options.onMistake?.(new WrittenProblem(root.line, problem))
   }
   return { entries: entries.map(withoutLease), ...names, origin: 'settings', topNames }

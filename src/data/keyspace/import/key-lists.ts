@@ -133,6 +133,27 @@ export const mayBeEmptyDump = (entries: readonly ImportEntry[]): boolean =>
   entries.every(({ key }) => rangeResponseFields.includes(`${key}`)) &&
   entries.some(({ key, value }) => `${key}` === 'kvs' && /^(\[\]|null)$/.test(`${value}`))
 
+const listFields = [
+  ...rangeResponseFields,
+  'keys',
+  'from',
+  'prefix',
+  'separator',
+  'revision',
+  'end',
+]
+
+/**
+ * Returns whether settings may be an export or the output of `get` from which a filter has removed
+ * the signs of its origin, as `yq '{keys}'` does.
+ */
+export function mayBeFilteredList({ values }: MappingNode): boolean {
+  const list = values.get('keys') ?? values.get('kvs')
+  const [item] = list?.kind === 'list' ? list.items : []
+  const hasKey = item?.kind === 'names' && (item.values.has('key') || item.values.has('keyBase64'))
+  return hasKey && [...values.keys()].every((name) => listFields.includes(name))
+}
+
 const isKeyValue = (kv: unknown): kv is JsonObject => isObject(kv) && typeof kv.key === 'string'
 
 /** Matches a lease ID that is a number. `JSON.parse` would round it, unless it is quoted. */

@@ -2,7 +2,7 @@
 // output of another tool, or an ordinary folder. `diff` and the test server use it too.
 import path from 'node:path'
 import type { Files } from '../../../platform/files/files.js'
-import { type ListRule, type WrittenName, WrittenWarning } from '../../documents/document.js'
+import type { ListRule, WrittenName } from '../../documents/document.js'
 import { decodeTextFile, InputError } from '../../documents/file-text.js'
 import { formatOfFileName, type InputFormat } from '../../documents/input-format.js'
 import { describeInvisible } from '../../documents/invisible-characters.js'
@@ -73,8 +73,6 @@ export interface ImportInput {
   readonly isDump?: boolean
   /** Whether the input is the output of `get` without any value, as after --keys-only. */
   readonly lacksValues?: boolean
-  /** Unlike the source's notices, these are about text that can be meant, and fail no command. */
-  readonly warnings?: readonly string[]
   /** Whether the input has needed --force. */
   readonly isSuspicious?: boolean
 }
@@ -220,17 +218,12 @@ async function parseInMemory(
   const { file, toPrefix, settingsPrefix, separator, format, lists } = options
   const locate = (line: number, message: string): string => `${file}, line ${line}: ${message}`
   const { parseEntries } = await import('./entries.js')
-  const warnings: string[] = []
   const parsed = await parseEntries(text, {
     file,
     separator: `${separator}`,
     format,
     lists,
-    onMistake(problem) {
-      const message = locate(problem.line, problem.message)
-      if (problem instanceof WrittenWarning) warnings.push(`Warning: ${message}`)
-      else findings.reportMistake(message)
-    },
+    onMistake: ({ line, message }) => findings.reportMistake(locate(line, message)),
   })
   const { entries, origin, topNames, emptyNames, possibleFields } = parsed
   const prefix = toPrefix ?? (origin === 'settings' ? settingsPrefix : undefined) ?? noPrefix
@@ -275,6 +268,5 @@ async function parseInMemory(
     ambiguousKeys: [...mistypedFields, ...lookalikes, ...repeatedPrefixes],
     isDump: origin === 'get',
     lacksValues,
-    warnings,
   }
 }

@@ -41,24 +41,24 @@ function expectedOutcome({ shape, origin, fields, isBase64 }: Cell): Outcome {
   const hasAllMetadata = has('key', 'create_revision', 'mod_revision', 'version')
   const hasFormat = origin === '--format json'
   const isPair = has('key', 'value')
+  const asLines = isBase64 ? 'refused' : 'literal keys'
   const rows: Record<Cell['shape'], [boolean, Outcome][]> = {
     'one line': [
       [hasRevision && isPair, 'keys'],
       [hasFormat, 'settings'],
       [hasAllMetadata || (hasRevision && isBase64 && !has('owner')), 'refused'],
-      [isPair && (origin === 'standard input' || fields.length === 2), 'literal keys'],
+      [isPair && (origin === 'standard input' || fields.length === 2), asLines],
       [true, 'settings'],
     ],
     'two lines': [
       [hasRevision && isPair, 'keys'],
-      [isPair && !hasFormat, 'literal keys'],
+      [isPair && !hasFormat, asLines],
       [true, 'refused'],
     ],
     'an array': [[true, 'refused']],
     '{kvs}': [
       [hasRevision && isBase64, 'keys'],
-      [hasRevision && isPair, 'refused'],
-      [hasAllMetadata && !hasFormat, 'refused'],
+      [has('key'), 'refused'],
       [true, 'settings'],
     ],
   }

@@ -268,10 +268,14 @@ describe('a YAML name that looks like the name of a key', () => {
 })
 
 describe('a YAML block without spaces after its colons', () => {
-  async function importYaml(text: string) {
+  async function importYaml(text: string, ...flags: string[]) {
     const env = { ETCDCTL_ENDPOINTS: server.endpoint }
     const argv = ['import', '-', '--to-prefix', '/app', '--prune', '--yes', '--strict=all']
-    const { code, stderr } = await run(argv, { env, connection: 'real', stdin: text })
+    const { code, stderr } = await run([...argv, ...flags], {
+      env,
+      connection: 'real',
+      stdin: text,
+    })
     return { code, stderr }
   }
 
@@ -280,9 +284,12 @@ describe('a YAML block without spaces after its colons', () => {
     'db:\r\n  url:http://db\r\n\r\n  name:my shop\r\n',
     'db:\n  - host:new\n    port:5432\n',
     'db: &db\n  host:new\n  port:5432\ncopy: *db\n',
-  ])('gets one warning, which fails neither --prune nor strict mode: %j', async (text) => {
-    const stderr = expect.stringMatching(/^Warning: .*line 2: a space is missing after .*\n$/)
-    expect(await importYaml(text)).toEqual({ code: 0, stderr })
+  ])('needs --force, and then gets one warning: %j', async (text) => {
+    const stderr = expect.stringMatching(/^\w+: .*line 2: a space is missing after .*\n$/)
+    const before = await allKeys()
+    expect(await importYaml(text)).toEqual({ code: 1, stderr })
+    expect(await allKeys()).toEqual(before)
+    expect(await importYaml(text, '--force')).toEqual({ code: 0, stderr })
   })
 
   test.each([
@@ -298,16 +305,6 @@ describe('a YAML block without spaces after its colons', () => {
     'db: !!str\n  host:new\n  port:5432\n',
   ])('is not seen in %j', async (text) => {
     expect(await importYaml(text)).toEqual({ code: 0, stderr: '' })
-  })
-
-  test('does not fail diff', async () => {
-    const file = await writeTempFile('block.yaml', 'db:\n  host:new\n  port:5432\n')
-    const env = { ETCDCTL_ENDPOINTS: server.endpoint }
-    const result = await run(['diff', '--from', file, '--to', file, '--strict=all'], {
-      env,
-      connection: 'real',
-    })
-    expect([result.code, result.stderr]).toEqual([0, expect.stringContaining('space is missing')])
   })
 })
 

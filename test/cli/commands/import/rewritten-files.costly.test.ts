@@ -153,9 +153,8 @@ test.each([
 })
 
 test.each([
-  { kvs: [{ key: 'YQ==', value: 'MQ==' }] },
+  { kvs: [{ key: 'YQ==', value: 'MQ==' }], port: 1 },
   { kvs: null, port: 1 },
-  { count: 1, keys: [{ key: 'a', value: '1' }] },
   { start: 0, end: 1, keys: [{ key: 'a', value: '1' }] },
   { keys: ['a'], end: 1 },
 ])('%j holds ordinary settings', async (settings) => {
@@ -195,8 +194,9 @@ describe('an object with `key` and a revision field', () => {
 
   test('holds settings in a list `kvs` if the key is not base64', async () => {
     const kvs = [{ key: 'license-1', mod_revision: 3 }]
-    for (const text of [toLines([{ kvs }]), yaml.stringify({ kvs })])
-      expect(await importText(text)).toEqual(imported({ kvs: JSON.stringify(kvs) }))
+    const settings = { kvs, port: 1 }
+    for (const text of [toLines([settings]), yaml.stringify(settings)])
+      expect(await importText(text)).toEqual(imported({ kvs: JSON.stringify(kvs), port: '1' }))
   })
 
   test('is refused if it is an item of a dump, unless --format names its format', async () => {
@@ -301,13 +301,22 @@ describe('an object with `key` and a revision field', () => {
   })
 })
 
-test('--prune does not replace keys with a list of them that has lost its origin', async () => {
-  await importText(toLines(saved.jsonl))
+test('a list of keys that has lost its origin needs --force', async () => {
   const kvs = saved.items.map(({ key, value = '' }) => ({ key, value }))
-  const prune = (text: string) => tsctl('import - --to-prefix /app --prune --yes', text)
-  for (const documents of [[{ keys: saved.yaml[0].keys }], [{ kvs }], kvs]) {
-    const stderr = expect.stringMatching(/would replace .* looks like a filtered export/)
-    expect(await prune(toLines(documents))).toMatchObject({ code: 1, stderr })
+  const { keys, prefix } = saved.yaml[0]
+  for (const documents of [[{ keys }], [{ prefix, keys }], [{ kvs }], kvs]) {
+    const stderr = expect.stringMatching(/looks like a filtered export|may be base64/)
+    for (const flags of ['', ' --to-prefix /app --prune --yes'])
+      expect(await tsctl(`import -${flags}`, toLines(documents))).toMatchObject({ code: 1, stderr })
+    expect((await tsctl('import - --force', toLines(documents))).code).toBe(0)
   }
-  expect((await prune('keys: [{key: a, value: 1}]')).code).toBe(0)
+})
+
+test.each([
+  'name: shop\nkeys: [{key: a, value: 1}]',
+  'keys: [a, b]',
+  toLines([{ key: 'blog', value: 'true' }]),
+  toLines(['a0b1a0b1', '9f3c41d2', '7be0a655'].map((key) => ({ key, value: 'true' }))),
+])('%j only resembles such a list', async (text) => {
+  expect(await tsctl('import -', text)).toMatchObject({ code: 0, stderr: '' })
 })
