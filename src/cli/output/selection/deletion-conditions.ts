@@ -13,13 +13,12 @@ interface ExclusionDeps<Row> {
   readonly test: RowTest<Row>
   readonly evidence: Evidence
   readonly isLiteral: boolean
-  onObject(row: Row): void
 }
 
 /** Narrows the test of a `!=`. Throws for a text that would hardly exclude a key. */
 export function guardExclusion<Row>(
   { column, bytes }: Equality<Row>,
-  { test, evidence, isLiteral, onObject }: ExclusionDeps<Row>,
+  { test, evidence, isLiteral }: ExclusionDeps<Row>,
 ): RowTest<Row> {
   const text = `${bytes}`
   const problem = describeImpossibleText({ column, bytes }) ?? (!isLiteral && describeSyntax(text))
@@ -40,10 +39,9 @@ export function guardExclusion<Row>(
       // A missing ID is compared as 0.
       if (value === undefined && !column.kind?.isId)
         return column.describeUnreadable?.(row) ?? false
-      if (!keepsObjects || !(value instanceof JsonText) || !holdsObject(value))
-        return test.judge(row)
-      onObject(row)
-      return false
+      if (keepsObjects && value instanceof JsonText && holdsObject(value))
+        return `has an object in ${column.name}, but the condition has a word`
+      return test.judge(row)
     },
     onSelected(row) {
       const value = column.value(row)

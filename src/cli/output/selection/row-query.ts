@@ -18,7 +18,6 @@ import {
   type RowTest,
   requirePresence,
 } from './row-tests.js'
-import { keyReaderOf } from './select-rows.js'
 import { FieldReader } from './value-fields.js'
 
 export interface RowQueryOptions {
@@ -45,7 +44,6 @@ export function createRowQuery(options: RowQueryOptions): RowQuery {
   const reported = new Set<string>()
   let counts: RowCounts = { selected: 0, failed: 0 }
   let hasReportedUnjudged = false
-  let hasReportedObject = false
 
   const isAccepted = ({ severity }: Finding): boolean => isLiteral && severity !== 'impossible'
   const isRefused = (finding: Finding): boolean =>
@@ -79,7 +77,7 @@ export function createRowQuery(options: RowQueryOptions): RowQuery {
       const condition = parseCondition(argument, columns, { fields, nowMs, isLiteral })
       if (condition.kind === 'comparison')
         return { ...createComparisonTest(condition), isComparison: true }
-      const { column, wantsEqual, wordProblem } = condition
+      const { wantsEqual, wordProblem } = condition
       if (wordProblem !== undefined) {
         const finding: Finding = { text: wordProblem, severity: 'likelyMistake' }
         if (wantsEqual) throw new UnsupportedFormatError(wordProblem)
@@ -92,14 +90,7 @@ export function createRowQuery(options: RowQueryOptions): RowQuery {
       if (wantsEqual) return test
       if (args === requirements) return requirePresence(condition, test)
       if (purpose !== 'deletion') return test
-      function onObject(row: Row): void {
-        if (hasReportedObject) return
-        hasReportedObject = true
-        const problem = `${column.name} of ${nameOf(keyReaderOf(columns)(row))} holds an object`
-        const effect = 'so this key and others like it stay; compare a field of that object'
-        warn({ text: `${problem}, ${effect}`, severity: 'warning' })
-      }
-      return guardExclusion(condition, { test, evidence, isLiteral, onObject })
+      return guardExclusion(condition, { test, evidence, isLiteral })
     })
   }
 

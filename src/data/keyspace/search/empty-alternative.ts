@@ -57,6 +57,7 @@ function advance(node: AstNode, from: Positions, key: UnknownKey): Positions {
       return from.filter((at) => matchesAt(node.single, at, prefix)).map((at) => at + 1)
     case 'edge':
       if (node.edge === '^') return from.filter((at) => at === 0)
+      if (node.edge === 'b') return from.filter((at) => mayBeWordBoundary(at, prefix))
       return node.edge === '$' ? from.filter((at) => at === endOf(prefix)) : []
     case 'sequence':
       return node.parts.reduce((reached, part) => advance(part, reached, key), from)
@@ -81,18 +82,20 @@ function advance(node: AstNode, from: Positions, key: UnknownKey): Positions {
   }
 }
 
+/** After the prefix, nearly every key has the start and the end of a word. */
+const mayBeWordBoundary = (at: number, prefix: readonly string[]): boolean =>
+  at >= prefix.length || /\w/.test(prefix[at - 1] ?? '') !== /\w/.test(prefix[at] ?? '')
+
 const isEmpty = (alternative: AstNode): boolean =>
   alternative.kind === 'sequence' && alternative.parts.every(({ kind }) => kind === 'edge')
 
 /**
- * Recognizes the `^` of `(^|/)`. In `(^|^old)`, `(^|)` and `(^)`, it is rather what an unset
- * variable has left.
+ * Recognizes the `^` of `(^|/)`, and the `\b` of `(\b|_)`. In `(^|^old)`, `(^|)` and `(^)`, it is
+ * rather what an unset variable has left.
  */
 function isSoleAnchor(alternative: AstNode, alternatives: readonly AstNode[]): boolean {
   const others = alternatives.filter((other) => other !== alternative)
-  const hasAnchor =
-    alternative.kind === 'sequence' &&
-    alternative.parts.some((part) => part.kind === 'edge' && part.edge === '^')
+  const hasAnchor = alternative.kind === 'sequence' && alternative.parts.some(isAnchor)
   return hasAnchor && others.length > 0 && !others.some(isAnchoredOrBlank)
 }
 
@@ -100,8 +103,11 @@ function isAnchoredOrBlank(node: AstNode): boolean {
   if (node.kind === 'group') return isAnchoredOrBlank(node.part)
   if (node.kind === 'choice') return node.parts.some(isAnchoredOrBlank)
   if (node.kind === 'sequence') return node.parts.slice(0, 1).every(isAnchoredOrBlank)
-  return node.kind === 'edge' && node.edge === '^'
+  return isAnchor(node)
 }
+
+const isAnchor = (node: AstNode): boolean =>
+  node.kind === 'edge' && (node.edge === '^' || node.edge === 'b')
 
 function advanceRepeat(
   { part, min, max }: Extract<AstNode, { kind: 'repeat' }>,

@@ -98,10 +98,11 @@ function isSelected(field: unknown, operator: string, wanted: unknown): boolean 
   const items = Array.isArray(field) && !field.some(isObject) ? field : []
   const isEqual = [field, ...items].some((it) => textOf(it) === textOf(wanted))
   if (operator === '=') return isEqual
-  return (
-    !isEqual && !([field].flat().some(isObject) && ['string', 'number'].includes(typeof wanted))
-  )
+  return !isEqual && !isUnjudged(field, wanted)
 }
+
+const isUnjudged = (field: unknown, excluded: unknown): boolean =>
+  [field].flat().some(isObject) && ['string', 'number'].includes(typeof excluded)
 
 test('every column, JSON type and operator deletes what the manual says', async () => {
   const lease = (await tsctl('lease grant 6000 --columns id')).lines[0]
@@ -143,8 +144,9 @@ test('every column, JSON type and operator deletes what the manual says', async 
       (operator === '!=' && textOf(wanted).includes(',')) ||
       (/["[{]/.test(textOf(wanted)) && /also selects|no row has the text/.test(stderr))
     const kept = rows.filter((row) => isRefused || !isSelected(row[column], operator, wanted))
+    const hasUnjudged = operator === '!=' && rows.some((row) => isUnjudged(row[column], wanted))
     expect([code, await listKeys()], condition).toEqual([
-      isRefused ? 4 : 0,
+      isRefused || hasUnjudged ? 4 : 0,
       kept.map((it) => it.key),
     ])
   }
@@ -167,11 +169,13 @@ test('every column, JSON type and operator deletes what the manual says', async 
   }
 })
 
-test('an object stays with one warning, also in strict mode', async () => {
+test('an object stays, because a word cannot judge it', async () => {
   await store([{ status: { phase: 'Running' } }, { status: {} }, { status: 'Failed' }])
-  const result = await tsctl('del /j/ --prefix --where value.status!=Running --strict=all')
-  expect(result).toMatchObject({ code: 0, lines: ['1'] })
-  expect(result.stderr).toMatch(/^value.status of \/j\/0 holds an object, .*\n$/)
+  const line = 'del /j/ --prefix --where value.status!=Running'
+  const result = await tsctl(line)
+  expect(result).toMatchObject({ code: 4, lines: ['1'] })
+  expect(result.stderr).toContain('2 rows cannot be judged: the first, /j/0, has an object')
+  expect(await tsctl(`${line} --allow-unjudged`)).toMatchObject({ code: 0, lines: ['0'] })
 })
 
 test('selectors without --prefix name that flag, unless they select the key itself', async () => {

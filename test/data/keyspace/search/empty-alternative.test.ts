@@ -6,6 +6,14 @@ test.each([
   ...['old|', '|old', 'a||b', '(old|)', '(?:|old)', '(?i)(old|)', '((a|)|b)', '(?<n>old|)+'],
   ...['^(old|)', '(old|)$', '^old|^', '^.*(old|).*$', '(old|).+', '(old|)[^/]*$', '(?=old|)'],
   ...['^/app/job/(old|)', '^/app/job/(old|).*$', '/(old|)', '(old|)/', '^/app/job/()', 'a\\\\|'],
+  ...[
+    '\\b(old|)\\b',
+    '\\bold\\b|\\b\\b',
+    '\\bold|\\b',
+    'old\\b|\\b',
+    '\\b(old|)$',
+    '(\\b|_)(old|)',
+  ],
 ])('%s matches every key by mistake', (regex) => {
   expect(hasAllMatchingEmptyAlternative(regex, '/app/job/')).toBe(true)
 })
@@ -13,7 +21,14 @@ test.each([
 test.each([
   ...['.*', '.', 'x*', '(old)?', '^/app/', 'job(s|)', 'task(s|)', '(|x)0$', '^(old|)$', 'a\\|'],
   ...['[|]', 'old|^$', '^/app/job/(old|)$', '^/app/job/(v1/|)(?!keep)', '^/app/job/(a|)[^/]*$'],
-  ...['(x|)[^q]$', '(x|).{40}'],
+  ...[
+    '(x|)[^q]$',
+    '(x|).{40}',
+    '\\bjob(s|)\\b',
+    '\\b(old|new)\\b',
+    '(\\b|_)job(\\b|_)',
+    '\\bap\\b(x|)',
+  ],
 ])('%s is meant', (regex) => {
   expect(hasAllMatchingEmptyAlternative(regex, '/app/job/')).toBe(false)
 })
