@@ -40,6 +40,9 @@ const otherSyntaxPatterns: readonly RegExp[] = [
   /(?<=\/["']?)[\]"'”’]$/, // /app/"]
   /[;、，](?=\/)/, // /app/;/web/
   /\{(?=[^}]*(,|$))|(?<=^[^{]*)\}/, // /{app,web}/
+  /\?(?![^/]*=)/, // /ap?/, but not /page?id=1
+  /\[(?=[\w!^-]+\]\w|\w-\w\])/, // /[aw]pp/ and /db[1-3]/, but not /items[0] or /[prod]/
+  /\((?=[^)]*\|.*\))/, // /(app|web)/
 ]
 
 /** Returns undefined if `prefix` probably means what it says. */

@@ -19,6 +19,7 @@ test.each([
   [' /b/', ['/b/']],
   ...['/app/*/secrets/', '/app/*/', '/app/*.json', '^/app/', '[/x/', '/app/]', '["/x/"', '“/app/”']
     .concat('/x/;/app/', '/x/、/app/', '/{app,x}/', '/{app', 'x}/')
+    .concat('/ap?/', '/[aw]pp/', '/db[1-3]/', '/(app|web)/')
     .map((prefix) => [prefix, []]),
 ])('%j was meant as %j', (prefix, meant) => {
   expect(readAsPattern(prefix)?.meant).toEqual(meant)
@@ -37,6 +38,9 @@ test.each([
   '/users/{id}/',
   '/hosts/[::1]',
   '[prod]/',
+  '/items[0]/',
+  '/cache/page?id=1',
+  '/My App (old)/',
   "/O'Neil/",
 ])('%j means what it says', (prefix) => {
   expect([readAsPattern(prefix), describeKeyList(prefix)]).toEqual([undefined, undefined])
