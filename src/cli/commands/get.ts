@@ -190,15 +190,12 @@ function parseCommandOptions(flags: GetFlags, args: readonly string[], line: Com
   const defaultValue = flags.default === undefined ? undefined : argToBytes(flags.default)
   const raw = flags.raw || defaultValue !== undefined
   if (raw) checkRawFlags(line, args)
-  const hasRevisionFilter = Object.values(parseRevisionFilters(flags)).some(
-    (bound) => bound !== '0',
-  )
   const { columns } = line.values
   const isValue = (item: string): boolean => /^value(\.|$)/i.test(withoutTitle(item))
   if (options.valuesOnly && Array.isArray(columns) && !columns.every(isValue))
     throw new UsageError('with --print-value-only, --columns may name only value and its fields')
   const hasRowFlags = ['where', 'require', 'columns'].some((name) => line.explicitFlags.has(name))
-  const selection = { keyArgs: toKeyArgs(flags, args), hasRevisionFilter, hasRowFlags }
+  const selection = { keyArgs: toKeyArgs(flags, args), hasRowFlags }
   const tests = { exitCode, expectedCount }
   return { ...options, ...selection, ...tests, decode, raw, defaultValue } satisfies GetOptions
 }
@@ -218,15 +215,17 @@ export function parseGetOptions(flags: GetFlags, args: readonly string[]) {
   }
   const serializable = !consistency.resolve(flags.consistency).linearizable
   const range = keyRangeFromArgs(flags, key, end)
+  const sortFields = parseSortFields(flags)
+  const revisionFilters = parseRevisionFilters(flags)
   const request = {
     ...range,
     serializable,
-    ...parseSortFields(flags),
+    ...sortFields,
     limit: String(flags.limit),
     revision: revisionOrZero(flags.rev),
     keys_only: flags.keysOnly,
     count_only: flags.countOnly,
-    ...parseRevisionFilters(flags),
+    ...revisionFilters,
   }
   const snapshot = flags.snapshot === '' ? undefined : flags.snapshot
   const { from, stream, countOnly, printValueOnly: valuesOnly } = flags
@@ -235,7 +234,16 @@ export function parseGetOptions(flags: GetFlags, args: readonly string[]) {
       '--from cannot be combined with --snapshot or --rev; use --from SOURCE@REV',
     )
   }
-  return { request, countOnly, valuesOnly, stream, snapshot, ...(from && { from }) }
+  const hasRevisionFilter = Object.values(revisionFilters).some((bound) => bound !== '0')
+  return {
+    request,
+    countOnly,
+    valuesOnly,
+    stream,
+    snapshot,
+    hasRevisionFilter,
+    ...(from && { from }),
+  }
 }
 
 function parseRevisionFilters(flags: GetFlags): Request {

@@ -116,7 +116,12 @@ const operationKinds: readonly OperationKind[] = [
     name: 'get',
     command: getCommand,
     flags: getFlags,
-    operation: (flags, args) => ({ request_range: parseGetOptions(flags, args).request }),
+    operation(flags, args, ctx) {
+      const { request, countOnly, hasRevisionFilter } = parseGetOptions(flags, args)
+      if (countOnly && hasRevisionFilter && !ctx.isDropIn)
+        throw new UsageError("txn: etcd's count ignores a revision filter; use --keys-only")
+      return { request_range: request }
+    },
   }),
   defineOperationKind<PutFlags>({
     name: 'put',

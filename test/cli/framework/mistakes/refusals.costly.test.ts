@@ -250,6 +250,12 @@ const refusals: [Call, number, string, Call][] = [
     '-w json',
     txn('\nget /app/a --count-only\n\n\n', '-w json'),
   ]),
+  [
+    txn('\nget /app/a --count-only --min-mod-rev 2\n\n\n', '-w json'),
+    128,
+    '--keys-only',
+    txn('\nget /app/a --keys-only --min-mod-rev 2\n\n\n', '-w json'),
+  ],
   ['lease grant 60 -w jsonl --columns nonsense', 4, 'id', 'lease grant 60 -w jsonl --columns id'],
 ]
 
