@@ -12,7 +12,7 @@ export const compactionCommand = defineCommand({
       .argument('[revision]')
       .option('--physical', 'wait until the old revisions are physically removed', false)
       .option('--keep <revisions>', 'keep this many revisions before the newest one', parseKeep)
-      .option('--yes', "with --keep: compact even if the context's backup lacks revisions", false),
+      .option('--yes', "compact even if the context's backup lacks revisions", false),
   options: parseCompactionOptions,
   async run(ctx, options) {
     await compact(ctx, options, ctx.commandTimeout())

@@ -30,8 +30,7 @@ export async function compact(
   const revision =
     keep === undefined ? requestedRevision : await computeRevisionForKeep(ctx, connection, keep)
   if (revision === undefined) return undefined
-  // Like etcdctl, the command never asks about a revision that the user has named.
-  await checkBackup(ctx, revision, { mayAsk: keep !== undefined && !yes })
+  await checkBackup(ctx, revision, { mayAsk: !yes && !ctx.isDropIn })
   try {
     await kv.compact({ revision: String(revision), physical }, callOptions)
     await ctx.out.write(`compacted revision ${revision}\n`)

@@ -148,9 +148,8 @@ $ tsctl txn --if 'create("leader") = "0"' --then 'put leader host-2'
 Discards the history of all keys before a revision. Current values are kept. The freed space is
 reused for new data; run \`defrag\` to return it to the file system.
 
-If the context names a continuous backup, the command gives it a few seconds to catch up. It warns
-if the backup cannot be read, or still lacks revisions that will be discarded. With --keep, the
-command then needs --yes. With a revision, it compacts despite the warning.
+If the context names a continuous backup, the command gives it a few seconds to catch up. It needs
+--yes if the backup cannot be read, or still lacks revisions that will be discarded.
 - keep only the latest value of each key
 < tsctl put a 1
 < tsctl put a 2

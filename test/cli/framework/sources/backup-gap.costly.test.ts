@@ -1,4 +1,4 @@
-// Tests that a compaction warns, and with --keep asks, if the context's backup lacks revisions.
+// Tests that a compaction warns and asks if the context's backup lacks revisions.
 import { cp, mkdir, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
@@ -38,7 +38,7 @@ const now = Date.now()
 const clock: Clock = { ...frozenClock, wall: () => now }
 
 async function tsctl(line: string, options: RunOptions = {}) {
-  const args = ['--context=prod', ...line.split(' ')]
+  const args = [...(options.program ? [] : ['--context=prod']), ...line.split(' ')]
   const result = await contexts.run(args, { connection: 'real', clock, ...options })
   return { code: result.code, stdout: `${result.stdout}`, stderr: result.stderr }
 }
@@ -74,19 +74,20 @@ test('defrag --compact asks about a stopped backup, unless it has --yes', async 
   })
 })
 
-test.each(['compaction --keep 0', 'defrag --compact 0'])(
-  'without a terminal, `%s` needs --yes to pass the backup',
-  async (line) => {
-    await fallBehind({ ageMs: 3_600_000 })
-    const refusal = { code: 7, stdout: '', stderr: expect.stringContaining('add --yes') }
-    expect(await tsctl(line)).toEqual(refusal)
-    expect((await tsctl('get a --rev 3 --raw')).stdout).toBe('2')
-    expect(await tsctl(line.replace('0', '4'))).toMatchObject({ code: 0, stderr: '' })
-    expect((await tsctl(`${line} --yes --strict`)).stdout).toMatch(/^compacted revision 6\n/)
-  },
-)
+test.each([
+  ['compaction --keep 0', 'compaction --keep 4'],
+  ['compaction 6', 'compaction 2'],
+  ['defrag --compact 0', 'defrag --compact 4'],
+])('without a terminal, `%s` needs --yes to pass the backup', async (line, safeLine) => {
+  await fallBehind({ ageMs: 3_600_000 })
+  const refusal = { code: 7, stdout: '', stderr: expect.stringContaining('add --yes') }
+  expect(await tsctl(line)).toEqual(refusal)
+  expect((await tsctl('get a --rev 3 --raw')).stdout).toBe('2')
+  expect(await tsctl(safeLine)).toMatchObject({ code: 0, stderr: '' })
+  expect((await tsctl(`${line} --yes --strict`)).stdout).toMatch(/^compacted revision 6\n/)
+})
 
-test('only a compaction that removes what a stopped backup lacks warns, and only --keep asks', async () => {
+test('only a compaction that removes what a stopped backup lacks warns and asks', async () => {
   await fallBehind({ ageMs: 3_600_000 })
   const warned = (revisions: string) => ({
     code: 0,
@@ -94,8 +95,10 @@ test('only a compaction that removes what a stopped backup lacks warns, and only
   })
   expect(await tsctl('compaction --keep 4', typing('n'))).toMatchObject({ code: 0, stderr: '' })
   expect(await tsctl('compaction --keep 0', typing('n'))).toMatchObject({ code: 7, stdout: '' })
-  expect(await tsctl('compaction 3', typing('n'))).toMatchObject(warned('revision 3'))
-  expect(await tsctl('compaction 4')).toMatchObject(warned('revisions 3 to 4'))
+  expect(await tsctl('compaction 3 --yes')).toMatchObject(warned('revision 3'))
+  expect(
+    await tsctl('compaction 4', { program: 'etcdctl', env: { TSCTL_CONTEXT: 'prod' } }),
+  ).toMatchObject(warned('revisions 3 to 4'))
   expect(await tsctl('compaction --keep 1 --yes', typing('n'))).toMatchObject(
     warned('revisions 3 to 5'),
   )
