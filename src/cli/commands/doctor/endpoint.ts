@@ -21,7 +21,7 @@ import { routeThrough } from '../../../connection/proxy/tunnel.js'
 import { isTimeout } from '../../../platform/abort/context-error.js'
 import { transportFromFlags, userNameOf } from '../../framework/cluster/connect-options.js'
 import type { CommandContext } from '../../framework/command.js'
-import { PasswordCommandError } from '../../framework/errors.js'
+import { PasswordCommandError, UsageError } from '../../framework/errors.js'
 import { checkExpiry, formatDate } from './certificates.js'
 import { type Finding, okFinding, problemFinding } from './finding.js'
 import { type PortProbe, probePort } from './port-probe.js'
@@ -53,6 +53,7 @@ export async function checkEndpoint(
   const pendingProbe = probePort(ctx, endpoint, { timeoutMs })
   pendingProbe.catch(() => {}) // The rejection is handled below, unless the probe is not needed.
   const view = await queryWithRetry(ctx, endpoint, probeDeps)
+  if (view.error instanceof UsageError) throw view.error
   if (view.error instanceof PasswordCommandError) {
     const facts = { detail: view.error.message }
     const findings = [problemFinding({ symptom: 'passwordCommandFailed', facts }, endpoint)]

@@ -2,6 +2,7 @@
 
 import type { X509Certificate } from 'node:crypto'
 import type { CommandContext } from '../command.js'
+import { UsageError } from '../errors.js'
 import { loginNameOf, userNameOf } from './connect-options.js'
 
 /** Returns the name of the user who runs the command, if the global flags show it. */
@@ -24,8 +25,21 @@ export async function findDiagnosedUser(ctx: CommandContext): Promise<string> {
     : userNameOf(ctx.globals)
 }
 
+/** Throws if a command that has a user, but no password, would run as another user. */
+export async function refuseOtherCaller(globals: CommandContext['globals']): Promise<void> {
+  const user = userNameOf(globals)
+  const certificateUser = await readCertificateUser({ globals })
+  if (certificateUser === undefined || certificateUser === user) return
+  throw new UsageError(
+    `the password of user ${user} is missing or empty, so the command would run as the user of ` +
+      'the client certificate; give the password, or name no user',
+  )
+}
+
+type Globals = Pick<CommandContext, 'globals'>
+
 /** Returns the common name in the client certificate, which etcd takes as the user's name. */
-export async function readCertificateUser(ctx: CommandContext): Promise<string | undefined> {
+export async function readCertificateUser(ctx: Globals): Promise<string | undefined> {
   const [certificate] = await readClientCertificates(ctx)
   const name: unknown = certificate?.toLegacyObject().subject?.CN
   return typeof name === 'string' ? name : undefined
@@ -34,7 +48,7 @@ export async function readCertificateUser(ctx: CommandContext): Promise<string |
 /** Returns the certificates of --cert, or none if they cannot be read, which connecting reports. */
 export async function readClientCertificates({
   globals: { cert },
-}: CommandContext): Promise<X509Certificate[]> {
+}: Globals): Promise<X509Certificate[]> {
   if (!cert) return []
   const { readCertificates } = await import('../../../connection/tls.js')
   return readCertificates(cert).catch(() => [])

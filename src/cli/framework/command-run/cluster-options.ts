@@ -85,6 +85,8 @@ export function createClusterOptions(
     const { user } = own.options
     const logsIn = options.token !== undefined || options.user?.password.isEmpty === false
     loginOf(cluster).lacksPassword = !user.isEmpty && !logsIn
+    if (loginOf(cluster).lacksPassword && !deps.isDropIn)
+      await (await import('../cluster/caller.js')).refuseOtherCaller(own.options)
     const { guardContext: inUse } = settings()
     const { endpoints } = options
     const guards = await findGuards(own, { endpoints, inUse, env, isDropIn: deps.isDropIn })

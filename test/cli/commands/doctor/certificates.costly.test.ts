@@ -125,32 +125,44 @@ describe('with client certificates', () => {
   })
 
   describe('and --user with an empty password', () => {
-    const note =
-      'the password of user bob is missing or empty, ' +
-      'so the request ran as the user of the client certificate'
-
     beforeAll(async () => {
       for (const line of ['user add bob:pw', 'user add kiosk --no-password'])
         await tsctl(admin, line)
     })
 
+    test.each(['put /app/empty v', 'user list', 'doctor', 'status', 'endpoint health'])(
+      '%s does not run as the user of the certificate',
+      async (line) => {
+        const { code, output } = await tsctl(admin, `${line} --user=bob:`)
+        expect([code, output]).toEqual([
+          128,
+          expect.stringContaining('user bob is missing or empty'),
+        ])
+        expect(await tsctl(admin, 'get /app/empty')).toEqual({ code: 0, output: '' })
+      },
+    )
+
     test.each([
       ['kiosk', 'put /app/k v', 'user kiosk has no role'],
       ['kiosk', 'user list', 'the role root, which user kiosk does not have'],
-      ['kiosk', 'defrag', 'the role root, which user kiosk does not have'],
-      ['kiosk', 'doctor', 'user kiosk has no permission'],
       ['ghost', 'put /app/k v', 'is for user ghost, who does not exist'],
-      ['ghost', 'doctor', 'is for user ghost, who does not exist'],
-    ])('the certificate of %s is blamed for the denial of %s', async (name, line, cause) => {
-      const { code, output } = await tsctl(issueClient({ name }), `${line} --user=bob:`)
-      expect(code).toBe(1)
-      expect(output).toContain(cause)
-      expect(output.replace(/\s+/g, ' ')).toContain(note)
-      expect(output).not.toMatch(/user bob (has|does)|user-bob|accepted as bob/)
+    ])('etcdctl blames the certificate of %s for the denial of %s', async (name, line, cause) => {
+      const cert = issueClient({ name })
+      const flags = [
+        `--endpoints=${url}`,
+        `--cacert=${root}`,
+        `--cert=${cert}`,
+        `--key=${cert}.key`,
+      ]
+      const args = [...line.split(' '), '--user=bob:', ...flags]
+      const { code, stderr } = await run(args, { connection: 'real', program: 'etcdctl' })
+      expect([code, stderr]).toEqual([1, expect.stringContaining(cause)])
+      expect(stderr.replace(/\s+/g, ' ')).toContain('ran as the user of the client certificate')
+      expect(stderr).not.toMatch(/user bob (has|does)|user-bob/)
     })
 
-    test('doctor names the user of a certificate that is accepted', async () => {
-      const { code, output } = await tsctl(admin, 'doctor --user=bob:')
+    test('the user of the certificate needs no password', async () => {
+      const { code, output } = await tsctl(admin, 'doctor --user=root:')
       expect(code).toBe(0)
       expect(output).toMatch(/^ok +login +accepted with the client certificate of root, because/m)
     })
@@ -162,7 +174,7 @@ describe('with client certificates', () => {
     })
 
     test.each([
-      ['empty', /user kiosk has no role.*password of user bob is missing or empty/s],
+      ['empty', /password of user bob is missing or empty, so the command would run/],
       ['command', /user bob has no role(?!.*missing or empty)/s],
     ])('the second cluster of the context %s is explained alike', async (name, cause) => {
       const cert = issueClient({ name: 'kiosk' })
