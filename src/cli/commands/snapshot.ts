@@ -61,10 +61,16 @@ const offlineCommands = {
     hashKvCommand,
   ),
   verify: subcommand('Verifies the digest, pages and records of a snapshot file', {
-    declareArgs: (command) => command.argument('<filename...>', 'path'),
-    options: (_flags, args, line) => parseFiles('verify', args, line),
+    declareArgs: (command) =>
+      command
+        .argument('<filename...>', 'path')
+        .option('--skip-hash-check', 'accept a file without a digest', false),
+    options: ({ skipHashCheck }, args, line) => ({
+      paths: parseFiles('verify', args, line),
+      skipHashCheck,
+    }),
     rows: { kind: 'snapshotVerify', isSimpleText: true },
-    run: async (ctx, paths) => (await loadInspect()).printVerifications(ctx, paths),
+    run: async (ctx, options) => (await loadInspect()).printVerifications(ctx, options),
   }),
 }
 

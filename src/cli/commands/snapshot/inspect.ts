@@ -25,14 +25,24 @@ export const printStatuses = (ctx: CommandContext, paths: readonly string[]): Pr
     print: (rows, layout) => ctx.out.print({ kind: 'snapshotStatus', rows, ...layout }),
   })
 
-export const printVerifications = (ctx: CommandContext, paths: readonly string[]): Promise<void> =>
+const missingDigestMessage =
+  'the digest is missing, so the values cannot be verified; the file is truncated, or is a copy ' +
+  'of member/snap/db, which --skip-hash-check accepts'
+
+export const printVerifications = (
+  ctx: CommandContext,
+  { paths, skipHashCheck }: { paths: readonly string[]; skipHashCheck: boolean },
+): Promise<void> =>
   inspectFiles(ctx, paths, {
     async read(file) {
       const report = await withSpinner(ctx, `Verifying ${file}`, (progress) =>
         withUnpackedSnapshot(file, ctx, (files) => verifySnapshot(file, { files, progress })),
       )
+      const row = { file, report }
       const problem = `snapshot file verification failed. ${report.findingCount} problems found.`
-      return { row: { file, report }, problem: report.findingCount > 0 ? problem : undefined }
+      if (report.findingCount > 0) return { row, problem }
+      const isUnverified = report.digest === 'missing' && !skipHashCheck
+      return { row, problem: isUnverified ? missingDigestMessage : undefined }
     },
     print: (rows, layout) => ctx.out.print({ kind: 'snapshotVerify', rows, ...layout }),
   })

@@ -122,15 +122,15 @@ $ tsctl snapshot status backup.db -w table
 < tsctl snapshot save before-upgrade.db
 $ tsctl snapshot status *.db -w table
 * A damaged file does not keep the others from being listed. -w json prints a line for each file.
-* The exit code is 1 if a database page is damaged, or if the digest does not match. A copy of
-member/snap/db has no digest, so damage inside its values goes unnoticed.
+* The exit code is 1 if a database page is damaged, or if the digest does not match. Only
+\`snapshot verify\` fails if the digest is missing.
 
 # snapshot verify
 Reads every page and record of a snapshot file and reports any problems. Like \`snapshot status\`,
 it takes several files.
 
-A copy of member/snap/db lacks the digest, which is the checksum at the end of a snapshot, so damage
-inside its values goes unnoticed. For such a file, the command prints "digest missing".
+Only the digest, which is the checksum at the end of a snapshot, shows damage inside a value. A file
+without it, such as a copy of member/snap/db, therefore needs --skip-hash-check.
 - verify a snapshot
 < tsctl snapshot save backup.db
 $ tsctl snapshot verify backup.db

@@ -63,6 +63,15 @@ test('verify reports no problems for an intact file', async () => {
   expect(String(result.stdout)).toBe('digest valid, 0 problems\n')
 })
 
+test('verify fails for a file without a digest, unless it has --skip-hash-check', async () => {
+  const files = inMemoryFiles((await readFile(recordedFile)).subarray(0, -32))
+  const result = await run(['snapshot', 'verify', 's'], { files })
+  expect([result.code, `${result.stdout}`]).toEqual([1, 'digest missing, 0 problems\n'])
+  expect(lastLine(result)).toContain('--skip-hash-check')
+  const accepted = await run(['snapshot', 'verify', 's', '--skip-hash-check'], { files })
+  expect(accepted).toMatchObject({ code: 0, stderr: '' })
+})
+
 test('verify reports each problem with its offset', async () => {
   const bytes = await readFile(recordedFile)
   bytes.writeUInt8(99, 6 * 4096)
