@@ -1,7 +1,6 @@
 // `isAvailable` decides whether clients can use a cluster, although it may not be healthy.
 
 import type { ClusterHealth } from './cluster-health.js'
-import { describeRefusedWrites } from './health-summary.js'
 
 /**
  * Returns whether a voter has served a linearizable read, which needs a quorum, and nothing is
@@ -9,5 +8,6 @@ import { describeRefusedWrites } from './health-summary.js'
  */
 export const isAvailable = (health: ClusterHealth): boolean =>
   health.hasQuorum &&
-  describeRefusedWrites(health) === '' &&
+  health.alarms.length === 0 &&
+  !health.violations.some(({ symptom }) => symptom === 'quotaReached') &&
   health.members.some(({ result, state }) => result?.isServing === true && state !== 'separate')

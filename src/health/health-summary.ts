@@ -25,7 +25,7 @@ const describeEndpointOutage = (health: ClusterHealth): string =>
   describeSilence(health) ?? 'no leader: the endpoints cannot accept writes or logins'
 
 /** Returns why even healthy members refuse writes, or an empty string if they do not. */
-export function describeRefusedWrites(health: ClusterHealth): string {
+function describeRefusedWrites(health: ClusterHealth): string {
   const alarms = listAlarms(health)
   const causes = [alarms && `alarm: ${alarms}`, describeFullDatabases(health)].filter(Boolean)
   return causes.length === 0 ? '' : `writes are refused (${causes.join('; ')})`

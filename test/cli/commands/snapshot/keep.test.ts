@@ -4,6 +4,7 @@
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
+import { openSnapshotFolder } from '../../../../src/cli/commands/snapshot/keep/folder.js'
 import { ContextError } from '../../../../src/platform/abort/context-error.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
 import { type DeepPartial, StatusResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
@@ -197,4 +198,10 @@ test('`status` lists the folder by time, and `restore` only names its files', as
 test('a denied read names the role root, and no permission for a key', async () => {
   const range = () => Promise.reject(new EtcdError('permissionDenied'))
   await expectNothingSaved(save({ kv: { range } }), 'needs the role root')
+})
+
+test('a snapshot that an overlapping run has marked stays marked', async () => {
+  const folder = await openSnapshotFolder({ files: systemFiles, clock: createManualClock() }, dir)
+  await Promise.all([folder.mark('a.db'), folder.mark('a.db')])
+  expect(await readdir(dir)).toContain('a.db.keep')
 })

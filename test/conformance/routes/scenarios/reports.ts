@@ -52,6 +52,7 @@ export const reportScenarios: readonly Scenario[] = [
       const { stdout } = await trial.tsctl(statusLine)
       expect(stdout.match(/"healthy"/g)).toHaveLength(3)
       await trial.tsctl('status --wait 1m --timeout 1m --where role=leader --columns name')
+      await trial.tsctl(`${statusLine} --quorum`)
     },
     refusal: {
       on: withoutMembers,
