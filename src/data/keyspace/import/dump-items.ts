@@ -42,6 +42,26 @@ export function isDumpItem(fields: Fields, { position, format }: ItemContext): b
   return isEncoded && Object.keys(fields).every((name) => keyValueFields.includes(name))
 }
 
+export const encodedKeysMessage =
+  'the keys look like the base64 of `get -w json`, but would be stored as they are; import that ' +
+  'output unchanged, or keep the field mod_revision of each item'
+
+/**
+ * Recognizes the keys of a dump whose items a filter has reshaped, as `jq '.kvs | from_entries'`
+ * does. A word such as `blog`, or a few of many random IDs, may be the base64 of text by chance.
+ */
+export function looksEncoded(keys: readonly string[]): boolean {
+  let textCount = 0
+  for (const key of keys) {
+    const bytes = Buffer.from(key, 'base64')
+    if (bytes.toString('base64') !== key) return false
+    if (isPrintableText(bytes)) textCount++
+  }
+  const isUnlikeWord = (key: string): boolean =>
+    key.endsWith('=') || (key.length > 4 && /[a-z]/.test(key) && /.[A-Z]/.test(key))
+  return textCount > keys.length / 2 && keys.some(isUnlikeWord)
+}
+
 export const isPrintableText = (bytes: Buffer): boolean =>
   isUtf8(bytes) && !/[^\P{Cc}\t\r\n]/u.test(`${bytes}`)
 

@@ -3,7 +3,7 @@
 // too, so one decision covers the whole file.
 import { type RowFields, readJsonRows } from '../export/export-file.js'
 import { startOfText, type TextInput } from '../export/text-lines.js'
-import { isDumpItem, isPrintableText } from './dump-items.js'
+import { encodedKeysMessage, isDumpItem, isPrintableText, looksEncoded } from './dump-items.js'
 
 export interface DumpRows {
   /** Whether the fields `key` and `value` must be decoded. */
@@ -22,15 +22,11 @@ export async function examineDumpRows(text: TextInput): Promise<DumpRows | undef
   const keys = new FieldTally()
   const values = new FieldTally()
   let isConsul = false
-  const doubt =
-    `${text.name} has keys or values that may be base64, but all would be read as they are ` +
-    'written; to decode them, name each such field keyBase64 or valueBase64'
   for await (const { rows } of readJsonRows(text, startOfText)) {
     for (const { fields } of rows) {
       if (keys.count === 0 && !isDumpItem(fields, { position: 'lines' })) {
         isConsul = Number.isInteger(fields.flags)
-        if (!isConsul)
-          return hasEncodedKeys(rows) ? { isBase64: false, hasValues: true, doubt } : undefined
+        if (!isConsul) return examineBareRows(rows, text)
       }
       keys.add(fields.key)
       if (fields.value) values.add(fields.value)
@@ -43,18 +39,20 @@ export async function examineDumpRows(text: TextInput): Promise<DumpRows | undef
   const hasEncodedValues = hasValues && values.printableCount === values.count
   const isInDoubt =
     isConsul || (!isBase64 && (isAllBase64 || keys.printableCount > 0 || hasEncodedValues))
+  const doubt =
+    `${text.name} has keys or values that may be base64, but all would be read as they are ` +
+    'written; to decode them, name each such field keyBase64 or valueBase64'
   return { isBase64, hasValues, doubt: isInDoubt ? doubt : undefined }
 }
 
-/**
- * Recognizes the output of `jq -c '.kvs[] | {key, value}'` by its first rows. A word such as `blog`
- * may be the base64 of text by chance, and so may a few of many hexadecimal IDs.
- */
-function hasEncodedKeys(rows: readonly { fields: RowFields }[]): boolean {
-  const keys = new FieldTally()
-  for (const { fields } of rows) keys.add(fields.key)
-  const hasEvidence = rows.some(({ fields }) => /^.{5}|=$/.test(`${fields.key}`))
-  return keys.isAllBase64 && keys.printableCount > keys.count / 2 && hasEvidence
+/** The first rows are enough. `get -w jsonl`, which writes `modRevision`, never encodes `key`. */
+function examineBareRows(
+  rows: readonly { fields: RowFields }[],
+  { name }: TextInput,
+): DumpRows | undefined {
+  const keys = rows.map(({ fields }) => ('modRevision' in fields ? '' : `${fields.key}`))
+  if (!looksEncoded(keys)) return undefined
+  return { isBase64: false, hasValues: true, doubt: `${name}: ${encodedKeysMessage}` }
 }
 
 /** Returns the row with the field names of `get -w jsonl`. etcd omits an empty value. */

@@ -151,8 +151,8 @@ function fromDocument(root: DocumentNode, text: string, options: ParseOptions): 
   }
   if (mayBeFilteredList(root)) {
     const problem =
-      'the input looks like a filtered export or `get -w json`, but its list would become the ' +
-      'value of one key; keep its header or its revision fields'
+      'the input looks like a filtered export or `get -w json`, but would be read as settings; ' +
+      'keep its header or its revision fields'
     options.onMistake?.(new WrittenProblem(root.line, problem))
   }
   return { entries: entries.map(withoutLease), ...names, origin: 'settings', topNames }

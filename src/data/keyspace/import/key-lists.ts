@@ -149,9 +149,10 @@ const listFields = [
  */
 export function mayBeFilteredList({ values }: MappingNode): boolean {
   const list = values.get('keys') ?? values.get('kvs')
-  const [item] = list?.kind === 'list' ? list.items : []
-  const hasKey = item?.kind === 'names' && (item.values.has('key') || item.values.has('keyBase64'))
-  return hasKey && [...values.keys()].every((name) => listFields.includes(name))
+  const isPair = (item: DocumentNode): boolean =>
+    item.kind === 'names' && item.values.has('key') && item.values.has('value')
+  const hasPairs = list?.kind === 'list' && list.items.some(isPair)
+  return hasPairs && [...values.keys()].every((name) => listFields.includes(name))
 }
 
 const isKeyValue = (kv: unknown): kv is JsonObject => isObject(kv) && typeof kv.key === 'string'

@@ -18,6 +18,7 @@ import {
   findWholeKey,
   keyBelow,
 } from './destination.js'
+import { encodedKeysMessage, looksEncoded } from './dump-items.js'
 import { createEntrySource } from './entry-source.js'
 
 export interface InputOptions {
@@ -226,6 +227,8 @@ async function parseInMemory(
     onMistake: ({ line, message }) => findings.reportMistake(locate(line, message)),
   })
   const { entries, origin, topNames, emptyNames, possibleFields } = parsed
+  if (origin !== 'get' && looksEncoded(entries.map(({ key }) => `${key}`)))
+    findings.reportMistake(`${file}: ${encodedKeysMessage}`)
   const prefix = toPrefix ?? (origin === 'settings' ? settingsPrefix : undefined) ?? noPrefix
   const directory = destinationDirectory(prefix, separator)
   const toKey = ({ name }: WrittenName): Buffer => keyBelow(directory, Buffer.from(name))

@@ -12,6 +12,7 @@ import {
 import { type AmbiguousKey, keyBelow } from './destination.js'
 import { errorFieldsMax, isErrorMessage } from './error-message.js'
 import { matchKeys } from './key-set.js'
+import { findMisreadKeys } from './misread-lists.js'
 import type { ImportInput } from './open-input.js'
 
 /** The keys of a dump are whole, so --to-prefix and --force would only repeat their prefix. */
@@ -81,7 +82,8 @@ export async function checkPrunePlan(plan: PrunePlan, report: MistakeReporter): 
 
 /** Returns an ambiguous key whose other reading the plan deletes in its favor. */
 async function findReplacedKey(plan: PrunePlan): Promise<AmbiguousKey | undefined> {
-  const { ambiguousKeys = [] } = plan.input
+  const { kind, source, ambiguousKeys: mistyped = [] } = plan.input
+  const ambiguousKeys = [...mistyped, ...(kind === 'export' ? [] : await findMisreadKeys(source))]
   if (ambiguousKeys.length === 0) return undefined
   const isRelevant = matchKeys(ambiguousKeys.flatMap(({ key, otherKey }) => [key, otherKey]))
   const created: Buffer[] = []

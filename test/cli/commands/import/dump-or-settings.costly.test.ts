@@ -58,7 +58,8 @@ function expectedOutcome({ shape, origin, fields, isBase64 }: Cell): Outcome {
     'an array': [[true, 'refused']],
     '{kvs}': [
       [hasRevision && isBase64, 'keys'],
-      [has('key'), 'refused'],
+      [isPair, 'refused'],
+      [hasAllMetadata && !hasFormat, 'refused'],
       [true, 'settings'],
     ],
   }

@@ -304,17 +304,31 @@ describe('an object with `key` and a revision field', () => {
 test('a list of keys that has lost its origin needs --force', async () => {
   const kvs = saved.items.map(({ key, value = '' }) => ({ key, value }))
   const { keys, prefix } = saved.yaml[0]
-  for (const documents of [[{ keys }], [{ prefix, keys }], [{ kvs }], kvs]) {
-    const stderr = expect.stringMatching(/looks like a filtered export|may be base64/)
+  const entries = Object.fromEntries(kvs.map(({ key, value }) => [key, value]))
+  const consul = kvs.map((kv) => ({ ...kv, flags: 0 }))
+  for (const documents of [[{ keys }], [{ prefix, keys }], [{ kvs }], kvs, [entries], [consul]]) {
+    const stderr = expect.stringMatching(/looks like a filtered export|look like the base64/)
     for (const flags of ['', ' --to-prefix /app --prune --yes'])
       expect(await tsctl(`import -${flags}`, toLines(documents))).toMatchObject({ code: 1, stderr })
     expect((await tsctl('import - --force', toLines(documents))).code).toBe(0)
   }
 })
 
+test('--prune does not replace keys with a list of them beside other fields', async () => {
+  await importText(toLines(saved.jsonl))
+  const prune = (text: string) => tsctl('import - --to-prefix /app --prune --yes', text)
+  const stderr = expect.stringMatching(/would replace .* looks like a filtered export/)
+  const text = toLines([{ cluster: 'prod', keys: saved.yaml[0].keys }])
+  expect(await prune(text)).toMatchObject({ code: 1, stderr })
+  expect((await prune('cluster: prod\nkeys: [{key: a, value: 1}]')).code).toBe(0)
+})
+
 test.each([
   'name: shop\nkeys: [{key: a, value: 1}]',
   'keys: [a, b]',
+  'keys: [{key: ctrl+s, command: save}]',
+  'blog: a',
+  toLines([{ key: 'dXNlcjE=', value: 'x', modRevision: 2 }]),
   toLines([{ key: 'blog', value: 'true' }]),
   toLines(['a0b1a0b1', '9f3c41d2', '7be0a655'].map((key) => ({ key, value: 'true' }))),
 ])('%j only resembles such a list', async (text) => {
