@@ -4,8 +4,10 @@
 import path from 'node:path'
 import type { Files } from '../../../platform/files/files.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
+import { displayText } from '../../../protocol/etcd/quote.js'
 import { stripLineEnding } from '../../documents/file-text.js'
 import { childPrefix, type KeyDirectory } from '../key-directory.js'
+import { KeySample } from '../key-sample.js'
 import { createKeyValue } from '../key-values.js'
 import { SourceError } from '../sources/source.js'
 import {
@@ -33,8 +35,8 @@ interface FolderOptions {
   files: Files
   folder: string
   /**
-   * If false, the directory must have as many of the exported files as its `count` says, because
-   * with --prune a missing file would cause its key to be deleted.
+   * If false, the directory must have the files that were exported, because with --prune a
+   * missing file would cause its key to be deleted.
    */
   mayLackFiles: boolean
   onEmptyFolder?: EmptyFolderListener | undefined
@@ -67,34 +69,40 @@ export async function openExportFolder(options: FolderOptions): Promise<ExportSo
   })
 }
 
-/** Counts only the listed files, so that an added file does not hide a missing one. */
+/** Compares the files with their list too, because an added file could hide a missing one. */
 async function requireExportedFiles(
   { files, folder }: FolderOptions,
   { entries, metadata }: { entries: readonly KeyFile[]; metadata: FolderMetadata },
 ): Promise<void> {
-  const layout = keyLayoutOf(metadata.directory)
-  const listed = await readFileList(folder, files)
-  const listedKeys = new Set(
-    listed?.filter(Boolean).map((it) => fileNamesToKey(it.split('/'), layout)?.toString('latin1')),
-  )
-  const count = entries.filter(
-    ({ key }) => !listed || listedKeys.has(key.toString('latin1')),
-  ).length
-  if (count >= metadata.keyCount) return
-  const problem =
-    `files are missing: ${folder} has ${count} of the ${metadata.keyCount} keys ` +
-    'of the export that created it'
-  const metadataFile = path.join(folder, metadataFileName)
-  throw new SourceError(
-    `${problem}; if that is intended, set "count" to ${count} in ${metadataFile}`,
-  )
+  const { keyCount, directory } = metadata
+  if (entries.length < keyCount) {
+    const problem =
+      `files are missing: ${folder} has ${entries.length} of the ${keyCount} keys ` +
+      'of the export that created it'
+    const metadataFile = path.join(folder, metadataFileName)
+    const advice = `if that is intended, set "count" to ${entries.length} in ${metadataFile}`
+    throw new SourceError(`${problem}; ${advice}`)
+  }
+  const layout = keyLayoutOf(directory)
+  const keys = new Set(entries.map(({ key }) => key.toString('latin1')))
+  const listed = (await readFileList(folder, files))?.filter(Boolean) ?? []
+  const missing = new KeySample()
+  for (const file of listed) {
+    const key = fileNamesToKey(file.split('/'), layout)
+    if (key !== undefined && !keys.has(key.toString('latin1'))) missing.add(Buffer.from(file))
+  }
+  // A lowered `count` has accepted the deletion of that many files.
+  if (missing.count <= Math.max(0, listed.length - keyCount)) return
+  const advice = `if that is intended, remove their lines from ${path.join(folder, fileListName)}`
+  throw new SourceError(`files are missing in ${folder}: ${missing.format(displayText)}; ${advice}`)
 }
 
 /** Returns the files that the export has written, or undefined if its version did not list them. */
 export async function readFileList(folder: string, files: Files): Promise<string[] | undefined> {
   const listFile = path.join(folder, fileListName)
-  // Git may have changed the line endings.
-  if (await files.exists(listFile)) return `${await files.readFile(listFile)}`.split(/\r?\n/)
+  // Git may have changed the line endings, and an editor may have added a byte order mark.
+  if (await files.exists(listFile))
+    return new TextDecoder().decode(await files.readFile(listFile)).split(/\r?\n/)
   return (await files.exists(path.join(folder, metadataFileName))) ? undefined : []
 }
 

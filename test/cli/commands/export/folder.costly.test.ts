@@ -278,7 +278,7 @@ describe('import fails and changes nothing, given', () => {
     [
       'a copy that lost a file, and has another one',
       () => rm(inFolder('a')).then(() => writeFile(inFolder('notes'), '')),
-      /2 of the 3 keys.*set "count" to 2 in/,
+      /files are missing in .*: a; .*remove their lines from .*tsctl-files/,
     ],
     [
       'a link out of the folder',
@@ -322,20 +322,18 @@ describe('import fails and changes nothing, given', () => {
   })
 })
 
-test.each(['count', 'list'])(
-  'import --prune takes a renamed file after a change of the %s',
-  async (edit) => {
-    await put({ 'app/a': '1', 'app/x:y/B': '2', 'app/x:y/b': '3' })
-    await tsctl('export', 'app', '--to-dir', folder)
-    await rm(inFolder('a'))
-    await writeFile(inFolder('new'), '1')
-    const index = await readFile(inFolder('%export.jsonl'), 'utf8')
-    if (edit === 'list') await rm(inFolder('.tsctl-files'))
-    else await writeFile(inFolder('%export.jsonl'), index.replace('"count":3', '"count":2'))
-    expect(await tsctl('import', folder, '--prune', '--yes')).toMatch(/^0 /)
-    expect(await allKeys()).toEqual(['app/new=1', 'app/x:y/B=2', 'app/x:y/b=3'])
-  },
-)
+test.each([
+  ['its line is removed', '.tsctl-files', (text) => `\ufeff${text.replace('a\n', '')}`],
+  ['the count is lowered', '%export.jsonl', (text) => text.replace('"count":3', '"count":2')],
+])('import --prune takes a renamed file if %s', async (_what, name, edit) => {
+  await put({ 'app/a': '1', 'app/x:y/B': '2', 'app/x:y/b': '3' })
+  await tsctl('export', 'app', '--to-dir', folder)
+  await rm(inFolder('a'))
+  await writeFile(inFolder('new'), '1')
+  await writeFile(inFolder(name), edit(await readFile(inFolder(name), 'utf8')))
+  expect(await tsctl('import', folder, '--prune', '--yes')).toMatch(/^0 /)
+  expect(await allKeys()).toEqual(['app/new=1', 'app/x:y/B=2', 'app/x:y/b=3'])
+})
 
 test('a folder with too many files is rejected without reading them', async () => {
   await put({ 'app/a': '1' })
