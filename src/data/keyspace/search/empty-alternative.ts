@@ -16,7 +16,7 @@ export function hasAllMatchingEmptyAlternative(regex: string, keyPrefix: string)
     const requiresText = !matchesAll(root, { ...anyMatch, mayUseText: false })
     // The optional end of a word, as in `job(s|)`, is meant even if the prefix has that word.
     const isMeant: EmptyFilter = ({ at, start, isAnchor }) =>
-      isAnchor ? requiresText : at > start && /[\p{L}\d]/u.test(prefix[at - 1] ?? '')
+      at === start ? isAnchor && requiresText : /[\p{L}\d]/u.test(prefix[at - 1] ?? '')
     return matchesAll(root, anyMatch) && !matchesAll(root, { ...anyMatch, mayBeEmpty: isMeant })
   })
 }

@@ -14,6 +14,7 @@ test.each([
     '\\b(old|)$',
     '(\\b|_)(old|)',
   ],
+  ...['^/app/job/(old\\b|\\b)', '/job/(\\b|old)'],
 ])('%s matches every key by mistake', (regex) => {
   expect(hasAllMatchingEmptyAlternative(regex, '/app/job/')).toBe(true)
 })
