@@ -5,6 +5,7 @@ import { snapshotStatus } from '../../../data/snapshot/checks/status.js'
 import { verifySnapshot } from '../../../data/snapshot/checks/verify.js'
 import { withUnpackedSnapshot } from '../../../data/snapshot/file/compressed.js'
 import { findDigestProblem } from '../../../data/snapshot/file/digest.js'
+import { markerNameOf } from '../../../data/snapshot/rotation.js'
 import { awaitBoth } from '../../../platform/await-both.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
@@ -61,7 +62,9 @@ async function inspectFiles<Row>(
   const paths: string[] = []
   /** A location that cannot be looked up fails like an unreadable file, without being read. */
   const lookupErrors = new Map<string, unknown>()
-  for (const location of locations) {
+  // The shell's `FOLDER/*` also lists the markers of `snapshot save --keep`.
+  const markers = new Set(locations.map(markerNameOf))
+  for (const location of locations.filter((it) => !markers.has(it))) {
     const rotated = await findRotatedSnapshots(ctx, location).catch((error: unknown) => {
       lookupErrors.set(location, error)
       return []

@@ -67,14 +67,17 @@ export const openForReading = (file: string, files: Pick<Files, 'open'>): Promis
   })
 
 /**
- * Returns an error message if the file's digest is wrong, or undefined if it is correct or absent.
+ * Returns an error message if the file's digest is wrong or was cut off. A file whose size is that
+ * of a database needs no digest.
  */
 export async function findDigestProblem(
   file: string,
   { files }: { files: Files },
 ): Promise<string | undefined> {
   await using handle = await openForReading(file, files)
-  if (!hasDigest(await handle.size())) return undefined
+  const sizeBytes = await handle.size()
+  if (sizeBytes % blockSize === 0) return undefined
+  if (!hasDigest(sizeBytes)) return `the file is truncated: no snapshot has ${sizeBytes} bytes`
   const { stored, computed } = await readDigest(handle)
   if (stored === undefined || stored.equals(computed)) return undefined
   return digestMismatchMessage(stored, computed)

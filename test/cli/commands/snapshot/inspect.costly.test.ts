@@ -159,7 +159,7 @@ test('every command detects a flipped bit at any offset', async () => {
   }
 })
 
-test('every command detects truncation at any length, and restore also detects a missing digest', async () => {
+test('every command detects truncation, but status accepts a file that only lacks its digest', async () => {
   const bytes = await smallSnapshot()
   const content = bytes.length - 32
   for (const length of offsetsToTest(bytes)) {
@@ -168,9 +168,9 @@ test('every command detects truncation at any length, and restore also detects a
     expect(restored.code).toBe(1)
     expectClearOutcome(restored)
     const verified = await run(['snapshot', 'verify', 's'], { files })
-    expect(verified.code).toBe(length === content ? 0 : 1)
+    expect(verified.code).toBe(1)
     const status = await run(['snapshot', 'status', 's'], { files })
-    expect(status.code).toBe(length >= content ? 0 : 1)
+    expect(status.code).toBe(length === content ? 0 : 1)
     for (const result of [verified, status]) expectClearOutcome(result)
   }
 })

@@ -13,7 +13,8 @@ beforeAll(async () => {
   const a = await snapshotOf(database([record(2, 'k', 'v')]))
   const b = await snapshotOf(database([record(3, 'k', 'v')]))
   const digest = Buffer.from(a).fill(0, a.length - 32)
-  for (const [name, content] of Object.entries({ a, b, digest, cut: a.subarray(0, 5000) })) {
+  const contents = { a, b, digest, cut: a.subarray(0, 5000), short: a.subarray(0, -10) }
+  for (const [name, content] of Object.entries(contents)) {
     await using handle = await files.open(`/${name}.db`, 'create')
     await handle.write([content], 0)
   }
@@ -29,6 +30,15 @@ describe.each(['status', 'verify'])('%s', (command) => {
     expect(result.stderr).toMatch(/\/cut\.db.*\/no\.db.*\/digest\.db/s)
     expect(lastLine(result)).toBe('Error: damaged or unreadable: 3 of 5 files')
     expect(await outputOf(`${command} /a.db -w ${format}`)).not.toContain('a.db')
+  })
+
+  test('fails if only a part of the digest is left', async () => {
+    expect((await snapshot(`${command} /short.db`)).code).toBe(1)
+  })
+
+  test('skips the marker of a listed snapshot', async () => {
+    const result = await snapshot(`${command} /a.db /a.db.keep /b.db`)
+    expect(result).toMatchObject({ code: 0, stderr: '' })
   })
 
   test('names the file that remains, and a single one on request', async () => {
