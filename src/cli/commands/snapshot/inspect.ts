@@ -1,11 +1,12 @@
 // `tsctl snapshot status` and `tsctl snapshot verify` read snapshot files. Among several files, one
 // that is damaged fails the command only after the others have been listed.
 
+import path from 'node:path'
 import { snapshotStatus } from '../../../data/snapshot/checks/status.js'
 import { verifySnapshot } from '../../../data/snapshot/checks/verify.js'
 import { withUnpackedSnapshot } from '../../../data/snapshot/file/compressed.js'
 import { findDigestProblem } from '../../../data/snapshot/file/digest.js'
-import { markerNameOf } from '../../../data/snapshot/rotation.js'
+import { markerNameOf, parseSnapshotNames } from '../../../data/snapshot/rotation.js'
 import { awaitBoth } from '../../../platform/await-both.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
@@ -63,7 +64,8 @@ async function inspectFiles<Row>(
   /** A location that cannot be looked up fails like an unreadable file, without being read. */
   const lookupErrors = new Map<string, unknown>()
   // The shell's `FOLDER/*` also lists the markers of `snapshot save --keep`.
-  const markers = new Set(locations.map(markerNameOf))
+  const isRotated = (file: string) => parseSnapshotNames([path.basename(file)]).length > 0
+  const markers = new Set(locations.filter(isRotated).map(markerNameOf))
   for (const location of locations.filter((it) => !markers.has(it))) {
     const rotated = await findRotatedSnapshots(ctx, location).catch((error: unknown) => {
       lookupErrors.set(location, error)

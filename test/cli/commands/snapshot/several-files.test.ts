@@ -9,11 +9,20 @@ const files = new FakeFiles({ random: seededRandom(1) })
 const snapshot = (line: string) => run(['snapshot', ...line.split(' ')], { files })
 const outputOf = async (line: string) => String((await snapshot(line)).stdout)
 
+const rotated = 'etcd-ab-20200101T000000Z-r2'
+
 beforeAll(async () => {
   const a = await snapshotOf(database([record(2, 'k', 'v')]))
   const b = await snapshotOf(database([record(3, 'k', 'v')]))
   const digest = Buffer.from(a).fill(0, a.length - 32)
-  const contents = { a, b, digest, cut: a.subarray(0, 5000), short: a.subarray(0, -10) }
+  const contents = {
+    a,
+    b,
+    [rotated]: a,
+    digest,
+    cut: a.subarray(0, 5000),
+    short: a.subarray(0, -10),
+  }
   for (const [name, content] of Object.entries(contents)) {
     await using handle = await files.open(`/${name}.db`, 'create')
     await handle.write([content], 0)
@@ -37,8 +46,9 @@ describe.each(['status', 'verify'])('%s', (command) => {
   })
 
   test('skips the marker of a listed snapshot', async () => {
-    const result = await snapshot(`${command} /a.db /a.db.keep /b.db`)
+    const result = await snapshot(`${command} /${rotated}.db /${rotated}.db.keep /b.db`)
     expect(result).toMatchObject({ code: 0, stderr: '' })
+    expect((await snapshot(`${command} /a.db /a.db.keep`)).code).toBe(1)
   })
 
   test('names the file that remains, and a single one on request', async () => {
