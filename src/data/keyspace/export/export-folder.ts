@@ -93,7 +93,7 @@ async function requireExportedFiles(
   }
   // A lowered `count` has accepted the deletion of that many files.
   if (missing.count <= Math.max(0, listed.length - keyCount)) return
-  const advice = `if that is intended, remove their lines from ${path.join(folder, fileListName)}`
+  const advice = `if that is intended, correct their lines in ${path.join(folder, fileListName)}`
   throw new SourceError(`files are missing in ${folder}: ${missing.format(displayText)}; ${advice}`)
 }
 

@@ -48,7 +48,7 @@ export const encodedKeysMessage =
 
 /**
  * Recognizes the keys of a dump whose items a filter has reshaped, as `jq '.kvs | from_entries'`
- * does. A word such as `blog`, or a few of many random IDs, may be the base64 of text by chance.
+ * does. A name such as `fileType`, or a few of many IDs, may be the base64 of text by chance.
  */
 export function looksEncoded(keys: readonly string[]): boolean {
   let textCount = 0
@@ -58,7 +58,7 @@ export function looksEncoded(keys: readonly string[]): boolean {
     if (isPrintableText(bytes)) textCount++
   }
   const isUnlikeWord = (key: string): boolean =>
-    key.endsWith('=') || (key.length > 4 && /[a-z]/.test(key) && /.[A-Z]/.test(key))
+    key.endsWith('=') || (/\d.{4}|.{9}/.test(key) && /[a-z]/.test(key) && /.[A-Z]/.test(key))
   return textCount > keys.length / 2 && keys.some(isUnlikeWord)
 }
 

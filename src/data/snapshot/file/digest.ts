@@ -77,7 +77,8 @@ export async function findDigestProblem(
   await using handle = await openForReading(file, files)
   const sizeBytes = await handle.size()
   if (sizeBytes % blockSize === 0) return undefined
-  if (!hasDigest(sizeBytes)) return `the file is truncated: no snapshot has ${sizeBytes} bytes`
+  if (!hasDigest(sizeBytes))
+    return `the file is truncated or has extra bytes: no snapshot has ${sizeBytes} bytes`
   const { stored, computed } = await readDigest(handle)
   if (stored === undefined || stored.equals(computed)) return undefined
   return digestMismatchMessage(stored, computed)

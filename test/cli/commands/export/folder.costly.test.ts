@@ -278,7 +278,7 @@ describe('import fails and changes nothing, given', () => {
     [
       'a copy that lost a file, and has another one',
       () => rm(inFolder('a')).then(() => writeFile(inFolder('notes'), '')),
-      /files are missing in .*: a; .*remove their lines from .*tsctl-files/,
+      /files are missing in .*: a; .*correct their lines in .*tsctl-files/,
     ],
     [
       'a link out of the folder',
@@ -323,7 +323,7 @@ describe('import fails and changes nothing, given', () => {
 })
 
 test.each([
-  ['its line is removed', '.tsctl-files', (text) => `\ufeff${text.replace('a\n', '')}`],
+  ['its line is corrected', '.tsctl-files', (text) => `\ufeff${text.replace('a\n', 'new\n')}`],
   ['the count is lowered', '%export.jsonl', (text) => text.replace('"count":3', '"count":2')],
 ])('import --prune takes a renamed file if %s', async (_what, name, edit) => {
   await put({ 'app/a': '1', 'app/x:y/B': '2', 'app/x:y/b': '3' })

@@ -328,6 +328,7 @@ test.each([
   'keys: [a, b]',
   'keys: [{key: ctrl+s, command: save}]',
   'blog: a',
+  'fileType: csv',
   toLines([{ key: 'dXNlcjE=', value: 'x', modRevision: 2 }]),
   toLines([{ key: 'blog', value: 'true' }]),
   toLines(['a0b1a0b1', '9f3c41d2', '7be0a655'].map((key) => ({ key, value: 'true' }))),

@@ -100,7 +100,7 @@ const knownErrors = [
   /^database s is damaged at byte \d+ .*, expected .*$/,
   /^snapshot file (integrity check|verification) failed\. \d+ (errors|problems) found\.$/,
   /^expected sha256 \[[\d ]+\], got \[[\d ]+\]$/,
-  /^the file is truncated: no snapshot has \d+ bytes$/,
+  /^the file is truncated or has extra bytes: no snapshot has \d+ bytes$/,
   /^the digest is missing, so the values cannot be verified; .*$/,
   /^snapshot missing hash but --skip-hash-check=false$/,
   /^(s|the snapshot) is damaged at byte \d+ \(invalid record\); use another snapshot$/,
