@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import path from 'node:path'
 import { argvOfBuild, type Program } from './processes.js'
 
-const lastRelease = '0554e5ac'
+const lastRelease = '6727a91b'
 const root = path.join(import.meta.dirname, '../..')
 
 export interface OtherBuild {

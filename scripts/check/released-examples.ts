@@ -24,33 +24,7 @@ interface BrokenExample {
 }
 
 /** The examples that this build breaks on purpose. An entry whose command does not break fails. */
-const brokenExamples: readonly BrokenExample[] = [
-  {
-    command: String.raw`printf '\nput greeting hello world\n\n\n' | tsctl txn`,
-    row: '`txn` input of which a part would be ignored',
-    replacement: String.raw`printf '\nput greeting "hello world"\n\n\n' | tsctl txn`,
-  },
-  {
-    command: 'tsctl copy /workers/ /archive/',
-    row: '`copy`, `import`, `rollback` or `export --nested` that skips a key with a lease',
-    replacement: 'tsctl copy /workers/ /archive/ --leases skip',
-  },
-  {
-    command: "tsctl context set staging --endpoints 10.0.0.9:2379 --protect '/app/*'",
-    row: '`--protect` with a pattern or a list, such as `/app/*`',
-    replacement: 'tsctl context set staging --endpoints 10.0.0.9:2379 --protect /app/',
-  },
-  {
-    command: "tsctl get /jobs/ --prefix --where 'value.tags>1' --columns key",
-    row: 'a `--where` that meets a value of another kind',
-    replacement: "tsctl get /jobs/ --prefix --where 'value.tags>1' --columns key --allow-unjudged",
-  },
-  {
-    command: "tsctl get /jobs/ --prefix --where 'value.state=run*' --columns key",
-    row: 'a mistyped condition',
-    replacement: "tsctl get /jobs/ --prefix --where 'value.state=run*' --columns key --literal",
-  },
-]
+const brokenExamples: readonly BrokenExample[] = []
 
 const root = path.join(import.meta.dirname, '../..')
 
