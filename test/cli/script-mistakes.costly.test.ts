@@ -121,7 +121,7 @@ test.each(['/staging/shop', '/staging/shop/'])(
   'copy --prune keeps other applications, from %s',
   async (from) => {
     await expectRefusal(`copy ${from} /prod/ --prune --yes`, 128, unset)
-    await outputOf(`copy ${from} /prod/shop/ --prune --yes`)
+    await outputOf(`copy ${from} /prod/shop --prune --yes`)
     expect(await outputOf('find /prod')).toBe('/prod/billing/db\n/prod/shop/mode\n')
     await outputOf(`copy ${from} /prod/ --prune --yes --force`)
     expect(await outputOf('find /prod')).toBe('/prod/mode\n')

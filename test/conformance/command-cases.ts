@@ -117,7 +117,7 @@ const writes = [
 const bulkWrites = [
   same('copy /app/ /copy/ --leases renew'),
   same('import DIR/app.jsonl --prune --yes'),
-  same('rollback /new/ --from 12 --prune --yes'),
+  same('rollback /new --from 12 --prune --yes'),
   refused('copy /app/ /moved/ --move --yes'),
   refused('copy /app/ /kept/ --leases keep'),
   same('copy /app/dir/ /kept/ --leases keep'),

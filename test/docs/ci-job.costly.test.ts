@@ -105,6 +105,12 @@ for (const program of ['tsctl', 'etcd'] as const) {
     // The tests run in this order, and the last two each stop a member.
     test('the job applies the files, reports, saves a snapshot and cleans up', expectSuccess)
 
+    test('the job keeps the registration of a running program, and succeeds', async () => {
+      await tsctl('put /apps/shop/instance {} --ttl 1h')
+      expect((await runJob()).log).toMatch(/^0\n/)
+      expect(await tsctl('del /apps/shop/instance')).toBe('1\n')
+    })
+
     test.each<[string, JobChanges, RegExp]>([
       ['a bad number', { mail: cart.replace('3', '1') }, /^7\n.*mail\.json.*not meet --require/s],
       ['broken JSON', { mail: '{"owner": "ann",' }, /^7\n.*mail\.json is not valid JSON/s],

@@ -55,6 +55,7 @@ export interface CopyOptions extends PlanFlags {
    * (--prune).
    */
   prune: boolean
+  force: boolean
   /** Whether each key is deleted together with the write of its copy (--move). */
   move: boolean
   /** Whether only the new prefix was written with a trailing separator, as in `mv file dir/`. */
@@ -74,7 +75,7 @@ export const copyCommand = defineCommand({
         .option('--prune', 'delete keys under the new prefix that are not in the source', false)
         .option(
           '--force',
-          'prune even if the new prefix is empty or ends with the separator',
+          'prune any new prefix, and replace Kubernetes objects with other values',
           false,
         )
         .option(...separatorFlag),
@@ -99,7 +100,7 @@ export const copyCommand = defineCommand({
     const options = { ...plan, ...prefixes, from, to, onlyNew, prune, move }
     if (move) checkMoveOptions(options)
     const typed = { prefix: typedPrefix, separator }
-    if (prune && !flags.force) checkPrunedDestination({ typed, name: 'the new prefix', source })
+    if (prune && !plan.force) checkPrunedDestination({ ...plan, typed, name: 'the new prefix' })
     return options
   },
   formats: planFormats,
@@ -119,24 +120,30 @@ export const copyCommand = defineCommand({
         ])
         await refuseAmbiguousDestination(origin, options)
         if (prune) {
-          await checkHasKeys(ctx, [{ source: origin, directory: source }], { mayBeEmpty: true })
+          await checkHasKeys(ctx, [{ source: origin, directory: source }], sourceRules)
           await requireNonEmptySource(origin, source)
         }
         const desired = withReplacedPrefix(origin, { from: source.prefix, to: destination.prefix })
         const rules = { prune, onlyNew, leases }
         const changes = () =>
           planSync({ current: target, desired }, directoryRanges(destination), rules)
-        const ttlOf = (lease: bigint) => origin.ttlOf(lease)
-        const plan = { destination: to, changes, fetchLeaseTtl: ttlOf, source: origin }
-        await executePlan(
-          ctx,
-          { ...plan, prunesLeasedKeys: prune, sourceDirectory: source },
-          options,
-        )
+        const plan: Plan = {
+          destination: to,
+          changes,
+          fetchLeaseTtl: (lease) => origin.ttlOf(lease),
+          source: origin,
+          sourceDirectory: source,
+          prunesLeasedKeys: prune,
+          keepsKubernetesObjects: !options.force,
+        }
+        await executePlan(ctx, plan, options)
       }),
     )
   },
 })
+
+/** Both callers have their own error for an empty source. */
+const sourceRules = { mayBeEmpty: true, getsNewPrefix: true }
 
 /** Throws if the copy would change what it reads. A file, the past and another cluster are safe. */
 async function rejectOverlap(
@@ -174,7 +181,7 @@ async function moveKeys(ctx: CommandContext, options: CopyOptions): Promise<void
   const to = await openDestination(ctx)
   await withSource(ctx, to, async (cluster) => {
     // This first read also pins the revision for every pass over the plan.
-    if (await checkHasKeys(ctx, [{ source: cluster, directory: source }], { mayBeEmpty: true })) {
+    if (await checkHasKeys(ctx, [{ source: cluster, directory: source }], sourceRules)) {
       const message = `there are no keys to move at or under ${displayText(source.prefix)}`
       throw new CommandError(message, { code: 'conditionNotMet' })
     }
@@ -188,6 +195,7 @@ async function moveKeys(ctx: CommandContext, options: CopyOptions): Promise<void
       changes: () => planMove(cluster, move, { onlyNew, leases }),
       fetchLeaseTtl: (lease) => cluster.ttlOf(lease),
       source: cluster,
+      keepsKubernetesObjects: !options.force,
     }
     await executePlan(ctx, plan, options)
   })

@@ -98,7 +98,7 @@ export const importCommand = defineCommand({
 })
 
 async function importFrom(ctx: CommandContext, input: ImportInput, options: ImportOptions) {
-  const { prune, onlyNew, leases = 'skip', toPrefix, force } = options
+  const { prune, onlyNew, leases = 'skip', toPrefix, force, yes } = options
   let { isSuspicious } = input
   const report = createMistakeReporter(options, (message) => {
     isSuspicious = true
@@ -112,8 +112,7 @@ async function importFrom(ctx: CommandContext, input: ImportInput, options: Impo
     // A job that passes --force for its input must keep the guard against an unset variable.
     if (!prune || (force && !isSuspicious) || toPrefix === undefined) return
     const typed = { ...target.directory, prefix: toPrefix }
-    const source = input.kind === 'export' ? input.source.directory : undefined
-    checkPrunedDestination({ typed, name: '--to-prefix', source, isForceUsed: force })
+    checkPrunedDestination({ typed, name: '--to-prefix', yes, isForceUsed: force })
   }
   // This refusal offers --force, so it must follow that of names which repeat the prefix.
   if (!input.ambiguousKeys?.some(({ repeatsPrefix }) => repeatsPrefix)) checkDestination()
@@ -137,6 +136,7 @@ async function importFrom(ctx: CommandContext, input: ImportInput, options: Impo
       fetchLeaseTtl: ttlOf,
       lacksTtls: input.kind !== 'export',
       prunesLeasedKeys: prune && input.kind === 'export',
+      keepsKubernetesObjects: !force,
       printNotices: () => notableKeys && reportNotableKeys(ctx, notableKeys, options),
     }
     await executePlan(ctx, plan, options)

@@ -69,7 +69,7 @@ export const rollbackCommand = defineCommand({
         .option('--deleted', 'restore only the keys that no longer exist', false)
         .option(...sinceFlag)
         .option('--prune', 'delete keys that do not exist in the source', false)
-        .option('--force', 'prune even if the prefix is empty or only the separator', false)
+        .option('--force', 'prune even if the prefix is empty or ends with the separator', false)
         .option(...separatorFlag),
     ),
   options(flags, args) {
@@ -99,7 +99,7 @@ export const rollbackCommand = defineCommand({
     if (from === undefined || changes !== undefined) throw new UsageError(needsMomentMessage)
     if (args.length === 0) throw new UsageError(needsPrefixMessage('--from'))
     if (prune && !flags.force)
-      checkPrunedDestination({ typed: directory, name: 'the prefix', source: directory })
+      checkPrunedDestination({ typed: directory, name: 'the prefix', yes: flags.yes })
     return { ...planFlags, directory, to: { from, prune } }
   },
   formats: (options) => (options.to === undefined ? 'any' : planFormats(options)),
@@ -149,7 +149,7 @@ export const rollbackCommand = defineCommand({
         // file or another cluster. An older revision of this cluster may legitimately have no keys.
         const isExternalSource = from.kind === 'path' || from.selector !== ''
         if (to.prune && isExternalSource) await requireNonEmptySource(source, restorableDirectory)
-        const rules = { prune: to.prune, onlyNew: false, leases }
+        const rules = { prune: to.prune, onlyNew: false, leases, isRestore: true }
         const changes = () =>
           planSync({ current, desired: source }, directoryRanges(restorableDirectory), rules)
         const ttlOf = (lease: bigint) => source.ttlOf(lease)

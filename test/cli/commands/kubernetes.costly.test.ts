@@ -1,9 +1,9 @@
 // Tests how commands treat Kubernetes objects: the warning before a plan writes them, the field
 // manager in `history --who`, and `managedFields` on a terminal.
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { type RunOptions, run } from '../../support/cli/run.js'
 import { type EmbeddedServer, startEmbedded } from '../../support/servers/embedded.js'
-import { jsonObject } from '../../support/values/kubernetes-objects.js'
+import { encodeDataObject, jsonObject } from '../../support/values/kubernetes-objects.js'
 
 let server: EmbeddedServer
 beforeAll(async () => {
@@ -20,6 +20,44 @@ const tsctl = (args: string[], options: RunOptions = {}) =>
 const stdoutOf = async (args: string[], options?: RunOptions) =>
   `${(await tsctl(args, options)).stdout}`
 const terminal = { columns: 200 }
+
+describe.each([
+  ['protobuf', (name: string) => encodeDataObject('ConfigMap', { name, data: {} })],
+  ['JSON', (name: string) => Buffer.from(jsonObject('example.com/v1 Shop', name))],
+])('a bulk write over an object in %s', (_encoding, encode) => {
+  const folder = '/registry/objects'
+  const dump = () => stdoutOf(['get', `${folder}/`, '--prefix', '--hex'])
+  const stdin = '{"another": "text", "demo": "text"}'
+  beforeEach(async () => {
+    for (const prefix of [`${folder}/`, '/texts/']) await tsctl(['del', prefix, '--prefix'])
+    await tsctl(['put', `${folder}/demo`], { stdin: encode('demo') })
+    await tsctl(['import', '-', '--to-prefix', '/texts'], { stdin })
+  })
+  afterAll(() => tsctl(['del', `${folder}/`, '--prefix']))
+
+  test.each([
+    `import - --to-prefix ${folder} --yes`,
+    `copy /texts ${folder} --yes`,
+    `copy /texts ${folder} --move --yes`,
+  ])('`%s` needs --force to replace it with text', async (line) => {
+    const before = await dump()
+    for (const flags of [[], ['--dry-run']]) {
+      const { code, stderr } = await tsctl([...line.split(' '), ...flags], { stdin })
+      expect([code, stderr]).toEqual([1, expect.stringMatching(/objects\/demo; .*--force/)])
+    }
+    expect(await dump()).toBe(before)
+    expect((await tsctl([...line.split(' '), '--force'], { stdin })).code).toBe(0)
+    expect(await stdoutOf(['get', `${folder}/demo`, '--raw'])).toBe('text')
+  })
+
+  test('another object replaces it, and text replaces text', async () => {
+    const newer = Buffer.concat([encode('demo'), Buffer.from(' ')])
+    await tsctl(['put', '/texts/demo'], { stdin: newer })
+    await tsctl(['put', `${folder}/another`, 'old'])
+    expect(await stdoutOf(['copy', '/texts', folder])).toBe('2 written, 0 deleted\n')
+    expect((await tsctl(['get', `${folder}/demo`, '--raw'])).stdout).toEqual(newer)
+  })
+})
 
 describe('a plan that writes Kubernetes objects', () => {
   const warning = /belongs? to Kubernetes.*export --manifest/s

@@ -9,6 +9,7 @@ import {
   planUndelete,
 } from '../../../data/keyspace/deleted/plan-undelete.js'
 import { LiveLeases } from '../../../data/keyspace/plans/kept-leases.js'
+import { describeEmptySource } from '../../../data/keyspace/plans/plan-checks.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
 import { formatCount } from '../../../platform/plural.js'
 import type { CommandContext } from '../../framework/command.js'
@@ -43,13 +44,18 @@ export async function restoreDeletedKeys(
   if (keyCount === 0) reportSearch(ctx, deleted, { prefix: directory.prefix, keyCount })
   const needsConfirmation = !isOneDeletion(deletions)
   const shortfall = recreatedKeys.count > 0 ? 'some deleted keys were not restored' : undefined
+  // If keys exist, an earlier run may have restored them.
+  const emptiness = keyCount === 0 ? await describeEmptySource(cluster, directory) : undefined
   const plan = {
     destination,
     source,
     isRollback: true,
     changes: () => planUndelete(deleted, { leases }),
     fetchLeaseTtl: deleted.ttlOf,
-    incompleteness: deleted.incompleteness ?? describeOutdatedValues(deletions, deleted.lastGapEnd),
+    incompleteness:
+      deleted.incompleteness ??
+      describeOutdatedValues(deletions, deleted.lastGapEnd) ??
+      (emptiness && `no key was restored, and ${emptiness}`),
     shortfall: keyCount === 0 ? 'no key was restored' : shortfall,
     ...(needsConfirmation && { confirm: () => confirmDeletions(ctx, deletions, cluster.name) }),
   }
@@ -76,9 +82,6 @@ async function confirmDeletions(
   const lines = groups.map(formatGroup)
   if (earlierCount > 0) lines.push(`earlier: ${formatCount(earlierCount, 'key')}`)
   ctx.writeStderr(lines.map((line) => `  ${line}\n`).join(''))
-  const { revision } = groups[0]?.deletion ?? {}
-  if (revision !== undefined)
-    ctx.hint(`to restore only the keys of the last deletion, add --since ${revision}`)
   const origin = groups.length > 1 ? 'several deletions' : 'deletions whose revision is unknown'
   const action = `restore ${keyCount} keys from ${origin}`
   await confirmAction(ctx, { action, targetName })

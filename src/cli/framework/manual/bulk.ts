@@ -135,6 +135,7 @@ $ tsctl rollback app --from backup.db --dry-run --diff
 deletions. Without --yes, nothing is written and the exit code is 7.
 * If a key is skipped, or if the history does not cover the period of --since, the command does the
 rest and exits with 7. docs/reference/exit-codes.md has the exceptions, such as --leases skip.
+* --deleted exits with 7 if it restores nothing, and no key exists at or below its argument.
 
 # copy
 Copies a key and everything under it to another prefix or, with --to, to another cluster.

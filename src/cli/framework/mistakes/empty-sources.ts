@@ -1,6 +1,10 @@
 // This module reports a command that has nothing to work on, because its prefix selects no key.
 
-import { childPrefix, type KeyDirectory } from '../../../data/keyspace/key-directory.js'
+import {
+  childPrefix,
+  endsWithPunctuation,
+  type KeyDirectory,
+} from '../../../data/keyspace/key-directory.js'
 import { describeEmptySource } from '../../../data/keyspace/plans/plan-checks.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
 import { formatCount } from '../../../platform/plural.js'
@@ -15,6 +19,12 @@ interface SelectedKeys {
   readonly directory: KeyDirectory
 }
 
+interface EmptySourceRules {
+  readonly mayBeEmpty?: boolean
+  /** Whether the keys are written under another prefix, to which the separator is appended. */
+  readonly getsNewPrefix?: boolean
+}
+
 /**
  * Returns a sentence if none of `sides` has a key, which is a likely mistake unless it
  * `mayBeEmpty`. It throws if other keys begin with the prefix.
@@ -22,7 +32,7 @@ interface SelectedKeys {
 export async function checkHasKeys(
   ctx: CommandContext,
   sides: readonly SelectedKeys[],
-  { mayBeEmpty = false } = {},
+  rules: EmptySourceRules = {},
 ): Promise<string | undefined> {
   const problems = new Set<string>()
   for (const { source, directory } of sides) {
@@ -34,14 +44,17 @@ export async function checkHasKeys(
     if (problem === undefined) return undefined
     problems.add(problem)
   }
-  for (const side of sides) await refusePartialName(side)
+  for (const side of sides) await refusePartialName(side, rules)
   const text = [...problems].join(', and ')
-  if (!mayBeEmpty) ctx.mistake(text)
+  if (!rules.mayBeEmpty) ctx.mistake(text)
   return text
 }
 
 /** Throws if `del --prefix` would select keys, although the directory is empty. */
-async function refusePartialName({ source, directory }: SelectedKeys): Promise<void> {
+async function refusePartialName(
+  { source, directory }: SelectedKeys,
+  { getsNewPrefix }: EmptySourceRules,
+): Promise<void> {
   const { prefix } = directory
   if (childPrefix(directory).equals(prefix)) return
   // The user may be allowed to read only the directory.
@@ -49,6 +62,10 @@ async function refusePartialName({ source, directory }: SelectedKeys): Promise<v
   if (count === 0) return
   const folder = displayText(childPrefix(directory))
   const others = `${formatCount(count, 'key begins', 'keys begin')} with ${displayText(prefix)}`
-  const advice = `${suggestSeparator(prefix)}. If you mean the empty folder, write ${folder}`
+  const emptyFolder = `you mean the empty folder, write ${folder}`
+  const advice =
+    getsNewPrefix && !endsWithPunctuation(prefix)
+      ? `if ${emptyFolder}`
+      : `${suggestSeparator(prefix)}. If ${emptyFolder}`
   throw new CommandError(`there are no keys below ${folder}, but ${others}; ${advice}`)
 }

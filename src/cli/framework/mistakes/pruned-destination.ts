@@ -11,32 +11,29 @@ interface PrunedDestination {
   readonly typed: KeyDirectory
   /** What the message calls the destination. */
   readonly name: string
-  /** The prefix of the source, if it has one. */
-  readonly source: KeyDirectory | undefined
+  /** Without --yes, the user sees the deletions before any of them is made. */
+  readonly yes: boolean
   /** Whether --force already accepts suspicious input, and so cannot accept the destination too. */
   readonly isForceUsed?: boolean | undefined
 }
 
-/** A folder that keeps its name, as from `/staging/shop/` to `/prod/shop/`, is complete. */
 export function checkPrunedDestination(destination: PrunedDestination): void {
-  const { typed, name, source, isForceUsed } = destination
+  const { typed, name, yes, isForceUsed } = destination
   const { prefix, separator } = typed
-  const lastName = lastNameOf(typed)
-  const keepsName =
-    lastName !== undefined && source !== undefined && lastName === lastNameOf(source)
-  if (keepsName || !childPrefix(typed).equals(prefix)) return
-  const problem =
-    prefix.length === 0
-      ? `${name} is empty, so --prune could delete every key`
-      : `${name} ends with ${displayText(separator)}, ` +
-        `so --prune could delete every folder below ${displayText(prefix)}`
-  // Without its separator, the prefix would delete the same keys, so that is not offered.
-  const otherwise = isForceUsed
-    ? 'correct the input, because --force does not accept both'
-    : 'add --force'
-  const advice = `End it with the name of the folder to prune, or ${otherwise}`
-  throw new UsageError(`${problem}; is a shell variable unset? ${advice}`)
+  const question = 'is a shell variable unset?'
+  if (prefix.length === 0 || prefix.equals(separator)) {
+    const shape = prefix.length === 0 ? 'empty' : `only ${displayText(separator)}`
+    const otherwise = isForceUsed
+      ? 'correct the input, because --force does not accept both'
+      : 'add --force'
+    throw new UsageError(
+      `${name} is ${shape}, so --prune could delete every key; ${question} ` +
+        `Name the folder to prune, or ${otherwise}`,
+    )
+  }
+  if (!yes || !childPrefix(typed).equals(prefix)) return
+  throw new UsageError(
+    `${name} ends with ${displayText(separator)}, so --prune could delete every folder below ` +
+      `${displayText(prefix)}; ${question} If not, write the folder without its final separator`,
+  )
 }
-
-const lastNameOf = ({ prefix, separator }: KeyDirectory): string | undefined =>
-  prefix.toString('latin1').split(separator.toString('latin1')).findLast(Boolean)

@@ -43,6 +43,7 @@ import {
   formatKeyCount,
   formatKubernetesWarning,
   type PluralForms,
+  refuseLostObjects,
   reportEndedLeases,
   reportLostLeases,
   reportSkipped,
@@ -120,6 +121,8 @@ export interface Plan extends PlannedChanges {
   isRollback?: boolean
   /** Set if keys of Kubernetes go to a cluster that no API server uses yet, which is safe. */
   movesKubernetes?: boolean
+  /** Set if the plan is refused if it replaces a Kubernetes object with a value that is none. */
+  keepsKubernetesObjects?: boolean
   /** Set if the plan renames keys, so that its undo treats both names of a key as one. */
   move?: Move | undefined
 }
@@ -160,11 +163,12 @@ export async function executePlan(
   if (summary.kubernetesKeys && !plan.movesKubernetes) {
     ctx.warning(formatKubernetesWarning(summary.kubernetesKeys))
   }
+  if (plan.keepsKubernetesObjects) refuseLostObjects(summary.lostObjects)
   const total = summary.written + summary.deleted.count
   const { source, sourceDirectory: directory } = plan
   const emptiness =
     total === 0 && source && directory
-      ? await checkHasKeys(ctx, [{ source, directory }])
+      ? await checkHasKeys(ctx, [{ source, directory }], { getsNewPrefix: !plan.isRollback })
       : undefined
   const shortfall = plan.shortfall ?? emptiness
   const outcome = {

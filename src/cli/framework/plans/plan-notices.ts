@@ -1,6 +1,6 @@
 // This module reports what the list of a plan's changes does not show: the keys that it leaves as
 // they are, with one notice for each reason, and the leased keys that it takes from their owners.
-// It also decides which of the skipped keys make the command fail.
+// It also decides which of those keys make the command fail.
 
 import type { KeySample } from '../../../data/keyspace/key-sample.js'
 import { isSkipped, type LeaseRule, type SkipReason } from '../../../data/keyspace/plans/plan.js'
@@ -8,7 +8,7 @@ import type { KubernetesKeys, PlannedChanges } from '../../../data/keyspace/plan
 import type { Source } from '../../../data/keyspace/sources/source.js'
 import { formatCount } from '../../../platform/plural.js'
 import { displayText } from '../../output/text/display-text.js'
-import type { CommandContext } from '../command.js'
+import { type CommandContext, CommandError } from '../command.js'
 import type { Destination } from '../sources/destination.js'
 
 /** The singular and plural forms of a message about keys. */
@@ -115,13 +115,8 @@ export async function describeUnwantedSkips(
     !(plan.isRollback && (await haveSkippedLeasesEnded(plan, { reason, ignoresHeldKeys: true })))
   if (await isUnwanted('newer')) return 'some keys were not reverted'
   if (leases !== undefined) return undefined
-  const keepsRegistrations = plan.isRollback && plan.prunesLeasedKeys
-  if (
-    (reasons.includes('leasedDeletion') && !keepsRegistrations) ||
-    (await isUnwanted('leasedWrite'))
-  )
-    return skippedLeasesMessage
-  return undefined
+  const skipsLeased = reasons.includes('leasedDeletion') || (await isUnwanted('leasedWrite'))
+  return skipsLeased ? skippedLeasesMessage : undefined
 }
 
 /** With `ignoresHeldKeys`, the keys that have a lease on both sides do not count. */
@@ -189,4 +184,16 @@ export function formatKubernetesWarning({ firstKey, count }: KubernetesKeys): st
     `${subject} to Kubernetes, and writing to etcd bypasses the API server's checks; ` +
     'to restore objects safely, use `export --manifest`, which prints the kubectl commands'
   )
+}
+
+/** The API server fails to list a kind of object if it cannot decode one of them. */
+export function refuseLostObjects(keys: KeySample): void {
+  if (keys.count === 0) return
+  const problem = formatCount(
+    keys.count,
+    'Kubernetes object would be replaced with a value that is none',
+    'Kubernetes objects would be replaced with values that are none',
+  )
+  const advice = 'change objects with kubectl, or add --force'
+  throw new CommandError(`nothing written: ${problem}: ${keys.format(displayText)}; ${advice}`)
 }

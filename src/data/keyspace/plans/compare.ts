@@ -1,10 +1,10 @@
 // This module compares two sources key by key. Both are read in key order and merged, so memory use
 // is constant. The result is plain data that the caller can print or turn into a plan of writes.
 //
-// Only values count: a key that was rewritten with the same value is not a difference. If both
-// sources belong to the same history (they have the same `timeline`), keys with equal mod revisions
-// are skipped without reading their values. A cluster or a backup may also be able to list the keys
-// that changed (`Source.findChangedKeys`), and then only those are read.
+// By default, only values count: a key that was rewritten with the same value is not a difference.
+// If both sources belong to the same history (they have the same `timeline`), keys with equal mod
+// revisions are skipped without reading their values. A cluster or a backup may also be able to list
+// the keys that changed (`Source.findChangedKeys`), and then only those are read.
 
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
@@ -26,7 +26,9 @@ interface Sides {
   after: ComparableSource
 }
 
-interface CompareOptions {
+export interface CompareOptions {
+  /** Replaces the comparison of values. */
+  isEqual?(difference: Difference): boolean
   /** If true, the value of a key that exists on only one side need not be read. */
   keysOnly?: boolean
   /** Reports progress: called with the number of keys compared since the last call. */
@@ -55,25 +57,27 @@ export async function* compareSources(
     return yield* compareSources(sides, range, options)
   }
   const isSameHistory = before.timeline === after.timeline
+  const { isEqual = hasSameValue } = options
+  const isSame = isSameHistory ? hasSameRevision : isEqual
   const detail = isSameHistory ? 'keys' : 'values'
   const sides = [before.keyValues(range, { detail }), after.keyValues(range, { detail })] as const
   for await (const entries of mergeByKey(...sides)) {
-    const changed = entries.filter((one) => !isSame(one, isSameHistory))
+    const changed = entries.filter((one) => !isSame(one))
     options.onCompared?.(entries.length)
     if (changed.length === 0) yield changed
     const batches = isSameHistory ? loadValues({ before, after }, changed, options) : [changed]
     for await (const batch of batches) {
-      const confirmed = batch.filter((one) => !isSame(one, false))
+      const confirmed = batch.filter((one) => !isEqual(one))
       if (confirmed.length > 0) yield confirmed
     }
   }
 }
 
-function isSame({ before, after }: Difference, isSameHistory: boolean): boolean {
-  if (before === undefined || after === undefined) return false
-  if (isSameHistory) return before.modRevision === after.modRevision
-  return before.value.equals(after.value)
-}
+const hasSameRevision = ({ before, after }: Difference): boolean =>
+  before?.modRevision === after?.modRevision
+
+const hasSameValue = ({ before, after }: Difference): boolean =>
+  before !== undefined && after !== undefined && before.value.equals(after.value)
 
 /**
  * Reads the values of the `changed` keys from both sides, in batches whose size depends on the size

@@ -1,7 +1,7 @@
 // This module ties an undo command to the history in which it was printed. A restored cluster may
 // keep its ID and uses its revisions again, so neither identifies a change. The fingerprint of a
 // set of changes is the sum of a hash of each key with its old and new value, which does not depend
-// on their order. A write of an unchanged value adds nothing, because an undo does not see it.
+// on their order. A write of an unchanged value adds nothing, even if it changes the key's lease.
 import { createHash } from 'node:crypto'
 import { lookUpKeys } from '../sources/key-lookup.js'
 import { type Source, SourceError } from '../sources/source.js'

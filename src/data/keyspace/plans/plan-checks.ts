@@ -6,7 +6,7 @@ import type { Guard, GuardError } from '../../../connection/contracts/guard.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import { displayText, quoteGoString } from '../../../protocol/etcd/quote.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
-import { belongsToKubernetes } from '../../kubernetes/recognize.js'
+import { belongsToKubernetes, isStoredByApiServer } from '../../kubernetes/recognize.js'
 import { fetchTtls } from '../export/lease-ttls.js'
 import { directoryRanges, type KeyDirectory } from '../key-directory.js'
 import { KeySample } from '../key-sample.js'
@@ -53,6 +53,8 @@ export interface PlanSummary {
   losingLease: KeySample
   /** The changed keys that only the Kubernetes API server should write, if there are any. */
   kubernetesKeys?: KubernetesKeys
+  /** The Kubernetes objects that are replaced with a value that is none. */
+  lostObjects: KeySample
   /**
    * The error from the guard (the read-only and protected-prefix rules of a context), if the guard
    * forbids the plan.
@@ -93,6 +95,7 @@ export async function summarizePlan(
     deleted: new KeySample(),
     skipped: new Map(),
     losingLease: new KeySample(),
+    lostObjects: new KeySample(),
     guardError: undefined,
   }
   const limit = requestedLimit > 0 ? requestedLimit : requestBytesMax
@@ -144,6 +147,8 @@ function countChange(summary: PlanSummary, { key, before, value }: PlannedChange
   if (belongsToKubernetes(key, value) || (before && belongsToKubernetes(key, before.value))) {
     summary.kubernetesKeys ??= { firstKey: Buffer.from(key), count: 0 }
     summary.kubernetesKeys.count++
+    const wasObject = before !== undefined && isStoredByApiServer(key, before.value)
+    if (wasObject && value && !isStoredByApiServer(key, value)) summary.lostObjects.add(key)
   }
   if (value === undefined) summary.deleted.add(key)
   else {

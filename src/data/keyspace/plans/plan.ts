@@ -17,7 +17,7 @@ import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { createKeyValue } from '../key-values.js'
 import { lookUpKeys } from '../sources/key-lookup.js'
 import type { ComparableSource, ReadOptions, Source } from '../sources/source.js'
-import { compareSources } from './compare.js'
+import { type CompareOptions, compareSources } from './compare.js'
 
 export const leaseRules = ['skip', 'keep', 'renew', 'drop'] as const
 /**
@@ -39,6 +39,8 @@ export interface PlanRules {
   /** Whether keys that already exist are left unchanged. */
   onlyNew: boolean
   leases: LeaseRule
+  /** Set if the source is an earlier state of the target, so that `isRestored` compares keys. */
+  isRestore?: boolean
 }
 
 export interface PlannedChange {
@@ -68,9 +70,9 @@ export const changesByKey = (changes: readonly PlannedChange[]): readonly Planne
 export type SkipReason =
   /** The key is not written, because it has a lease in the source or in the target. */
   | 'leasedWrite'
-  /** The key is not deleted, because it has a lease. */
+  /** The creation of the key is not reverted, because the key has a lease. */
   | 'leasedDeletion'
-  /** The key is not deleted, because it has a lease and the source may omit such keys. */
+  /** The key is not pruned, because it has a lease, so a running program has registered it. */
   | 'leasedOmission'
   /** The key exists only in the target, and `prune` would delete it. */
   | 'extra'
@@ -117,8 +119,7 @@ export function planChange(difference: KeyStates, rules: PlanRules): PlanItem {
   const isLeftAlone = skipsLeased && involvesLease(difference)
   if (after === undefined) {
     if (!rules.prune) return { key, skipReason: isLeftAlone ? 'leasedExtra' : 'extra' }
-    if (isLeftAlone)
-      return { key, skipReason: rules.mayOmitLeasedKeys ? 'leasedOmission' : 'leasedDeletion' }
+    if (isLeftAlone) return { key, skipReason: 'leasedOmission' }
     return { key, before, expectedModRevision, value: undefined, lease: 0n }
   }
   if (before !== undefined && rules.onlyNew) return { key, skipReason: 'there' }
@@ -133,14 +134,38 @@ export function planChange(difference: KeyStates, rules: PlanRules): PlanItem {
 }
 
 /**
- * Plans a key that was modified after the changes that are being reverted. If it has its old state
- * again, as when a rollback is repeated, nothing is left undone.
+ * Returns whether a restore has nothing to do for a key: it has its old value, and the restore
+ * would neither give it a lease nor take one away. A program that has restarted has another lease,
+ * which is no change.
  */
-export function skipModifiedKey({ key, before, after }: KeyStates): SkippedKey[] {
-  const leases = { source: after?.lease ?? 0n, target: before?.lease ?? 0n }
-  const hasOldValue = before && after ? before.value.equals(after.value) : before === after
-  const hasGainedLease = leases.source === 0n && leases.target !== 0n
-  return hasOldValue && !hasGainedLease ? [] : [{ key, skipReason: 'newer', leases }]
+function isRestored({ before, after }: KeyStates, leases: LeaseRule): boolean {
+  if (before === undefined || after === undefined) return before === after
+  const wouldGainLease = before.lease === 0n && after.lease !== 0n && leases !== 'drop'
+  const wouldLoseLease = before.lease !== 0n && after.lease === 0n
+  return !wouldGainLease && !wouldLoseLease && before.value.equals(after.value)
+}
+
+/** Returns the options of `compareSources` that find the keys which a restore has to change. */
+export const restoreComparison = (leases: LeaseRule): CompareOptions => ({
+  isEqual: (states) => isRestored(states, leases),
+})
+
+/**
+ * Plans the return of a key to its state before the changes that are being reverted. A key that
+ * `isModified` since is skipped, unless it has its old state again, as when a rollback is repeated.
+ */
+export function planKeyRevert(
+  states: KeyStates,
+  { leases, isModified }: { leases: LeaseRule; isModified: boolean },
+): PlanItem[] {
+  const { key, before, after } = states
+  if (isRestored(states, leases)) return []
+  if (isModified) {
+    const sides = { source: after?.lease ?? 0n, target: before?.lease ?? 0n }
+    return [{ key, skipReason: 'newer', leases: sides }]
+  }
+  const item = planChange(states, { prune: true, onlyNew: false, leases })
+  return [isSkipped(item) && after === undefined ? { key, skipReason: 'leasedDeletion' } : item]
 }
 
 /** Yields the plan that makes `current` match `desired` within `ranges`. */
@@ -149,8 +174,10 @@ export async function* planSync(
   ranges: readonly KeyRange[],
   rules: PlanRules,
 ): AsyncGenerator<readonly PlanItem[], void, undefined> {
+  const sides = { before: current, after: desired }
+  const options = rules.isRestore ? restoreComparison(rules.leases) : {}
   for (const range of ranges) {
-    for await (const batch of compareSources({ before: current, after: desired }, range)) {
+    for await (const batch of compareSources(sides, range, options)) {
       yield batch.map((difference) => planChange(difference, rules))
     }
   }
@@ -169,17 +196,16 @@ export async function* planRevert(
   ranges: readonly KeyRange[],
   leases: LeaseRule,
 ): AsyncGenerator<readonly PlanItem[], void, undefined> {
-  const rules = { prune: true, onlyNew: false, leases }
+  const sides = { before: newer, after: older }
   for (const range of ranges) {
-    for await (const batch of compareSources({ before: newer, after: older }, range)) {
+    for await (const batch of compareSources(sides, range, restoreComparison(leases))) {
       const keys = batch.map(({ key }) => key)
       let offset = 0
       for await (const kvs of lookUpKeys(current, keys)) {
         yield batch.slice(offset, offset + kvs.length).flatMap((difference, index) => {
-          const isUnmodified = kvs[index]?.modRevision === difference.before?.modRevision
-          return isUnmodified
-            ? [planChange(difference, rules)]
-            : skipModifiedKey({ ...difference, before: kvs[index] })
+          const isModified = kvs[index]?.modRevision !== difference.before?.modRevision
+          const states = isModified ? { ...difference, before: kvs[index] } : difference
+          return planKeyRevert(states, { leases, isModified })
         })
         offset += kvs.length
       }

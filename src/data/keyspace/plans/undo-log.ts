@@ -25,7 +25,7 @@ import { compareToRange } from '../export/export-source.js'
 import type { RevisionSpan } from '../history/touched-keys.js'
 import type { Source } from '../sources/source.js'
 import type { RecordedChange } from './fingerprint.js'
-import { type LeaseRule, type PlanItem, planChange, skipModifiedKey } from './plan.js'
+import { type LeaseRule, type PlanItem, planKeyRevert } from './plan.js'
 import type { RecordedChanges } from './revert.js'
 
 /** The directory of the undo files, with the current wall-clock time. */
@@ -281,8 +281,7 @@ async function planRevertRows(
     ]
     const expectedRevision = row.fields.isDeleted === true ? undefined : rowRevision(row)
     const after = value && { value, lease: rowLease(row, 'the undo log') }
-    if (before?.modRevision !== expectedRevision) return skipModifiedKey({ key, before, after })
-    if (value !== undefined && before?.value.equals(value)) return []
-    return [planChange({ key, before, after }, { prune: true, onlyNew: false, leases })]
+    const isModified = before?.modRevision !== expectedRevision
+    return planKeyRevert({ key, before, after }, { leases, isModified })
   })
 }

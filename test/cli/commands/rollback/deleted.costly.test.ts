@@ -44,9 +44,7 @@ test('restores one deletion after a compaction, and keeps a later change', async
 })
 
 test('several deletions need a confirmation', async () => {
-  const groups =
-    '  revision 11, TIME: 1 key (/two/b)\n  revision 10, TIME: 1 key (/two/a)\n' +
-    'to restore only the keys of the last deletion, add --since 11\n'
+  const groups = '  revision 11, TIME: 1 key (/two/b)\n  revision 10, TIME: 1 key (/two/a)\n'
   const inScript = await cli('rollback /two/ --deleted')
   expect([inScript.code, inScript.stderr.replaceAll('by TIME', 'TIME')]).toEqual([
     7,
@@ -150,4 +148,18 @@ test('fails after restoring a key that was deleted in a gap, whose value may be 
   expect((await ownCli('get /gap/ --prefix')).stdout).toBe('/gap/b\nb\n')
   expect((await ownCli(`rollback /gap/ --deleted --from ${own.folder}`)).code).toBe(7)
   expect((await ownCli('get /gap/a')).stdout).toBe('/gap/a\nold\n')
+})
+
+test('fails if it restores nothing and the prefix has no keys', async () => {
+  await cluster.put('/lost/a', 'old')
+  await cluster.put('/kept', 'old')
+  await cluster.delete('/lost/a')
+  await cluster.compact()
+  const withoutBackup = `--context= --endpoints ${cluster.endpoint}`
+  for (const args of ['/lost', '/lost/a', '/lost/ --dry-run', '/never']) {
+    const { code, stderr } = await cli(`rollback ${args} --deleted ${withoutBackup}`)
+    expect([code, stderr]).toEqual([7, expect.stringContaining('Error: no key was restored')])
+  }
+  expect(await valuesOf('/lost')).toBe('')
+  expect((await cli(`rollback /kept --deleted ${withoutBackup}`)).code).toBe(0)
 })

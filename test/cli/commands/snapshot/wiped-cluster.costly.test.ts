@@ -32,9 +32,9 @@ test('rollback and copy need a history after a wipe, but not after a restore', a
     run(['--endpoints', target.endpoint, ...args], { connection: 'real' })
   const values = async () => `${(await tsctl('get', '/', '--prefix', '--print-value-only')).stdout}`
   const fromBackup = ['--from', backup, '--prune', '--yes']
-  for (const command of ['rollback /none/', 'copy /a/ /b'])
+  for (const command of ['rollback /none', 'copy /a/ /b'])
     expect((await tsctl(...command.split(' '), ...fromBackup)).code, command).toBe(7)
-  const { code, stderr } = await tsctl('rollback', '/a/', ...fromBackup)
+  const { code, stderr } = await tsctl('rollback', '/a', ...fromBackup)
   expect([code, await values()]).toEqual([7, ''])
   const [, command = ''] = /^ {2}tsctl (.*)/m.exec(stderr) ?? []
   await run(command.replace(/["']/g, '').split(' '), { connection: 'real' })
@@ -42,6 +42,6 @@ test('rollback and copy need a history after a wipe, but not after a restore', a
 
   await tsctl('snapshot', 'restore', `${backup}@h1:6`, '--data-dir', path.join(dir, 'restored'))
   await backUpCluster('restored', 0)
-  expect((await tsctl('rollback', '/a/', ...fromBackup)).code).toBe(0)
+  expect((await tsctl('rollback', '/a', ...fromBackup)).code).toBe(0)
   expect(await values()).toBe('real\n'.repeat(5))
 })

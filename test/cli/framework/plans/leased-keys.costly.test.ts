@@ -280,3 +280,81 @@ test.each(['export.jsonl', 'get.json', 'get.jsonl'])(
     expect(names).toEqual(['held', 'plain'])
   },
 )
+
+test.each([
+  'copy /app/from /app/k',
+  'import FILES/from.jsonl --to-prefix /app/k',
+  'import FILES/settings.json --to-prefix /app/k',
+  'rollback /app/k --from SOURCE',
+])('`%s --prune` keeps a leased key of the target, and succeeds', async (template) => {
+  await cluster.delete('/app/', '/app0')
+  for (const key of ['from/plain', 'from/held', 'k/plain', 'k/held'])
+    await cluster.put(`/app/${key}`, 'new')
+  await writeFile(file('from.jsonl'), (await cli('export /app/from')).stdout)
+  const line = `${template.replace('SOURCE', String(await cluster.revision()))} --prune`
+  await cluster.put('/app/k/live', 'old', targetLease)
+  for (const flags of ['--yes', '--yes --exit-code', '--yes --leases skip --exit-code']) {
+    await cluster.put('/app/k/extra', 'old')
+    const { code, stderr } = await cli(`${line} ${flags}`)
+    expect([code, await dump()], stderr).toEqual([0, 'held=new live=old* plain=new'])
+  }
+  expect((await cli(`${line} --dry-run --exit-code`)).code).toBe(0)
+})
+
+test('`rollback --changes` fails if it keeps a leased key that those revisions created', async () => {
+  await cluster.put('/app/k/new', 'new', targetLease)
+  expect((await cli(`rollback --changes ${await cluster.revision()} --yes`)).code).toBe(7)
+  expect(await dump()).toContain('new=new*')
+})
+
+describe('a key that keeps its value', () => {
+  const changed = 'gained=v* lost=v renewed=v* same=v*'
+  let revision = 0
+  beforeEach(async () => {
+    await cluster.delete('/app/', '/app0')
+    await cluster.put('/app/k/gained', 'v')
+    for (const name of ['lost', 'renewed', 'same'])
+      await cluster.put(`/app/k/${name}`, 'v', lockLease)
+    revision = await cluster.revision()
+    await cli('snapshot save FILES/leases.db')
+    await writeFile(file('leases.jsonl'), (await cli('export /app/k')).stdout)
+    await cluster.put('/app/k/lost', 'v')
+    for (const name of ['gained', 'renewed']) await cluster.put(`/app/k/${name}`, 'v', targetLease)
+  })
+
+  test.each([
+    ['--from BEFORE', 7, changed],
+    ['--from BEFORE --leases skip', 0, changed],
+    ['--from BEFORE --leases keep', 0, 'gained=v lost=v* renewed=v* same=v*'],
+    ['--from BEFORE --leases drop', 0, 'gained=v lost=v renewed=v* same=v*'],
+    ['--from FILES/leases.db --leases renew', 0, 'gained=v lost=v* renewed=v* same=v*'],
+    ['--from FILES/leases.jsonl --leases drop', 0, 'gained=v lost=v renewed=v* same=v*'],
+    ['--changes CHANGES', 7, changed],
+    ['--changes CHANGES --leases keep', 0, 'gained=v lost=v* renewed=v* same=v*'],
+    ['--changes CHANGES --leases drop', 0, 'gained=v lost=v renewed=v* same=v*'],
+  ])(
+    '`rollback %s` exits with %i and leaves %s, also if repeated',
+    async (flags, code, expected) => {
+      const line = `rollback /app/k ${flags} --yes`
+        .replace('BEFORE', `${revision}`)
+        .replace('CHANGES', `${revision + 1}-${revision + 3}`)
+      expect([(await cli(line)).code, await dump()]).toEqual([code, expected])
+      expect(await cli(line)).toMatchObject({ code, stdout: 'nothing to change\n' })
+    },
+  )
+
+  test('the preview lists it', async () => {
+    const { stdout } = await cli(
+      `rollback /app/k --from ${revision} --leases keep --dry-run --diff`,
+    )
+    expect(stdout.match(/^~ \S+/gm)).toEqual(['~ /app/k/gained', '~ /app/k/lost'])
+  })
+
+  test.each([
+    'diff /app/k --from FILES/leases.db --exit-code',
+    'copy /app/k --from FILES/leases.db --leases renew',
+    'import FILES/leases.jsonl --leases renew',
+  ])('`%s` compares only values', async (line) => {
+    expect([(await cli(line)).code, await dump()]).toEqual([0, changed])
+  })
+})

@@ -82,7 +82,7 @@ export const keyScenarios: readonly Scenario[] = [
       await writeAppKeys(trial)
       await trial.tsctl('rollback /app/ --deleted')
       await trial.tsctl('rollback --changes 3 --yes')
-      await trial.tsctl('rollback /app/dir/ --from 6 --prune --yes')
+      await trial.tsctl('rollback /app/dir --from 6 --prune --yes')
       expect((await trial.state()).keys).toEqual([
         '/app/a=1, version 3',
         '/app/gone=last, version 1',

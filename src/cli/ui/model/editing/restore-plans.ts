@@ -12,6 +12,7 @@ import {
   type PlanItem,
   type PlannedChange,
   planChange,
+  restoreComparison,
 } from '../../../../data/keyspace/plans/plan.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import { formatCount } from '../../../../platform/plural.js'
@@ -51,7 +52,8 @@ export async function planRestoreToMoment(
   // A user who chooses a single key also asks for its deletion if it did not exist then.
   const prune = key !== undefined || includesKind(intent, 'added')
   let addedLeasedCount = 0
-  for await (const batch of compareSources({ before: current, after: desired }, range)) {
+  const sides = { before: current, after: desired }
+  for await (const batch of compareSources(sides, range, restoreComparison(leases))) {
     for (const difference of batch) {
       const isAdded = key === undefined && difference.after === undefined
       if (isAdded) collector.offer('added', difference.key)
@@ -65,7 +67,7 @@ export async function planRestoreToMoment(
   const flags = ['--from', revision, ...(hasLeasedKeys ? collector.leaseFlags : [])]
   let args: readonly string[]
   if (key === undefined) {
-    // `--prune` refuses a prefix that ends with the separator unless it is forced.
+    // Without `--force`, `--prune` refuses the root, and with `--yes` any final separator.
     const pruneFlags = prune ? ['--prune', '--force'] : []
     args = commandArgs(['rollback'], [bytesToArg(below)], [...flags, ...pruneFlags])
   } else if (steps.some(({ value }) => value === undefined)) args = commandArgs(['del'], [key])

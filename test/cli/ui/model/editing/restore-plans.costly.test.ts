@@ -57,6 +57,24 @@ test.each<[OptionalKind[], Record<string, string>]>([
   expect(await writeBothWays(intent)).toEqual({ '/app': 'new', '/app/a': 'old', ...expected })
 })
 
+test('a key that has only gained or lost a lease is restored with the leased keys', async () => {
+  const lease = await cluster.grantLease()
+  await cluster.put('/app/gained', 'v')
+  await cluster.run('put', '/app/lost', 'v', '--lease', lease)
+  const at = String(cluster.revision())
+  await cluster.run('put', '/app/gained', 'v', '--lease', lease)
+  await cluster.put('/app/lost', 'v')
+  const intent = { what: 'restore', key: undefined, prefix: '/app/', at, include: [] } as const
+  expect(await cluster.ui.call('plan', intent)).toMatchObject({
+    items: [],
+    restore: { options: [{ kind: 'leased', count: 2 }] },
+  })
+  expect(await writeBothWays({ ...intent, include: ['leased'] })).toEqual({
+    '/app/gained': 'v',
+    '/app/lost': 'v (leased)',
+  })
+})
+
 test('restores a changed or deleted key onto its lease, unless that has ended', async () => {
   const lease = await cluster.grantLease()
   await cluster.run('put', '/k', 'old', '--lease', lease)
