@@ -189,7 +189,8 @@ async function prepareCommand(invocation: Invocation): Promise<PreparedCommand> 
     return command.prepare(localFlags(resolved, values), positionals, line)
   } catch (error) {
     // etcdctl has one message for every wrong number, which often says that an argument is missing.
-    const text = error instanceof UsageError ? findExtraArgs(declaredLine(invocation)) : undefined
+    const text =
+      error instanceof UsageError ? findExtraArgs(declaredLine(invocation), line) : undefined
     if (text !== undefined && planAudience(io).gets('remedy')) output.notify({ kind: 'hint', text })
     throw error
   }

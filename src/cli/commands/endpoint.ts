@@ -200,8 +200,7 @@ async function queryEachEndpoint<T extends { header?: ResponseHeader | undefined
       failures.push(error)
     }
   }
-  // Scripts get etcdctl's standard error, and its last line.
-  if (rows.length > 1 && (ctx.isStrict || ctx.audience.gets('hint'))) {
+  if (rows.length > 1 && !ctx.isDropIn) {
     const problem = await describeMixedClusters(
       rows.map(({ endpoint, response }) => ({ endpoint, clusterId: response.header?.cluster_id })),
     )

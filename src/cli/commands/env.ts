@@ -68,7 +68,7 @@ export const envCommand = defineCommand({
     const named = new Set([...spellings, ...(only ?? [])])
     const inherited = Object.entries(ctx.env).filter(([name]) => !named.has(name))
     const childEnv = { ...Object.fromEntries(inherited), ...env }
-    const exit = await supervise(ctx, command, childEnv, { stdin: 'inherit' })
+    const exit = await supervise(ctx, command, childEnv, { stdin: ctx.input.forChild })
     if (exit.kind === 'unstarted' && exit.error.code === 'E2BIG') throw tooLargeError(variables)
     throwIfFailed(exit)
   },

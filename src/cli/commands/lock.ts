@@ -47,8 +47,8 @@ export interface LockOptions {
   ttlSeconds: number
   /** The value of --wait, or undefined to wait without a limit. */
   waitMs: number | undefined
-  /** Whether the command gets the standard input of tsctl. As in etcdctl, the default is none. */
-  passesStdin: boolean
+  /** The value of --stdin: whether the command gets the standard input of tsctl. */
+  passesStdin: boolean | undefined
 }
 
 export const lockCommand = defineCommand({
@@ -67,7 +67,7 @@ export const lockCommand = defineCommand({
         'exit with 7 if the lock is not free within this time; 0 tries once',
         parseShortDurationMs,
       )
-      .option('--stdin', 'pass standard input to the command, which otherwise gets none'),
+      .option('--stdin', 'pass standard input to the command; --stdin=false gives it none'),
   options: parseLockOptions,
   effect: 'acquire',
   outcome: { kind: 'get' },
@@ -109,7 +109,7 @@ interface LockFlags {
 }
 
 export function parseLockOptions(
-  { ttl, wait: waitMs, stdin: passesStdin = false }: LockFlags,
+  { ttl, wait: waitMs, stdin: passesStdin }: LockFlags,
   args: readonly string[],
 ): LockOptions {
   const [name, ...command] = args
@@ -241,7 +241,8 @@ async function runLocked(
   const env = { ETCD_LOCK_KEY: bytesToArg(mutex.key), ETCD_LOCK_REV: revision, ...ctx.env }
   using loss = watchForLoss(session, ctx.clock)
   if (loss.isDetected) throw sessionExpiredError()
-  const stdin = passesStdin ? 'inherit' : 'ignore'
+  // etcdctl gives the command no input.
+  const stdin = (passesStdin ?? !ctx.isDropIn) ? ctx.input.forChild : 'ignore'
   const exitStatus = await supervise(ctx, command, env, { stdin, termination: loss.detected })
   if (loss.isDetected) {
     const cause = session.lost.aborted ? 'the lock was lost' : 'the lock could not be renewed'

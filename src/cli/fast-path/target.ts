@@ -14,7 +14,7 @@ import type { Address } from '../../protocol/grpc/address.js'
 import type { ProgramName } from '../framework/arguments/program.js'
 import type { Environment } from '../framework/command.js'
 import { loadSelectedContext, selectContext } from '../framework/contexts/current.js'
-import { findDefaultGuard } from '../framework/contexts/guards.js'
+import { findDefaultContext } from '../framework/contexts/guards.js'
 import { locateContextsFile } from '../framework/flags/contexts-location.js'
 import type { FlagName, SimpleArguments } from './arguments.js'
 
@@ -58,7 +58,8 @@ export async function findTarget(
   const isDropIn = program === 'etcdctl' && !isStrict && !flags.has('context')
   // Only the full CLI enforces a guard.
   if (!isRead && !isDropIn && (selection === undefined || selection.isGuardOnly)) {
-    if (await findDefaultGuard(endpointsOf(flags, env).split(','), env)) return undefined
+    const endpoints = endpointsOf(flags, env).split(',')
+    if ((await findDefaultContext(endpoints, env))?.guard !== undefined) return undefined
   }
   if (selection === undefined) return createTarget(flags, env)
   try {

@@ -96,14 +96,32 @@ export async function parseAccessFile(
   })
 }
 
-/** Returns a warning for each key or prefix that is written as a pattern or a list. */
-export function describePatterns({ name, roles }: AccessFile): string[] {
-  return [...(roles?.values() ?? [])].flat().flatMap(({ key, range_end: end, line }) => {
-    if (end.length > 0 && !end.equals(prefixRange(key).range_end)) return []
-    const wildcard = describeWildcard(String(key))
-    const text = wildcard ? `${wildcard}; write a prefix without it` : describeKeyList(String(key))
-    return text === undefined ? [] : `${name}, line ${line}: ${text}`
-  })
+export interface PatternGrant {
+  readonly role: string
+  readonly grant: DeclaredGrant
+  readonly isWildcard: boolean
+  readonly message: string
+}
+
+/** Returns each grant whose key or prefix is written as a pattern or a list. */
+export function findPatternGrants({ name, roles = new Map() }: AccessFile): PatternGrant[] {
+  return [...roles].flatMap(([role, grants]) =>
+    grants.flatMap((grant) => {
+      const { key, range_end: end, line } = grant
+      if (end.length > 0 && !end.equals(prefixRange(key).range_end)) return []
+      const wildcard = describeWildcard(String(key))
+      const text = wildcard
+        ? `${wildcard}; write a prefix without it`
+        : describeKeyList(String(key))
+      if (text === undefined) return []
+      return {
+        role,
+        grant,
+        isWildcard: wildcard !== undefined,
+        message: `${name}, line ${line}: ${text}`,
+      }
+    }),
+  )
 }
 
 const emptyBlockMessage =

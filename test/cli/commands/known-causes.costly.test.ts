@@ -34,8 +34,9 @@ describe.concurrent('the end of a lease', () => {
     expect(`${result.stdout}`).toBe('lease 0000000000000001 expired or revoked.\n')
   })
 
-  test('if a server confirms it, nothing is added', async () => {
-    expect(await tsctl('lease keep-alive 1 --strict=all')).toMatchObject({ code: 0, stderr: '' })
+  test('if a server confirms it, the error has no doubt', async () => {
+    const stderr = 'Error: the lease has ended, and its keys are deleted\n'
+    expect(await tsctl('lease keep-alive 1 --strict=all')).toMatchObject({ code: 1, stderr })
   })
 
   test.each([
@@ -106,8 +107,6 @@ test('member add of a listed member gives the remedy before any prompt', async (
 })
 
 test.each([
-  ['{ prefix: /app/* }', /line 3: a final \* is/],
-  ['{ key: /app/* }', /line 3: a final \* is/],
   ['/app/, /db/', /line 3: a comma is/],
   ['{ key: "cn=ann,dc=example" }', /^$/],
 ])('auth import checks the permission %s, and accepts it', async (range, warning) => {

@@ -113,15 +113,21 @@ async function* renewals(...ttls: string[]) {
   for (const TTL of ttls) yield LeaseKeepAliveResponse.fromPartial({ ID, TTL })
 }
 
-test('keep-alive prints each renewal and exits with 0 when the lease ends', async () => {
-  const connection = () => ({ keepAlive: () => renewals('60', '60') })
-  const args = ['lease', 'keep-alive', '123456789abcdef0']
-  const result = await run(args, { connection })
-  expect(result.code).toBe(0)
-  expect(result.stdout.toString()).toBe(
-    `${'lease 123456789abcdef0 keepalived with TTL(60)\n'.repeat(2)}lease 123456789abcdef0 expired or revoked.\n`,
-  )
-})
+test.each([
+  ['tsctl', 1],
+  ['etcdctl', 0],
+] as const)(
+  'keep-alive of %s prints each renewal, and exits with %i when the lease ends',
+  async (program, code) => {
+    const connection = () => ({ keepAlive: () => renewals('60', '60') })
+    const args = ['lease', 'keep-alive', '123456789abcdef0']
+    const result = await run(args, { connection, program })
+    expect(result.code).toBe(code)
+    expect(result.stdout.toString()).toBe(
+      `${'lease 123456789abcdef0 keepalived with TTL(60)\n'.repeat(2)}lease 123456789abcdef0 expired or revoked.\n`,
+    )
+  },
+)
 
 test.each([
   ['tsctl', 2],
@@ -168,7 +174,7 @@ describeWithEtcd('leases of a real etcd', () => {
     await keepAliveRun.waitForOutput(/keepalived with TTL\(60\)\n/)
     expect(await call('lease', 'revoke', id)).toBe(`0 lease ${id} revoked\n`)
     expect(await etcd.etcdctl(['get', 'k'])).toBe('')
-    expect(await call('lease', 'keep-alive', id)).toBe(`0 lease ${id} expired or revoked.\n`)
+    expect(await call('lease', 'keep-alive', id)).toMatch(`1 lease ${id} expired or revoked.\n`)
     expect(await call('lease', 'timetolive', id)).toBe(`0 lease ${id} already expired\n`)
   })
 })

@@ -1,15 +1,19 @@
 // Tests `lock` as a real process that receives signals or is killed before it can clean up. These
 // tests need the build, which `npm test` makes first.
 
-import { type ChildProcess, spawn } from 'node:child_process'
+import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { symlinkSync } from 'node:fs'
+import path from 'node:path'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
+import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { startServer as startBundled } from '../../../src/sdk/test-server/library.js'
 import { run } from '../../support/cli/run.js'
 import { etcdctl } from '../../support/cli/tools.js'
-import { programArgv } from '../../support/programs/program.js'
+import { testDir } from '../../support/disks/test-dirs.js'
+import { programArgv, programFile } from '../../support/programs/program.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { describeWithEtcd, needsEtcdIf, startRealEtcd } from '../../support/servers/real-etcd.js'
 
@@ -48,13 +52,32 @@ function processTests(startServer: () => Promise<RunningServer>): void {
   afterAll(() => server[Symbol.asyncDispose]())
 
   test.each([
-    [[], 'read '],
+    [[], 'read input'],
     [['--stdin'], 'read input'],
+    [['--stdin=false'], 'read '],
   ])('with the flags %j, the command prints %j', async (flags, expected) => {
     const args = ['lock', 'n', ...flags, '--', 'sh', '-c', 'echo "read $(cat)"']
     const { child, firstLine, ended } = start(args, server.endpoint)
     child.stdin?.end('input')
     expect([await firstLine, (await ended).code]).toEqual([expected, 0])
+  })
+
+  test('under the name etcdctl, the command gets no input', () => {
+    const link = path.join(testDir(), 'etcdctl')
+    symlinkSync(programFile, link)
+    const env = { ETCDCTL_ENDPOINTS: server.endpoint, PATH: process.env.PATH }
+    const output = promisify(execFile)(link, ['lock', 'n', 'cat'], { env })
+    output.child.stdin?.end('input')
+    return expect(output).resolves.toEqual({ stdout: '', stderr: '' })
+  })
+
+  test('after a piped password, the command gets no arbitrary part of the input', async () => {
+    const args = ['lock', 'n', '--user=ann', '--', 'sh', '-c', 'echo "read $(head -c 5)"']
+    const { child, ended } = start(args, server.endpoint)
+    const output = text(child.stdout ?? expect.unreachable())
+    // Most of the input is never read.
+    child.stdin?.on('error', () => undefined).end(`secret\n${'x'.repeat(2 ** 21)}`)
+    expect([await output, (await ended).code]).toEqual(['Password: \nread \n', 0])
   })
 
   // child-process.costly.test.ts sends SIGTERM to `lock` too.

@@ -4,7 +4,11 @@
 import path from 'node:path'
 import type { Connection } from '../../../connection/connect.js'
 import { isPasswordRejected } from '../../../connection/unnamed-errors.js'
-import { describePatterns, parseAccessFile } from '../../../data/access/access-file.js'
+import {
+  findPatternGrants,
+  type PatternGrant,
+  parseAccessFile,
+} from '../../../data/access/access-file.js'
 import {
   type AccessChange,
   describeKeptPasswords,
@@ -17,11 +21,7 @@ import {
   readClusterAccess,
 } from '../../../data/access/cluster-access.js'
 import { readPasswords, usersNeedingPasswords } from '../../../data/access/passwords.js'
-import { describeWildcard } from '../../../data/access/pattern-syntax.js'
-import {
-  createMistakeReporter,
-  type MistakeReporter,
-} from '../../../data/documents/likely-mistakes.js'
+import { createMistakeReporter } from '../../../data/documents/likely-mistakes.js'
 import { formatCount } from '../../../platform/plural.js'
 import { ExitCode } from '../../../platform/process/exit-codes.js'
 import type { Secret } from '../../../platform/secret.js'
@@ -52,7 +52,6 @@ export async function importAccess(ctx: CommandContext, options: AuthImportOptio
     isPiped ? 'standard input' : options.file,
     reportMistake,
   )
-  for (const text of describePatterns(file)) ctx.warning(text)
   const passwordDeps = { env: ctx.env, files: ctx.files, folder: path.dirname(options.file) }
   const { connection } = await openDestination(ctx)
   const call = ctx.commandTimeout()
@@ -87,7 +86,8 @@ export async function importAccess(ctx: CommandContext, options: AuthImportOptio
     certificateUser,
   }
   const { changes, notices, refusal } = planAccess(current, file, rules)
-  checkReplacedGrants(changes, reportMistake)
+  for (const pattern of findPatternGrants(file))
+    (isNewWildcard(pattern, changes) ? reportMistake : ctx.warning)(pattern.message)
   if (options.dryRun) {
     await printChanges(ctx, changes)
     printNotices(ctx, notices)
@@ -125,16 +125,20 @@ export async function importAccess(ctx: CommandContext, options: AuthImportOptio
   refuse('the import is incomplete', problem ?? describeMissingPassword(missing))
 }
 
-/** A new key with a final * only causes a warning, because an export may have a real one. */
-function checkReplacedGrants(changes: readonly AccessChange[], report: MistakeReporter): void {
-  for (const change of changes) {
-    const wildcard = change.kind === 'grant' && describeWildcard(String(change.grant.key))
-    if (!wildcard || !changes.some((it) => it.kind === 'revoke' && it.role === change.role))
-      continue
-    const role = displayName(change.role)
-    report(`role ${role} would lose a permission, and gain one in which ${wildcard}`)
-  }
-}
+/** An export may have a real final *, and the role root may do everything anyway. */
+const isNewWildcard = (
+  { role, grant, isWildcard }: PatternGrant,
+  changes: readonly AccessChange[],
+): boolean =>
+  isWildcard &&
+  role !== 'root' &&
+  changes.some(
+    (it) =>
+      it.kind === 'grant' &&
+      it.role === role &&
+      it.grant.key.equals(grant.key) &&
+      it.grant.range_end.equals(grant.range_end),
+  )
 
 function refuse(outcome: string, reason: string | undefined): void {
   if (reason !== undefined)

@@ -48,10 +48,11 @@ export async function renewUntilEnd(ctx: CommandContext, leaseId: string): Promi
   }
   if (ctx.signal.aborted) return
   await ctx.out.print({ kind: 'leaseKeepAliveEnd', leaseId })
-  if (isEndConfirmed) return
   const cause = connection.lastConnectError ?? renewalError
-  warnOfUnconfirmedEnd(ctx, cause)
+  if (!isEndConfirmed) warnOfUnconfirmedEnd(ctx, cause)
   // etcdctl exits with 0.
-  if (!ctx.isDropIn)
-    throw new CommandError('the lease may still exist', { code: 'noConnection', cause })
+  if (ctx.isDropIn) return
+  throw isEndConfirmed
+    ? new CommandError('the lease has ended, and its keys are deleted')
+    : new CommandError('the lease may still exist', { code: 'noConnection', cause })
 }

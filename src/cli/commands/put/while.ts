@@ -62,7 +62,7 @@ export async function putWhile(ctx: CommandContext, options: PutWhileOptions): P
         : ctx.warning(`${name} ${lossTexts[loss]}`),
   })
   try {
-    const exit = await supervise(ctx, command, ctx.env, { stdin: 'inherit', termination })
+    const exit = await supervise(ctx, command, ctx.env, { stdin: ctx.input.forChild, termination })
     if (refusal !== undefined) throw refusal
     throwIfFailed(exit)
   } finally {

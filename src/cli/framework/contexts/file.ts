@@ -35,6 +35,7 @@ import {
   type ClusterContext,
   fileKeys,
   type GlobalFlag,
+  type GuardingContext,
   globalFlags,
 } from '../flags/global-flags.js'
 import { UserArg } from '../flags/user-arg.js'
@@ -94,13 +95,13 @@ export async function loadContext(
 }
 
 /**
- * Returns the guard of the current context if that context lists one of `endpoints`. If the file is
- * invalid and mentions one of them, the guard is unknown, and the result refuses every write.
+ * Returns the current context if it lists one of `endpoints`. If the file is invalid and mentions
+ * one of them, the context's guard is unknown, and the result has one that refuses every write.
  */
-export async function loadDefaultGuard(
+export async function loadDefaultContext(
   location: ContextsLocation,
   endpoints: readonly string[],
-): Promise<GuardRules | undefined> {
+): Promise<GuardingContext | undefined> {
   let name = 'in the configuration file'
   let text: string | undefined
   try {
@@ -109,14 +110,15 @@ export async function loadDefaultGuard(
     const { currentName, getContext } = await parseContexts(text, location)
     if (currentName === undefined) return undefined
     name = currentName
-    const { values, guard } = getContext(name, false)
-    return listsAnyEndpoint(values, endpoints) ? guard : undefined
+    const context = getContext(name, false)
+    return listsAnyEndpoint(context.values, endpoints) ? context : undefined
   } catch (error) {
     if (!(error instanceof UsageError)) throw error
     // Such a file belongs to another user, as after `sudo` with the caller's HOME.
     if (error instanceof UnreadableFileError) return undefined
     if (text !== undefined && !mentionsAnyEndpoint(text, endpoints)) return undefined
-    return createGuardRules(name, { isReadOnly: false, prefixes: [], damage: error.message })
+    const guard = createGuardRules(name, { isReadOnly: false, prefixes: [], damage: error.message })
+    return { guard, backupLocation: undefined }
   }
 }
 

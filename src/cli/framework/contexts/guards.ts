@@ -7,7 +7,7 @@ import type { GuardRules } from '../../../connection/contracts/guard.js'
 import { isRegularFile } from '../../../platform/files/small-file.js'
 import type { Environment } from '../command.js'
 import { locateContextsFile } from '../flags/contexts-location.js'
-import type { ClusterContext, Settings } from '../flags/global-flags.js'
+import type { ClusterContext, GuardingContext, Settings } from '../flags/global-flags.js'
 
 interface GuardQuery {
   readonly endpoints: readonly string[]
@@ -18,28 +18,32 @@ interface GuardQuery {
 }
 
 /** Returns the guards of the cluster that has these settings. */
-export async function findGuards(
+export const findGuards = async (settings: Settings, query: GuardQuery): Promise<GuardRules[]> =>
+  (await findGuardingContexts(settings, query)).flatMap(({ guard }) => guard ?? [])
+
+/** Returns the contexts whose guards and backups protect the cluster that has these settings. */
+export async function findGuardingContexts(
   { context, guardContext: own, options }: Settings,
   { endpoints, inUse, env, isDropIn }: GuardQuery,
-): Promise<GuardRules[]> {
+): Promise<GuardingContext[]> {
   // Naming another context for the same cluster is the way to work without a guard.
   const isChosen = context !== undefined || own?.overridesFor(options) !== undefined
-  const guards = [own?.guard]
-  if (!isChosen && own === undefined && inUse?.guard !== undefined) {
+  const contexts: (GuardingContext | undefined)[] = [own]
+  if (!isChosen && own === undefined && inUse !== undefined) {
     const { listsAnyEndpoint } = await import('./own-endpoints.js')
-    if (listsAnyEndpoint(inUse.values, endpoints)) guards.push(inUse.guard)
+    if (listsAnyEndpoint(inUse.values, endpoints)) contexts.push(inUse)
   }
-  if (!isChosen && !isDropIn) guards.push(await findDefaultGuard(endpoints, env))
-  return guards.filter((guard) => guard !== undefined)
+  if (!isChosen && !isDropIn) contexts.push(await findDefaultContext(endpoints, env))
+  return contexts.filter((it) => it !== undefined)
 }
 
-/** Returns the guard of the default context if that context lists one of `endpoints`. */
-export async function findDefaultGuard(
+/** Returns the default context if it lists one of `endpoints`. */
+export async function findDefaultContext(
   endpoints: readonly string[],
   env: Environment,
-): Promise<GuardRules | undefined> {
+): Promise<GuardingContext | undefined> {
   const location = locateContextsFile(env)
   // A pipe may have been read already, and opening it again would block.
   if (location.file === undefined || !isRegularFile(location.file)) return undefined
-  return (await import('./file.js')).loadDefaultGuard(location, endpoints)
+  return (await import('./file.js')).loadDefaultContext(location, endpoints)
 }

@@ -446,6 +446,9 @@ export interface ClusterContext {
   readonly guard: GuardRules | undefined
 }
 
+/** The part of a context that protects its cluster, however a command names that cluster. */
+export type GuardingContext = Pick<ClusterContext, 'guard' | 'backupLocation'>
+
 export type SelectedEndpoints = Pick<GlobalOptions, 'endpoints' | 'discoverySrv'>
 
 /** Where the value of a global flag came from. */

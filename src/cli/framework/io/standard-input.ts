@@ -30,6 +30,14 @@ export class StandardInput {
     return this.#io.stdin
   }
 
+  /**
+   * The standard input of a child command. Reading a piped password also reads ahead, so the child
+   * would get an arbitrary part of the rest.
+   */
+  get forChild(): 'inherit' | 'ignore' {
+    return this.#isStreamOpen && !this.#io.stdin.isTTY ? 'ignore' : 'inherit'
+  }
+
   /** Prints `notice` if the user has to type the input, because the command would look hung. */
   chunks(notice?: string): AsyncIterable<Uint8Array> {
     // An open stream may have buffered input, which the faster `Io.input` would miss.

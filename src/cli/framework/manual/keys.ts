@@ -302,6 +302,6 @@ Renews a lease until the command is interrupted or the lease expires.
 - renew once
 $ tsctl lease keep-alive --once 32695410dcc0ca06
 * If the lease has expired or does not exist, the command prints "expired or revoked", and exits
-with 0. With --once, it exits with 2 instead.
+with 1. With --once, it exits with 2 instead.
 * The exit code is 2 if no server has responded for a whole TTL, because the lease may still exist.
 `

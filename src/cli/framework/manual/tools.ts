@@ -183,6 +183,7 @@ $ tsctl lock nightly --wait 0 -- echo working
 expires.
 * The exit code is 1 if the cluster does not respond. Even with a very short --wait, tsctl waits up
 to --command-timeout for that response.
+* The command inherits standard input, unless you add --stdin=false or pipe a password to tsctl.
 * The command receives the lock's key in ETCD_LOCK_KEY and its revision in ETCD_LOCK_REV.
 * The lock is released when the command exits, even if its background processes keep running.
 * To cancel a job that waits for the lock, revoke its lease. tsctl notices that within a third of

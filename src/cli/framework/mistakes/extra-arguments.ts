@@ -4,6 +4,8 @@
 import { ownValue } from '../../../platform/own-value.js'
 import { formatCount } from '../../../platform/plural.js'
 import { describeDetachedValue, findDetachedValues } from '../arguments/detached-value.js'
+import type { CommandContext } from '../command.js'
+import { selectContext } from '../contexts/current.js'
 import { endsWithChildCommand } from '../resolve-command.js'
 import { childIndex, type DeclaredLine, hasRangeBeforeChild, ownArgs } from './declared-line.js'
 
@@ -19,8 +21,10 @@ export const flagsForExtraArg: Readonly<Record<string, readonly [subject: string
     wait: ['a value', '--value'],
   }
 
+type Caller = Pick<CommandContext, 'env' | 'program'>
+
 /** Returns undefined unless the line has more arguments than its command declares. */
-export function findExtraArgs(line: DeclaredLine): string | undefined {
+export function findExtraArgs(line: DeclaredLine, caller: Caller): string | undefined {
   const { declaredArgs, argv = [], path } = line
   const isBeforeChild = hasRangeBeforeChild(line)
   if (line.hasHiddenArgs || declaredArgs.some((it) => it.variadic)) return undefined
@@ -35,17 +39,25 @@ export function findExtraArgs(line: DeclaredLine): string | undefined {
   const usage = names.length === 0 ? 'no arguments' : `only ${names.join(' ')}`
   const count = formatCount(extra.length, 'argument')
   const problem = `there ${extra.length === 1 ? 'is' : 'are'} ${count} too many`
-  const advice = adviseOnExtraArgs(line, extra)
+  const advice = adviseOnExtraArgs(line, extra, caller)
   return `${problem}: \`${path.join(' ')}\` takes ${usage}${advice ? `; ${advice}` : ''}`
 }
 
-function adviseOnExtraArgs(line: DeclaredLine, extra: readonly string[]): string | undefined {
+function adviseOnExtraArgs(
+  line: DeclaredLine,
+  extra: readonly string[],
+  caller: Caller,
+): string | undefined {
   const [subject, flag] = ownValue(flagsForExtraArg, line.path.join(' ')) ?? []
   if (flag !== undefined) return `pass ${subject} with ${flag}`
   if (hasRangeBeforeChild(line)) return 'to run a command, put `--` before it'
   if (extra.some((arg) => /^-./.test(arg))) return 'flags must come before the `--`'
-  if (line.declaredArgs.length === 0)
-    return 'select a cluster or a member with --context NAME or --endpoints URL'
+  if (line.declaredArgs.length === 0) {
+    // Without its context, an endpoint gets neither the CA nor the login.
+    return selectContext({ parsed: line, env: caller.env, program: caller.program }) === undefined
+      ? 'select a cluster or a member with --context NAME or --endpoints URL'
+      : 'select a cluster with --context NAME, or a member with --context NAME --endpoints URL'
+  }
   if (extra.includes('')) return 'one is empty, so is a shell variable unset?'
   return line.effect === 'store' ? 'a value with spaces needs quotes' : undefined
 }

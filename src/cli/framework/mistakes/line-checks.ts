@@ -2,10 +2,13 @@
 // result. No check reads a key, so the verdict on a line does not depend on today's data. A message
 // never repeats a value, which may be a secret.
 
+import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { namesFile } from '../../../platform/files/names-file.js'
 import { describeEmpty } from '../arguments/declaration.js'
+import { isPlainTextCommand } from '../cluster/plain-text.js'
 import type { CommandContext } from '../command.js'
 import { UsageError } from '../errors.js'
+import { fileKeys } from '../flags/global-flags.js'
 import { argsBeforeSeparator, childIndex, type DeclaredLine } from './declared-line.js'
 import { findExtraArgs } from './extra-arguments.js'
 import { findEmptyGrant, findMisreadKey, reportDoubtfulGrant } from './key-checks.js'
@@ -14,8 +17,9 @@ export function checkLine(ctx: CommandContext, line: DeclaredLine): void {
   if (ctx.isDropIn) return
   const problem =
     findPastedFlag(line) ??
-    findExtraArgs(line) ??
+    findExtraArgs(line, ctx) ??
     findFlagAfterChild(line) ??
+    findUnusedCertificate(line, ctx) ??
     findWrongSubject(line, ctx)
   if (problem !== undefined) throw new UsageError(problem)
   if (line.effect === 'grant') reportDoubtfulGrant(ctx, line)
@@ -78,6 +82,19 @@ export function findFlagAfterChild(line: DeclaredLine): string | undefined {
   if (positionalsBeforeSeparator > index + 1)
     return `the \`--\` among the command's arguments would not be passed to it; ${advice}`
   return undefined
+}
+
+/** A variable or a context is no evidence, because it may also serve other clusters. */
+function findUnusedCertificate(line: DeclaredLine, ctx: CommandContext): string | undefined {
+  const { path, values } = line
+  const flag = fileKeys.find((key) => values[key])
+  // The cast is safe, because `parseSourceFlag` parses the flag.
+  const from = values.from as SourceSpec | undefined
+  const readsElsewhere = values.snapshot || from?.kind === 'path' || from?.endpoints
+  if (flag === undefined || readsElsewhere) return undefined
+  if (!isPlainTextCommand(path[0], ctx.settings.options)) return undefined
+  const problem = `--${flag} has no effect, because every endpoint begins with http://`
+  return `${problem}; write https:// for TLS, or remove the flag to send plain text`
 }
 
 /** Other tools read standard input for the value `-`, and a file for `@FILE`. */

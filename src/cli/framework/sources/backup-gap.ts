@@ -1,5 +1,6 @@
-// This module warns before a compaction removes revisions that the context's backup lacks, which
-// would leave a gap in that backup. Every command that compacts passes through it.
+// This module warns before a compaction removes revisions that a linked backup lacks, which would
+// leave a gap in that backup. Every command that compacts passes through it. A backup counts
+// wherever the guards of its context apply.
 //
 // A running agent is always a little behind, and the files do not show that it has stopped until a
 // minute later. A backup that seems current is therefore given time to catch up.
@@ -10,6 +11,7 @@ import { pause, waitAtMost } from '../../../platform/time/pause.js'
 import { openEnd } from '../../../protocol/etcd/key-order.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import type { CommandContext } from '../command.js'
+import { findGuardingContexts } from '../contexts/guards.js'
 import { readContextBackupHealth } from './context-backup.js'
 
 /** The limit for each read, because a full cluster accepts no writes until it is compacted. */
@@ -20,11 +22,18 @@ const pollIntervalMs = 500
 
 /** Warns unless a compaction at `revision` is safe for the backup. Returns whether it warned. */
 export async function warnOfBackupGap(ctx: CommandContext, revision: bigint): Promise<boolean> {
-  const path = ctx.settings.context?.backupLocation
-  if (path === undefined || !(await removesRevisions(ctx, revision))) return false
-  const problem = await findProblem(ctx, path, Number(revision))
-  if (problem !== undefined) ctx.warning(`Warning: ${problem}`)
-  return problem !== undefined
+  const { settings, env, isDropIn } = ctx
+  const query = { endpoints: await ctx.endpoints(), inUse: settings.guardContext, env, isDropIn }
+  const contexts = await findGuardingContexts(settings, query)
+  const paths = new Set(contexts.flatMap(({ backupLocation }) => backupLocation ?? []))
+  if (paths.size === 0 || !(await removesRevisions(ctx, revision))) return false
+  for (const path of paths) {
+    const problem = await findProblem(ctx, path, Number(revision))
+    if (problem === undefined) continue
+    ctx.warning(`Warning: ${problem}`)
+    return true
+  }
+  return false
 }
 
 /** Returns false if the compaction will be refused. If that is not known, it returns true. */
@@ -41,7 +50,7 @@ async function removesRevisions(ctx: CommandContext, revision: bigint): Promise<
 async function findProblem(ctx: CommandContext, path: string, revision: number) {
   const { clock, signal } = ctx
   const limit = { clock, signal, ms: readTimeoutMs }
-  const read = () => waitAtMost(readContextBackupHealth(ctx, { isClusterUp: true }), limit)
+  const read = () => waitAtMost(readContextBackupHealth(ctx, { isClusterUp: true, path }), limit)
   const endMs = clock.now() + catchUpMs[parseS3Location(path) ? 'bucket' : 'folder']
   for (;;) {
     const health = await read()

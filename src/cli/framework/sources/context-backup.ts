@@ -31,9 +31,9 @@ export function contextBackupSpec(
 /** Returns undefined if there is no such backup. A cluster that is down is not contacted. */
 export async function readContextBackupHealth(
   ctx: CommandContext,
-  { isClusterUp, timeoutMs = 0 }: { isClusterUp: boolean; timeoutMs?: number },
+  options: { isClusterUp: boolean; timeoutMs?: number; path?: string },
 ): Promise<BackupHealth | undefined> {
-  const path = ctx.settings.context?.backupLocation
+  const { isClusterUp, timeoutMs = 0, path = ctx.settings.context?.backupLocation } = options
   if (path === undefined) return undefined
   const { readBackupHealth } = await import('../../../data/keyspace/backups/backup-health.js')
   const connection = isClusterUp ? await ctx.connect().catch(() => undefined) : undefined

@@ -14,6 +14,7 @@ import { absolutePath } from '../../../platform/files/absolute-path.js'
 import { isPemText } from '../../../platform/pem-text.js'
 import { absoluteEndpoint } from '../cluster/absolute-endpoint.js'
 import { flagsOfFirstCluster } from '../cluster/first-cluster-flags.js'
+import { isPlainTextCommand } from '../cluster/plain-text.js'
 import type { CommandContext } from '../command.js'
 import {
   fileKeys,
@@ -49,7 +50,7 @@ interface Route extends ClusterSettings {
 
 export function clusterArgs(
   { settings, env }: ClusterSettings,
-  target: Target | undefined,
+  { target, command }: { target: Target | undefined; command: unknown },
 ): readonly string[] {
   const { all, options, context, guardContext } = settings
   const usesContext = target === undefined && context !== undefined
@@ -58,7 +59,10 @@ export function clusterArgs(
   const isSuppliedByContext = guardContext?.overridesFor(cluster) !== undefined
   const route = { settings, env, target, usesContext, usesDiscovery, isSuppliedByContext }
   const foreignKeys = findForeignKeys(route)
-  const connectionArgs = all.flatMap((setting) => settingArgs(setting, route, foreignKeys))
+  const unusedKeys = isPlainTextCommand(command, cluster) ? fileKeys : []
+  const connectionArgs = all
+    .filter(({ flag }) => !unusedKeys.includes(flag.key))
+    .flatMap((setting) => settingArgs(setting, route, foreignKeys))
   if (usesContext) return ['--context', context.name, ...connectionArgs]
   const endpoints = cluster.endpoints.map(absoluteEndpoint).join(',')
   const endpointArgs = usesDiscovery ? [] : ['--endpoints', endpoints]

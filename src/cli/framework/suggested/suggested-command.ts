@@ -44,7 +44,7 @@ export function formatSuggestedCommand(
   ctx?: ClusterSettings,
   target?: Target,
 ): string {
-  const cluster = ctx === undefined ? [] : clusterArgs(ctx, target)
+  const cluster = ctx === undefined ? [] : clusterArgs(ctx, { target, command: args[0] })
   const hasBucket = args.some((arg) => typeof arg === 'string' && isBucketPath(arg))
   const bucket = ctx && hasBucket ? bucketArgs(ctx) : []
   return formatCommandLine(['tsctl', ...cluster, ...bucket, ...args])

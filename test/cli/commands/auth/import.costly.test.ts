@@ -219,16 +219,23 @@ function declareTests(
     },
   )
 
-  test('a prefix with a final * replaces a permission only with --force', async () => {
-    await importText('roles: { shop: [read: /shop/] }')
-    const before = await auth(['export'])
-    const pattern = 'roles: { shop: [read: { prefix: /shop/* }] }'
-    expect(await importText(pattern)).toMatch(/^1.*role shop would lose a permission.*--force/s)
-    expect(await auth(['export'])).toBe(before)
-    expect(await importText(pattern.replace('shop:', 'dns:'))).toMatch(/^0.*not a wildcard/s)
-    expect(await importText(pattern, '--force')).toMatch(/^0/)
-    expect(await auth(['export'])).not.toContain('/shop/\n')
-  })
+  test.each(['prefix', 'key'])(
+    'a %s with a final * is granted only with --force',
+    async (field) => {
+      await importText('roles: { shop: [read: /shop/] }')
+      const before = await auth(['export'])
+      const pattern = `roles: { shop: [read: { ${field}: /shop/* }] }`
+      const refusal = /^1.*line 1: a final \* is a part of the key.*--force/s
+      expect(await importText(pattern)).toMatch(refusal)
+      expect(await importText(pattern, '--dry-run')).toMatch(refusal)
+      expect(await importText(pattern.replace('shop:', 'dns:'))).toMatch(refusal)
+      expect(await auth(['export'])).toBe(before)
+      expect(await importText(pattern, '--force')).toMatch(/^0/)
+      expect(await auth(['export'])).toContain('/shop/*')
+      expect(await importText(pattern.replace(']', ', write: /dns/*/]'))).toMatch(/^0/)
+      expect(await auth(['export'])).toContain('/dns/*/')
+    },
+  )
 
   test('the password of a user who becomes certificateOnly stops the import, and is removed on request', async () => {
     await importText(firstFile)

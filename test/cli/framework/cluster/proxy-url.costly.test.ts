@@ -58,8 +58,10 @@ describe.each([
     proxy = await startProxy({ hosts, login })
     return () => proxy[Symbol.asyncDispose]()
   })
-  const flagsFor = (url: string): string =>
-    `--endpoints ${url} --cacert ${cacert} --proxy-url ${proxy.url}`
+  function flagsFor(url: string): string {
+    const tls = url.startsWith('https') ? ` --cacert ${cacert}` : ''
+    return `--endpoints ${url}${tls} --proxy-url ${proxy.url}`
+  }
 
   test.each(['http', 'https'])('a large value is written and read over %s', async (scheme) => {
     const flags = flagsFor(scheme === 'http' ? plainUrl : secureUrl)

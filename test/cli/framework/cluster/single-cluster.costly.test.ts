@@ -135,12 +135,16 @@ test('a single put is allowed, because its one request reaches only one cluster'
   expect(await runOnBothClusters(['put', 'k', 'v'])).toMatchObject({ code: 0 })
 })
 
-test.each(['status', 'hashkv'])('endpoint %s warns only on a terminal', async (subcommand) => {
+test.each(['status', 'hashkv'])('endpoint %s warns, except as etcdctl', async (subcommand) => {
+  const args = ['endpoint', subcommand]
+  const warned = await runOnBothClusters(args)
+  expect(warned).toMatchObject({ code: 0, stderr: expect.stringContaining('belong to 2 clusters') })
+  expect(`${warned.stdout}`.trim().split('\n')).toHaveLength(2)
+  const quiet = { code: 0, stderr: '' }
   const env = { ETCDCTL_ENDPOINTS: `${one.endpoint},${other.endpoint}` }
-  const terminal = { columns: 200 }
-  const shown = await run(['endpoint', subcommand], { env, ...probing, terminal })
-  expect(shown).toMatchObject({ code: 0, stderr: expect.stringContaining('belong to 2 clusters') })
-  expect(await runOnBothClusters(['endpoint', subcommand])).toMatchObject({ code: 0, stderr: '' })
+  expect(await run(args, { env, ...probing, program: 'etcdctl' })).toMatchObject(quiet)
+  const sameCluster = { ETCDCTL_ENDPOINTS: `${one.endpoint},${one.endpoint}` }
+  expect(await run(args, { env: sameCluster, ...probing })).toMatchObject(quiet)
 })
 
 describe('after a failover to another cluster', () => {

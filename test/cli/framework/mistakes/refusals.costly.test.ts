@@ -13,15 +13,17 @@ import { type EmbeddedServer, startEmbedded } from '../../../support/servers/emb
 import { readStoredState } from '../../../support/servers/stored-state.js'
 import { runWithFastPath } from '../../fast-path/run.js'
 
+const caFile = path.join(import.meta.dirname, '../../../../fixtures/tls/ca.crt')
+
 let server: EmbeddedServer
 let contexts: ContextsFixture
 
-/** DIR is a temporary folder, URL the server, and JOB a script that does nothing. */
+/** DIR is a temporary folder, URL the server, CA a certificate, and JOB a script that does nothing. */
 function argsOf(line: string): string[] {
-  const names = { NODE: process.execPath, DIR: contexts.folder, URL: server.endpoint }
+  const names = { NODE: process.execPath, DIR: contexts.folder, URL: `http://${server.endpoint}`, CA: caFile }
   const withJob = line.replace('JOB', 'NODE DIR/job.js')
   return [...withJob.matchAll(/'([^']*)'|\S+/g)].map(([arg, quoted]) =>
-    (quoted ?? arg).replace(/NODE|DIR|URL/, (name) => names[name]),
+    (quoted ?? arg).replace(/NODE|DIR|URL|^CA$/, (name) => names[name]),
   )
 }
 
@@ -62,7 +64,7 @@ async function refusalOf(line: string, options: RunOptions = {}) {
 
 beforeAll(async () => {
   server = await startEmbedded({ storage: 'memory' })
-  const at = `endpoints: [${server.endpoint}]`
+  const at = `endpoints: [http://${server.endpoint}]`
   contexts = await withContexts(
     `current: dev\ncontexts:\n  dev:\n    ${at}\n  admin:\n    ${at}\n    user: root:pw\n`,
   )
@@ -209,34 +211,38 @@ const refusals: [Call, number, string, Call][] = [
   ["lock '' JOB", 128, 'the name is empty', 'lock j JOB'],
   ["elect '' me", 128, 'the name is empty', 'lock j JOB'],
 
-  [
-    'copy /staging/shop /prod/ --prune -y',
+  ...[
+    'copy /staging/shop DEST',
+    'copy /staging/shop/ DEST',
+    'copy /staging/shop/ DEST --dry-run',
+    'import DIR/shop.yaml --to-prefix DEST',
+    'import DIR/shop.jsonl --to-prefix DEST',
+    'rollback DEST --from 2',
+  ].map((line): (typeof refusals)[number] => [
+    `${line.replace('DEST', '/prod/shop/')} --prune -y`,
     128,
-    '--force',
-    'copy /staging/shop /prod/shop --prune -y',
-  ],
-  [
-    'copy /staging/ /prod/ --prune --dry-run',
-    128,
-    '--force',
-    'copy /staging/ /prod/ --prune -y --force',
-  ],
+    'is a shell variable unset? If not, write the folder without its final separator',
+    `${line.replace('DEST', '/prod/shop')} --prune -y`,
+  ]),
+  ['copy a:b c: --separator : --prune -y', 128, 'ends with :', 'copy /app /new --prune'],
   ["copy '' --from DIR/s.db --prune", 128, 'is empty', "copy '' --from DIR/s.db --prune --force"],
-  ['copy a:b c: --separator : --prune', 128, 'ends with :', 'copy /app /new --prune'],
   ["rollback '' --from 2 --prune -y", 128, '--force', "rollback '' --from 2 --prune -y --force"],
-  ['rollback / --from 2 --prune -y', 128, '--force', 'rollback /prod/ --from 2 --prune -y'],
   [
-    'import DIR/shop.yaml --to-prefix /prod/ --prune -y',
+    'rollback / --from 2 --prune --dry-run',
     128,
-    '--force',
-    'import DIR/shop.yaml --to-prefix /prod/ --prune -y --force',
+    'is only /',
+    'rollback / --from 2 --prune -y --force',
   ],
-  [
-    'import DIR/shop.jsonl --to-prefix /prod/ --prune -y',
-    128,
-    '--force',
-    'import DIR/shop.jsonl --to-prefix /prod/shop/ --prune -y',
-  ],
+
+  ...[
+    'put /k 1',
+    'get /app/a',
+    'get /app/a --from @2',
+    'del /app/a',
+    "txn --then 'put /k 1'",
+    watch('/app/a'),
+  ].map((line): (typeof refusals)[number] => [`--cacert CA ${line}`, 128, 'write https://', line]),
+  ['put /k s3cret --cert CA --key CA', 128, '--cert has no effect', 'put /k 1'],
 
   [
     txn('\nget /app/a --print-value-only\n\n\n'),
@@ -280,7 +286,17 @@ test.for<Call>([
   ],
   ...[watch('/app/ /app0'), 'wait /app --deleted --prefix=false', 'ls /certs/*.example.com'],
   ...[grant('/ --prefix'), grant('/app/ /app0'), grant('foo')],
-  'copy /staging/shop/ /prod/shop/ --prune --yes',
+  'copy /staging/ /prod/ --prune --dry-run',
+  'copy /staging/shop/ /new/ --prune',
+  'copy /staging/ /prod/ --prune --yes --force',
+  'import DIR/shop.yaml --to-prefix /prod/ --prune --yes --force',
+  ...[
+    'member list',
+    'endpoint health --cluster',
+    'get /app/a --from DIR/s.db',
+    'get /app/a --from URL',
+  ].map((line) => `${line} --cacert CA`),
+  withEnv({ ETCDCTL_CACERT: caFile }),
   'copy /staging/ /prod/ --yes',
   'import DIR/shop.jsonl --prune --yes',
   "get /app/a --user ''",
@@ -331,10 +347,45 @@ test('the fast path still serves correct lines', async () => {
     })
 })
 
-test('--prune does not offer the destination without its separator', async () => {
-  expect(await refusalOf('copy /staging/shop /prod/ --prune')).not.toMatch(/\/prod(?!\/)/)
-  await outputOf('copy /staging/shop /prod/shop --prune --yes')
-  expect(await listKeys()).toEqual(allKeys.map((key) => key.replace('old', 'new')))
+test('--prune with an unset name deletes no other application, with or without --yes', async () => {
+  await outputOf('copy /staging /staging2/apps --yes')
+  await outputOf('copy /prod /prod2/apps --yes')
+  const line = 'copy /staging2/apps/ /prod2/apps/ --prune'
+  expect(await refusalOf(`${line} --yes`)).toMatch(/^128 .*shell variable/)
+  expect(await refusalOf(line)).toMatch(/^7 .*would delete 2 keys/)
+  await outputOf('copy /staging/shop/ /prod/shop --prune --yes')
+  expect((await listKeys()).filter((key) => key.startsWith('/prod/'))).toEqual([
+    '/prod/billing/key',
+    '/prod/shop/new',
+  ])
+})
+
+test('the name etcdctl accepts a CA beside plain endpoints', async () => {
+  await outputOf('put /k 1 --endpoints URL --cacert CA', { program: 'etcdctl' })
+  expect(await listKeys()).toContain('/k')
+})
+
+test('the advice for an extra argument keeps the context', async () => {
+  const advice = 'a member with --context NAME --endpoints URL'
+  expect(await refusalOf('defrag m2')).toContain(advice)
+  expect(await refusalOf('defrag m2 --endpoints URL')).not.toContain(advice)
+})
+
+test.for([
+  'copy /staging/sho /new',
+  'copy /staging/sho /new --prune',
+  'copy /staging/sho /new --move',
+])('`%s` offers no letter as a separator', async (line) => {
+  const refusal = await refusalOf(line)
+  expect(refusal).toMatch(/^1 .*write \/staging\/sho\/$/m)
+  expect(refusal).not.toContain('--separator')
+})
+
+test('the separator that copy offers after punctuation gives the meant names', async () => {
+  await outputOf('put /jobs/2025-01 a')
+  const [flag] = /--separator=\S+/.exec(await refusalOf('copy /jobs/2025- /old/2025-')) ?? []
+  await outputOf(`copy /jobs/2025- /old/2025- ${flag}`)
+  expect(await listKeys()).toContain('/old/2025-01')
 })
 
 test('`import --prune` refuses an empty prefix even with --force', async () => {
@@ -361,7 +412,8 @@ test.each(['new: 1\npassword: #k7q\n', 'error: not found\n'])(
   async (stdin) => {
     const line = (prefix: string) =>
       `import - --format yaml --to-prefix ${prefix} --prune -y --force`
-    expect(await refusalOf(line('/prod/'), { stdin })).toMatch(/^128 .*does not accept both/s)
+    expect(await refusalOf(line('/prod/'), { stdin })).toMatch(/^128 .*shell variable/s)
+    expect(await refusalOf(line('/'), { stdin })).toMatch(/^128 .*does not accept both/s)
     await outputOf(line('/prod/shop'), { stdin })
     expect(await listKeys()).toContain('/prod/billing/key')
   },

@@ -87,6 +87,36 @@ test.each([
   expect((await tsctl(`${line} --yes --strict`)).stdout).toMatch(/^compacted revision 6\n/)
 })
 
+test.each([
+  ['compaction 6 --endpoints URL', {}],
+  ['compaction 6 --endpoints URL --context prod', {}],
+  ['compaction --keep 0', { ETCDCTL_ENDPOINTS: 'URL' }],
+  ['defrag --compact 0 --endpoints URL', {}],
+])("`%s` with %j needs --yes to pass the default context's backup", async (line, variables) => {
+  await fallBehind({ ageMs: 3_600_000 })
+  await contexts.run(['context', 'use', 'prod'])
+  const env = JSON.parse(JSON.stringify(variables).replace('URL', server.endpoint))
+  const compact = (flags = '') =>
+    tsctl(`${line.replace('URL', server.endpoint)}${flags}`, { program: 'tsctl', env })
+  expect(await compact()).toMatchObject({ code: 7, stdout: '' })
+  expect((await tsctl('get a --rev 3 --raw')).stdout).toBe('2')
+  expect((await compact(' --yes')).stdout).toMatch(/^compacted revision 6\n/)
+})
+
+test('the backup of the default context does not count where its guards do not', async () => {
+  await fallBehind({ ageMs: 3_600_000 })
+  await contexts.run(['context', 'use', 'prod'])
+  await contexts.run(['context', 'set', 'admin', '--endpoints', server.endpoint])
+  await using other = await startEmbedded({ storage: 'memory' })
+  await tsctl(`put a 1 --endpoints ${other.endpoint}`, { program: 'tsctl' })
+  for (const [line, program] of [
+    [`compaction 2 --endpoints ${other.endpoint}`, 'tsctl'],
+    [`compaction 4 --endpoints ${server.endpoint}`, 'etcdctl'],
+    ['compaction 5 --context admin', 'tsctl'],
+  ] as const)
+    expect(await tsctl(line, { program })).toMatchObject({ code: 0, stderr: '' })
+})
+
 test('only a compaction that removes what a stopped backup lacks warns and asks', async () => {
   await fallBehind({ ageMs: 3_600_000 })
   const warned = (revisions: string) => ({

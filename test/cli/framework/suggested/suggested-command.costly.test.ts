@@ -177,3 +177,9 @@ test('the path of a Unix socket is absolute, so that the command works in any di
   const command = await printedCommandFor(['--endpoints', 'unix://kine.sock'], {})
   expect(command).toBe(`tsctl --endpoints ${socket} get k`)
 })
+
+test('a command that would refuse a CA beside plain endpoints is printed without it', async () => {
+  const ctx = await settingsFor(['--endpoints=http://a:1'], { ETCDCTL_CACERT: '/ca.crt' })
+  expect(formatSuggestedCommand(['get', 'k'], ctx)).toBe('tsctl --endpoints http://a:1 get k')
+  expect(formatSuggestedCommand(['defrag', '--cluster'], ctx)).toContain('--cacert')
+})
