@@ -32,6 +32,7 @@ import {
 } from '../framework/flags/range-flags.js'
 import { fromFlag } from '../framework/flags/source-flag.js'
 import { withoutTitle } from '../output/selection/column-titles.js'
+import { isValuePath } from '../output/selection/field-names.js'
 import { type HintOptions, withHints } from './get/hints.js'
 import { checkRawFlags, printRawValue } from './get/raw.js'
 import {
@@ -191,8 +192,8 @@ function parseCommandOptions(flags: GetFlags, args: readonly string[], line: Com
   const raw = flags.raw || defaultValue !== undefined
   if (raw) checkRawFlags(line, args)
   const { columns } = line.values
-  const isValue = (item: string): boolean => /^value(\.|$)/i.test(withoutTitle(item))
-  if (options.valuesOnly && Array.isArray(columns) && !columns.every(isValue))
+  const isValue = (field: string): boolean => /^value$/i.test(field) || isValuePath(field)
+  if (options.valuesOnly && Array.isArray(columns) && !columns.map(withoutTitle).every(isValue))
     throw new UsageError('with --print-value-only, --columns may name only value and its fields')
   const hasRowFlags = ['where', 'require', 'columns'].some((name) => line.explicitFlags.has(name))
   const selection = { keyArgs: toKeyArgs(flags, args), hasRowFlags }

@@ -5,6 +5,7 @@ import { type CommandContext, type CommandLine, UsageError } from '../../framewo
 import { globalFlags } from '../../framework/flags/global-flags.js'
 import { originOf } from '../../framework/flags/settings.js'
 import { withoutTitle } from '../../output/selection/column-titles.js'
+import { isValuePath } from '../../output/selection/field-names.js'
 import { type ReadOptions, withRangeReader } from './read.js'
 
 /** The flags of `get` that select the value, or that make no difference for a single value. */
@@ -28,7 +29,7 @@ const isHonored = (name: string): boolean =>
 export function checkRawFlags({ explicitFlags, values }: CommandLine, args: readonly string[]) {
   const { columns } = values
   const isField =
-    Array.isArray(columns) && columns.length === 1 && /^value\./i.test(withoutTitle(columns[0]))
+    Array.isArray(columns) && columns.length === 1 && isValuePath(withoutTitle(columns[0]))
   const flag = [...explicitFlags].find(
     (name) => !isHonored(name) && !(isField && fieldFlags.includes(name)),
   )

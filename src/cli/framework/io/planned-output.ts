@@ -204,7 +204,7 @@ export class PlannedOutput {
   async #loadQuery(decoder: ValueDecoder | undefined): Promise<RowQuery | undefined> {
     const { columns, conditions, requirements, isGrouped, sortField } = this.plan
     const isNeeded = conditions.length + requirements.length > 0 || isGrouped || sortField
-    if (!isNeeded && !columns.some((name) => name.includes('.'))) return undefined
+    if (!isNeeded && !columns.some((name) => /[.[]/.test(name))) return undefined
     const { createRowQuery } = await import('../../output/selection/row-query.js')
     const { literal, allowUnjudged } = this.deps.flags.values
     const { followsChanges, printable } = this.#declared ?? {}

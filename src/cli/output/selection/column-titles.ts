@@ -1,6 +1,7 @@
 // This module has the rules for the titles in `--columns TITLE:FIELD`.
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import { type Column, columnTitle } from '../columns/column.js'
+import { isValuePath } from './field-names.js'
 
 /** Splits an item of --columns at its first colon. Spaces around a title do not count. */
 export function splitTitle(item: string): { title?: string; field: string } {
@@ -11,7 +12,7 @@ export function splitTitle(item: string): { title?: string; field: string } {
 
 /** Returns the field of an item of --columns, for rows in which only `value` has paths. */
 export const withoutTitle = (item: string): string =>
-  /^value\./i.test(item) ? item : splitTitle(item).field
+  isValuePath(item) ? item : splitTitle(item).field
 
 /**
  * Returns why the titles of the printed columns cannot be used, or undefined if they can. A title

@@ -4,14 +4,26 @@ import { isList, type Value } from '../columns/value.js'
 
 export type FieldPath = readonly string[]
 
-/** Splits a path at its dots. In a name, a backslash escapes a dot, a star or a backslash. */
+/** Matches an escape, an index such as `[0]` or `.[0]` that ends a name, or one character. */
+const tokenPattern = /\\([.*[\\])|\.?\[0*(\d+)\](?=[.[]|$)|./gs
+
+/**
+ * Splits a path at its dots and its indexes, so `tags[0]` equals `tags.0`. In a name, a backslash
+ * escapes a dot, a star, a bracket or a backslash. `splitFieldName()` finds the path in a field.
+ */
 export function parseFieldPath(text: string): FieldPath {
   const names = ['']
-  for (const [token, escaped] of text.matchAll(/\\([.*\\])|./gs)) {
+  for (const [token, escaped] of withoutIndexBrackets(text).matchAll(tokenPattern)) {
     names.push(token === '.' ? '' : `${names.pop()}${escaped ?? token}`)
   }
   return names
 }
+
+/** Returns a path as the output spells it, with `tags.0` for `tags[0]`. */
+export const withoutIndexBrackets = (text: string): string =>
+  text.replace(tokenPattern, (token, _escaped, index: string | undefined, offset: number) =>
+    index === undefined ? token : `${offset === 0 && token[0] === '[' ? '' : '.'}${index}`,
+  )
 
 export function fieldAt(document: Value, path: FieldPath): Value {
   if (path.length === 0) return document

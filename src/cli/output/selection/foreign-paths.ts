@@ -1,6 +1,7 @@
 // This module translates a path in the syntax of kubectl or jq into one that tsctl reads. Only
-// messages use the translation: brackets, quotes and `*` are valid characters of a name.
+// messages use the translation: quotes, `*` and brackets without an index are valid in a name.
 import { escapeControlCharacters } from '../text/display-text.js'
+import { escapeName } from './field-names.js'
 
 /** The step of a wildcard, a slice or a filter, each of which may select any child. */
 export const anyChild = Symbol('anyChild')
@@ -10,11 +11,11 @@ export type PathStep = string | typeof anyChild
 
 export interface ForeignPath {
   readonly steps: readonly PathStep[]
-  /** The rule of tsctl's paths that the text breaks, or undefined if it has only names and dots. */
+  /** The rule of tsctl's paths that the text breaks, or undefined if it breaks none. */
   readonly brokenRule: string | undefined
 }
 
-const bracketRule = 'a path has no brackets or quotes'
+const bracketRule = 'a path has no quotes, and no brackets except around an index'
 const selectorRule =
   'a path has no wildcards, filters or expressions, so select one item, or use jq on -w jsonl'
 const negativeIndexRule = 'an index counts from the first item, so use jq on -w jsonl for the last'
@@ -22,7 +23,7 @@ export const dotRule = '\\. is a dot in a name'
 
 /** A bracket may be unclosed, because --where ends its field at the `=` of a filter. */
 const stepPattern =
-  /\[?"(?<double>[^"]*)"\]?|\['(?<single>[^']*)'\]|\[(?<bracketed>[^\]]*)\]?|(?:\\+\.|[^.["])+/g
+  /\[?"(?<double>[^"]*)"\]?|\['(?<single>[^']*)'\]|\[(?<bracketed>[^\]]*)\]?|(?:\\+\.|\\[[\\]|[^.["])+/g
 
 /** Reads a path as kubectl or jq would. The shell may have removed the quotes in brackets. */
 export function parseForeignPath(text: string): ForeignPath {
@@ -32,11 +33,12 @@ export function parseForeignPath(text: string): ForeignPath {
     const { double, single, bracketed } = groups
     const isSelector = bracketed === undefined ? token === '*' : selectorPattern.test(bracketed)
     const name = double ?? single ?? bracketed ?? token
-    return isSelector ? anyChild : name.replace(/\\+(\.)|\\(\\)/g, '$1$2')
+    return isSelector ? anyChild : name.replace(/\\+(\.)|\\([[\\])/g, '$1$2')
   })
   if (/\[-\d+\]/.test(text)) return { steps, brokenRule: negativeIndexRule }
   if (steps.includes(anyChild) || path !== text) return { steps, brokenRule: selectorRule }
-  return { steps, brokenRule: /["[]/.test(text) ? bracketRule : undefined }
+  const isForeign = /["[]/.test(text.replace(/\\[[\\]|\[\d+\]/g, ''))
+  return { steps, brokenRule: isForeign ? bracketRule : undefined }
 }
 
 /** Matches what brackets hold in `[]`, `[*]`, `[?(…)]`, `[-1]`, `[0:2]` and `[0,1]`. */
@@ -52,7 +54,7 @@ export interface PathAdvice {
 /** Formats a path for a message. Its first step is the column, and `anyChild` becomes 0. */
 export function advisePath(steps: readonly PathStep[], rules: readonly string[]): PathAdvice {
   const names = steps.map((step) => (step === anyChild ? '0' : step))
-  const text = names.map((name) => name.replace(/[.\\]/g, '\\$&')).join('.')
+  const text = names.map(escapeName).join('.')
   const shown = escapeControlCharacters(text).replaceAll('\n', '\\n')
   const allRules = [
     ...rules,
@@ -77,7 +79,7 @@ interface KnownColumns {
 }
 
 /**
- * Returns what to write in place of an unknown name such as `.spec.ports[0]`, `{.key}` or
+ * Returns what to write in place of an unknown name such as `$.spec.ports[0]`, `{.key}` or
  * `value["a"]`, or undefined if it does not look like a path.
  */
 export function suggestField(

@@ -6,6 +6,7 @@ import { type Column, columnTitle, defaultColumns } from '../columns/column.js'
 import type { RowFilter, RowQuery, UnjudgedRows } from '../columns/query-types.js'
 import { type FormatSettings, UnknownColumnError, UnsupportedFormatError } from '../result.js'
 import { findTitleProblem, splitTitle } from './column-titles.js'
+import { splitFieldName } from './field-names.js'
 
 export interface RowOrder<Row> {
   /** Each field orders the rows that the fields before it leave equal. */
@@ -146,9 +147,9 @@ function findNamedColumns<Row>(
   return columns
 }
 
-/** Returns whether a name has the form `COLUMN.PATH`, for a column that has fields. */
+/** Returns whether a name has the form `COLUMN.PATH` or `.PATH`, for a column that has fields. */
 export const isPathOf = ({ name, fieldSource }: Column<never>, typedName: string): boolean =>
-  fieldSource !== undefined && isSameName(name, /^[^.]*(?=\.)/.exec(typedName)?.[0] ?? '')
+  fieldSource !== undefined && isSameName(name, splitFieldName(typedName)?.column ?? '')
 
 /**
  * Calls `resolve`, which looks up the field of a flag such as --where. If it fails on the title of

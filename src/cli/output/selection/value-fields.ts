@@ -10,7 +10,14 @@ import type { FieldUse, Finding } from '../columns/query-types.js'
 import { type Decode, formatJson, type Value } from '../columns/value.js'
 import { UnsupportedFormatError } from '../result.js'
 import { displayText } from '../text/display-text.js'
-import { childrenOf, type FieldPath, fieldAt, parseFieldPath } from './field-path.js'
+import { escapeName, splitFieldName } from './field-names.js'
+import {
+  childrenOf,
+  type FieldPath,
+  fieldAt,
+  parseFieldPath,
+  withoutIndexBrackets,
+} from './field-path.js'
 import { describeMissingFields, MissingField } from './missing-field.js'
 import { isPathOf } from './select-rows.js'
 
@@ -54,7 +61,7 @@ export class FieldReader {
     const parent = offered.find((column) => isPathOf(column, typedName))
     const source = parent?.fieldSource
     if (parent === undefined || source === undefined) return undefined
-    const pathText = typedName.slice(typedName.indexOf('.') + 1)
+    const pathText = withoutIndexBrackets(splitFieldName(typedName)?.pathText ?? '')
     const name = `${parent.name}.${pathText}`
     const path = parseFieldPath(pathText)
     if (path.includes('')) {
@@ -70,7 +77,8 @@ export class FieldReader {
     if (!isStar) return column
     const expand = (rows: readonly Row[]): readonly Column<Row>[] => {
       const names = this.#listNames(rows, needed, source)
-      const nameOf = (it: string): string => name.slice(0, -1) + it.replace(/[.\\]|^\*$/g, '\\$&')
+      const nameOf = (it: string): string =>
+        name.slice(0, -1) + (it === '*' ? '\\*' : escapeName(it))
       const columns = names.map((it) => this.#createColumn(nameOf(it), [...needed, it], source))
       return columns.length > 0 ? columns : [column]
     }
