@@ -63,9 +63,9 @@ export async function printKeyRows(
   const ttls = new RemainingTtls()
   const table = isTerminalTable(ctx) ? await import('./terminal-table.js') : undefined
   const offered = keyColumns({ decode, keysOnly: request.keys_only }, ttls)
-  const { columns, printHint } = table?.adaptToTerminal(ctx, offered, request) ?? {
-    columns: offered,
-  }
+  const isCompared = (name: string): boolean => selection.compares(name)
+  const adapted = table?.adaptToTerminal(ctx, offered, { ...request, isCompared })
+  const { columns = offered, printHint } = adapted ?? {}
   // --keys-only limits what is printed, not what --where compares.
   const comparable = keyColumns({ decode }, ttls)
   const selection = await ctx.out.selectRows(countOnly ? countColumns() : columns, comparable)

@@ -4,7 +4,13 @@
 import { classifyValue } from '../../../data/values/value-kind.js'
 import { RangeRequest_SortTarget as SortTarget } from '../../../protocol/etcd/gen/rpc.js'
 import type { CommandContext } from '../../framework/command.js'
-import { type Column, requestedColumn } from '../../output/columns/column.js'
+import {
+  type Column,
+  cellValue,
+  columnTitle,
+  defaultColumns,
+  requestedColumn,
+} from '../../output/columns/column.js'
 import type { KeyValueRow } from '../../output/columns/key-value-columns.js'
 import { readValue } from '../../output/selection/ordered-value.js'
 import { FieldReader } from '../../output/selection/value-fields.js'
@@ -12,11 +18,16 @@ import type { Request } from './read.js'
 
 type KeyColumn = Column<KeyValueRow>
 
+interface TableRequest extends Pick<Request, 'keys_only' | 'sort_target'> {
+  /** Returns whether --sort-by or a condition names a column. It is called after the last row. */
+  isCompared(name: string): boolean
+}
+
 /** Returns the columns to print, and a function to call after the table. */
 export function adaptToTerminal(
   ctx: CommandContext,
   columns: readonly KeyColumn[],
-  { keys_only, sort_target }: Request,
+  { keys_only, sort_target, isCompared }: TableRequest,
 ): { columns: readonly KeyColumn[]; printHint?(): void } {
   /** The kinds of the values, if they are sorted by their bytes. */
   const kinds = new Set<string | undefined>()
@@ -35,7 +46,7 @@ export function adaptToTerminal(
   })
   const mayShowFields = !keys_only && !ctx.globals.hex && ctx.out.plan.columns.length === 0
   return {
-    columns: mayShowFields ? withFieldsOfObjects(adapted) : adapted,
+    columns: mayShowFields ? withFieldsOfObjects(adapted, isCompared) : adapted,
     printHint() {
       const kind = ['number', 'duration', 'size'].find((it) => kinds.has(it) && kinds.size === 1)
       if (kind !== undefined && ctx.audience.gets('hint'))
@@ -44,21 +55,55 @@ export function adaptToTerminal(
   }
 }
 
-/** If the values `areRecords()`, their fields replace the value and the revisions. */
-function withFieldsOfObjects(columns: readonly KeyColumn[]): readonly KeyColumn[] {
+/** If most values are JSON objects, their fields replace the value and the revisions. */
+function withFieldsOfObjects(
+  columns: readonly KeyColumn[],
+  isCompared: TableRequest['isCompared'],
+): readonly KeyColumn[] {
   const fields = new FieldReader(parseJson).findColumn(columns, 'value.*', { expandsStar: true })
-  let hasRecords: boolean | undefined
-  return columns.map((column) => ({
+
+  const named = (name: string) => columns.filter((column) => column.name === name)
+
+  function chooseColumns(rows: readonly KeyValueRow[]): readonly KeyColumn[] {
+    const { records, fieldCounts } = findRecords(rows)
+    if (records.size * 2 <= rows.length || fieldCounts.length === 0) return defaultColumns(columns)
+    function withUse(column: KeyColumn, rowCount = 0): KeyColumn {
+      const isSparse = rowCount * 2 < rows.length
+      const fieldUse = isCompared(column.name) ? 'compared' : isSparse ? 'sparse' : 'common'
+      return requestedColumn({ ...column, fit: { ...column.fit, fieldUse } })
+    }
+    const fieldColumns = (fields?.expand?.([...records]) ?? []).map((column, index) => {
+      const title = columnTitle(column).slice('value'.length)
+      return withUse({ ...onlyFor(column, (row) => records.has(row)), title }, fieldCounts[index])
+    })
+    const leaseCount = rows.filter(({ lease }) => lease !== 0n).length
+    const otherValues = named('value').map(
+      (column): KeyColumn => ({
+        ...onlyFor(column, (row) => !records.has(row)),
+        fit: { ...column.fit, fieldUse: 'common' },
+      }),
+    )
+    return [
+      ...named('key'),
+      ...fieldColumns,
+      ...(leaseCount > 0 ? named('lease').map((column) => withUse(column, leaseCount)) : []),
+      ...(records.size < rows.length ? otherValues : []),
+    ]
+  }
+
+  // The first column stands for all, because the rows also decide their order.
+  return columns.map((column, index) => ({
     ...column,
-    expand(rows) {
-      hasRecords ??= areRecords(rows)
-      if (!hasRecords || column.name === 'key') return [column]
-      if (column.name === 'value') return fields?.expand?.(rows) ?? []
-      const isShown = column.name === 'lease' && rows.some(({ lease }) => lease !== 0n)
-      return isShown ? [requestedColumn(column)] : []
-    },
+    expand: index === 0 ? chooseColumns : () => [],
   }))
 }
+
+/** Returns a column that is empty in the other rows. */
+const onlyFor = (column: KeyColumn, isShown: (row: KeyValueRow) => boolean): KeyColumn => ({
+  ...column,
+  value: (row) => (isShown(row) ? column.value(row) : undefined),
+  cell: (row) => (isShown(row) ? cellValue(column, row) : undefined),
+})
 
 function parseJson(value: Uint8Array) {
   const classified = classifyValue(value)
@@ -68,17 +113,22 @@ function parseJson(value: Uint8Array) {
 /** More columns than this hardly fit a screen. */
 const fieldCountMax = 12
 
-/** Returns whether all values are JSON objects with a shared field, and with few fields in all. */
-function areRecords(rows: readonly KeyValueRow[]): boolean {
+/**
+ * Returns the rows that are JSON objects, and how many of them have each field, in the order in
+ * which the fields first appear. Both are empty if there are too many fields.
+ */
+function findRecords(rows: readonly KeyValueRow[]) {
+  const records = new Set<KeyValueRow>()
   const counts = new Map<string, number>()
-  for (const { value } of rows) {
-    const json = parseJson(value)
-    if (json?.type !== 'object') return false
+  for (const row of rows) {
+    const json = parseJson(row.value)
+    if (json?.type !== 'object') continue
     const members = json.children()
     // The top-level fields of a Kubernetes object, such as `spec`, say nothing in a cell.
-    if (['apiVersion', 'kind', 'metadata'].every((name) => members.has(name))) return false
+    if (['apiVersion', 'kind', 'metadata'].every((name) => members.has(name))) continue
+    records.add(row)
     for (const name of members.keys()) counts.set(name, (counts.get(name) ?? 0) + 1)
-    if (counts.size > fieldCountMax) return false
+    if (counts.size > fieldCountMax) return { records: new Set<KeyValueRow>(), fieldCounts: [] }
   }
-  return [...counts.values()].includes(rows.length)
+  return { records, fieldCounts: [...counts.values()] }
 }

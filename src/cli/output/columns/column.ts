@@ -125,6 +125,11 @@ export interface ColumnFit {
    * share that start and the value is not JSON. `wrap` keeps everything.
    */
   readonly narrowing?: 'middle' | 'end' | 'wrap' | 'none'
+  /**
+   * Marks a column that tsctl has chosen from the data, so that `fitFieldTable()` fits its table.
+   * Fewer than half of the rows have a `sparse` one, and a flag names a `compared` one.
+   */
+  readonly fieldUse?: 'sparse' | 'common' | 'compared'
 }
 
 /** Marks a column that a flag has requested, so that a narrow table never hides it. */
@@ -167,6 +172,8 @@ export interface TextColumn {
   /** The title on as many lines as a narrowed column needs. */
   readonly wrappedTitle?: string
   readonly isLeftAligned: boolean
+  /** Whether the column is a field of stored values, such as `value.port`. */
+  readonly isField?: boolean
   readonly fit: ColumnFit
   readonly cells: readonly string[]
   /** The indexes of the cells that `Column.comparedCell` has rendered. */
@@ -177,6 +184,7 @@ export const toTextColumn = (column: Column<never>, cells: readonly string[]): T
   name: column.name,
   title: columnTitle(column),
   isLeftAligned: column.isLeftAligned ?? false,
+  isField: column.isStoredValue === true && column.name.includes('.'),
   fit: column.fit ?? {},
   cells,
 })

@@ -4,8 +4,9 @@
 // A table can be drawn only when its widest cells are known, so all rows are buffered until the
 // end. An extremely long cell is truncated, because it would make every row equally wide.
 //
-// Output to a terminal differs in three ways: `watch` appends rows to one table with fixed column
-// widths, every table is fitted to the terminal's width, and seconds are shown as durations.
+// Output to a terminal differs in four ways: `watch` appends rows to one table with fixed column
+// widths, every table is fitted to the terminal's width, seconds are shown as durations, and fields
+// that are numbers are aligned to the right.
 import { oldGenerationLimitBytes } from '../../../platform/memory/heap-limit.js'
 import { type Column, columnTitle, type TextColumn } from '../columns/column.js'
 import { tableOf } from '../columns/result-columns.js'
@@ -129,10 +130,10 @@ function createTableBuffer<Row>(
   // etcdctl's versions measure marks and emoji differently from each other, so no measure matches
   // them all. Under its name, scripts keep the bytes that they have always got.
   const widthOf = settings.imitatesEtcdctl ? libraryWidth : textWidth
-  const showsDurations = settings.isTerminal && !settings.imitatesEtcdctl
+  const isForPerson = settings.isTerminal && !settings.imitatesEtcdctl
   const buffers = columns.map((column) => ({
     column,
-    cells: new ColumnCells(showsDurations ? withDurationCells(column) : column, renderer, widthOf),
+    cells: new ColumnCells(isForPerson ? withDurationCells(column) : column, renderer, widthOf),
     isUsed: !column.isOptional,
     width: columnTitle(column).length,
   }))
@@ -161,7 +162,7 @@ function createTableBuffer<Row>(
       const used = buffers.flatMap(({ isUsed, cells }) => (isUsed ? cells : []))
       if (terminal !== undefined) {
         const texts = used.map((cells) => cells.toTextColumn())
-        return drawFitted(texts, terminal, drawing)
+        return drawFitted(isForPerson ? texts.map(alignNumbers) : texts, terminal, drawing)
       }
       const headers = used.map((cells) => cells.toTextColumn([]))
       const encoded = used.map((cells) => cells.encoded)
@@ -169,6 +170,14 @@ function createTableBuffer<Row>(
     },
   }
 }
+
+const numberCellPattern = /^(?:-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[-+]?\d+)?|null|)$/i
+
+/** Only the cells show whether a field of the values is a number. */
+const alignNumbers = (column: TextColumn): TextColumn =>
+  column.isField && column.cells.every((cell) => numberCellPattern.test(cell))
+    ? { ...column, isLeftAligned: false }
+    : column
 
 function drawFitted(
   columns: readonly TextColumn[],
@@ -178,7 +187,13 @@ function drawFitted(
   const isSelection = Boolean(settings.columns?.length)
   const { isOnScreen } = terminal
   const space = spaceInBox(terminal.width)
-  const fitted = terminal.fitTable(columns, { ...space, isSelection, isOnScreen })
+  const options = { ...space, isSelection, isOnScreen }
+  const [key, ...fields] = columns
+  // A single row is better shown whole, as a record.
+  const fitted =
+    key !== undefined && key.cells.length > 1 && fields.some(({ fit }) => fit.fieldUse)
+      ? terminal.fitFieldTable([key, ...fields], options)
+      : terminal.fitTable(columns, options)
   if (fitted === undefined) return drawRecords(columns, appearance, terminal)
   const advice = { isOnScreen, suggestsColumns: !isSelection }
   const notice = terminal.describeOmissions(fitted.omissions, advice)

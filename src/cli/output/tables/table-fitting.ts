@@ -119,7 +119,11 @@ const isUnused = ({ cells, fit }: TextColumn): boolean =>
   cells.length > 0 && cells.every((cell) => cell === '' || cell === fit.defaultCell)
 
 /** Returns the width of the widest part between two separators, but at least `minimum`. */
-function widest(cells: readonly string[], separator: string | RegExp, minimum: number): number {
+export function widest(
+  cells: readonly string[],
+  separator: string | RegExp,
+  minimum: number,
+): number {
   let width = minimum
   for (const cell of cells) {
     for (const part of cell.split(separator)) width = Math.max(width, textWidth(part))
@@ -182,8 +186,8 @@ function minCellWidthOf({ column, cellWidth, width }: TextDemand): number {
   return Math.min(minTextWidth, widest(numbers, '\n', minShortenedWidth))
 }
 
-function narrowColumn(
-  { column, width }: TextDemand,
+export function narrowColumn(
+  { column, width }: Pick<TextDemand, 'column' | 'width'>,
   { isOnScreen }: { isOnScreen: boolean },
 ): { column: FittedColumn; isShortened: boolean } {
   const narrowing = narrowingOf(column)
