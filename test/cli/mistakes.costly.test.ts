@@ -128,7 +128,7 @@ const failures: [string, number, string, string, string][] = [
     '1\n/app/a',
   ],
   [
-    'get /app/ --order desc',
+    'get /app/ --order down',
     4,
     'ASCEND, DESCEND',
     'get /app/ --prefix --order DESCEND',

@@ -84,7 +84,7 @@ export const authCommand = defineGroup({
     formats: 'rows',
     async rows() {
       const { accessColumns } = await import('./auth/access-rows.js')
-      return { columns: accessColumns, isSimpleText: true }
+      return { columns: accessColumns, isSimpleText: true, hasJsonDocument: true }
     },
     run: async (ctx, from) => (await import('./auth/export.js')).exportAccess(ctx, from),
   }),

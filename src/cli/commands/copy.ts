@@ -35,8 +35,9 @@ import {
   planRows,
 } from '../framework/plans/execute-plan.js'
 import { type Destination, openDestination } from '../framework/sources/destination.js'
+import { folderPrefixFlag, parseFolder } from '../framework/sources/folder-flags.js'
 import { type Location, resolveLocation } from '../framework/sources/location.js'
-import { fromFlag, parseSeparator, withSource } from '../framework/sources/sources.js'
+import { fromFlag, withSource } from '../framework/sources/sources.js'
 import { displayText } from '../output/text/display-text.js'
 
 export interface CopyOptions extends PlanFlags {
@@ -78,18 +79,19 @@ export const copyCommand = defineCommand({
           'prune any new prefix, and replace Kubernetes objects with other values',
           false,
         )
+        .option(...folderPrefixFlag)
         .option(...separatorFlag),
     ),
   options(flags, args): CopyOptions {
-    const { from, to, ifAbsent: onlyNew, prune, move, separator: separatorText, ...plan } = flags
+    const { from, to, ifAbsent: onlyNew, prune, move, ...plan } = flags
     const [prefix, newPrefix = prefix, ...rest] = args
     if (prefix === undefined || newPrefix === undefined || rest.length > 0) {
       throw new UsageError('copy needs the old prefix and the new one')
     }
     if (to === undefined && /^http/i.test(newPrefix) && findUrlLogins(newPrefix).length > 0)
       throw new UsageError('the new prefix is a URL with a password; give a cluster with --to')
-    const separator = parseSeparator(separatorText)
-    const source = { prefix: argToBytes(prefix), separator }
+    const source = parseFolder(prefix, flags)
+    const { separator } = source
     const typedPrefix = argToBytes(newPrefix)
     const destination = {
       prefix: destinationPrefix(source.prefix, typedPrefix, separator),

@@ -32,7 +32,8 @@ import { forceFlag, inputFormatFlag, listsFlag } from '../framework/flags/input-
 import { separatorFlag } from '../framework/flags/source-flag.js'
 import { checkHasKeys } from '../framework/mistakes/empty-sources.js'
 import { type NamedKeys, type Side, withSide } from '../framework/sources/diff-sides.js'
-import { parseSeparator, parseSourceFlag } from '../framework/sources/sources.js'
+import { folderPrefixFlag, parseFolder } from '../framework/sources/folder-flags.js'
+import { parseSourceFlag } from '../framework/sources/sources.js'
 import { changeColumns, createChangeWriter, noChanges } from '../output/changes/change-rows.js'
 import { loadValueComparer } from '../output/changes/load-comparer.js'
 import type { ValueChange } from '../output/changes/value-change.js'
@@ -85,6 +86,7 @@ export const diffCommand = defineCommand({
       .option(...forceFlag)
       .option('--keys-only', 'print only the keys that differ', false)
       .option('--exit-code', 'exit with code 7 if there are differences', false)
+      .option(...folderPrefixFlag)
       .option(...separatorFlag)
       .option('--decode', 'decode values, and compare Kubernetes objects and JSON by field', false)
       .option(...encryptionConfigFlag)
@@ -105,8 +107,7 @@ export const diffCommand = defineCommand({
       throw new UsageError('--to-prefix is another name for --file-prefix; use only one')
     }
     const filePrefix = flags.filePrefix ?? flags.toPrefix
-    const separator = parseSeparator(flags.separator)
-    const directory = { prefix: argToBytes(prefix), separator }
+    const directory = parseFolder(prefix, flags)
     parseDecodeOptions(flags) // Only validates; `ctx.out.loadDecoder()` reads these flags.
     const options = {
       directory,
@@ -122,7 +123,7 @@ export const diffCommand = defineCommand({
     }
     return otherPrefix === undefined
       ? options
-      : { ...options, ...pairPrefixes(directory, argToBytes(otherPrefix)) }
+      : { ...options, ...pairPrefixes(directory, parseFolder(otherPrefix, flags).prefix) }
   },
   formats: 'rows',
   async rows({ keysOnly }) {

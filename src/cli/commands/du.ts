@@ -9,11 +9,12 @@ import {
   totalBytes,
 } from '../../data/keyspace/listing/directory-usage.js'
 import { parseWholeNumber } from '../framework/arguments/flag-values.js'
-import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
+import { defineCommand, UsageError } from '../framework/command.js'
 import { sortByFlag } from '../framework/flags/sort-flags.js'
 import { separatorFlag } from '../framework/flags/source-flag.js'
 import { reportNoKeys } from '../framework/mistakes/keys-below.js'
-import { fromFlag, parseSeparator, withSource } from '../framework/sources/sources.js'
+import { folderPrefixFlag, parseFolder } from '../framework/sources/folder-flags.js'
+import { fromFlag, withSource } from '../framework/sources/sources.js'
 import { bytesKind, type Column, countKind } from '../output/columns/column.js'
 import { findWord } from '../output/plan.js'
 import type { RowOrder } from '../output/selection/select-rows.js'
@@ -29,12 +30,13 @@ export const duCommand = defineCommand({
       .option('--depth <int>', 'number of levels to print', parseWholeNumber, 1)
       .option(...sortByFlag('sort by size (the default) or keys, largest first, or by a field'))
       .option(...fromFlag)
+      .option(...folderPrefixFlag)
       .option(...separatorFlag),
   options(flags, args) {
     const [prefix = ''] = args
     const { depth: depthMax, from } = flags
     if (depthMax < 1) throw new UsageError(`--depth must be at least 1, not ${depthMax}`)
-    const directory = { prefix: argToBytes(prefix), separator: parseSeparator(flags.separator) }
+    const directory = parseFolder(prefix, flags)
     return { directory, depthMax, from, word: findWord(sortWords, flags.sortBy) }
   },
   formats: 'rows',

@@ -4,11 +4,12 @@
 import { type EnvVariable, readEnvVariables } from '../../data/keyspace/export/env-variables.js'
 import { coveredDirectory } from '../../data/keyspace/key-directory.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
-import { argToBytes, CommandError, defineCommand, UsageError } from '../framework/command.js'
+import { CommandError, defineCommand, UsageError } from '../framework/command.js'
 import { separatorFlag } from '../framework/flags/source-flag.js'
 import { throwIfFailed } from '../framework/process/child-process.js'
 import { supervise } from '../framework/process/supervisor.js'
-import { fromFlag, parseSeparator, withSource } from '../framework/sources/sources.js'
+import { folderPrefixFlag, parseFolder } from '../framework/sources/folder-flags.js'
+import { fromFlag, withSource } from '../framework/sources/sources.js'
 
 export const envCommand = defineCommand({
   printsData: true,
@@ -24,6 +25,7 @@ export const envCommand = defineCommand({
         appendNames,
       )
       .conflicts('only', ['allow'], 'allows the variables that it names')
+      .option(...folderPrefixFlag)
       .option(...separatorFlag),
   options(flags, args) {
     const [prefix, ...command] = args
@@ -33,7 +35,7 @@ export const envCommand = defineCommand({
           'tsctl export <prefix> --format env prints the variables',
       )
     }
-    const directory = { prefix: argToBytes(prefix), separator: parseSeparator(flags.separator) }
+    const directory = parseFolder(prefix, flags)
     const spellings = parseNames('--only', flags.only)
     // Keys map to uppercase names, so the case does not matter when they are selected.
     const only = spellings?.map((name) => name.toUpperCase())

@@ -16,13 +16,14 @@ import type { Source } from '../../data/keyspace/sources/source.js'
 import { unsignedHexId } from '../../protocol/etcd/ids.js'
 import type { KeyValueView } from '../../protocol/etcd/key-value-view.js'
 import { parseChoice, parseLocalPath, textOf } from '../framework/arguments/flag-values.js'
-import { argToBytes, defineCommand, explicitFormat, UsageError } from '../framework/command.js'
+import { defineCommand, explicitFormat, UsageError } from '../framework/command.js'
 import { separatorFlag } from '../framework/flags/source-flag.js'
 import type { SupportedFormats } from '../framework/flags/supported-formats.js'
 import { checkHasKeys } from '../framework/mistakes/empty-sources.js'
 import { checkDeletedFlags, type Since, sinceFlag } from '../framework/sources/deleted-flags.js'
+import { folderPrefixFlag, parseFolder } from '../framework/sources/folder-flags.js'
 import { resolveLocation } from '../framework/sources/location.js'
-import { fromFlag, parseSeparator, withSource } from '../framework/sources/sources.js'
+import { fromFlag, withSource } from '../framework/sources/sources.js'
 import { besideOutput, startProgressBar } from '../framework/terminal/progress-line.js'
 import { formatJson, type Value } from '../output/columns/value.js'
 import { displayText, escapeForTerminal } from '../output/text/display-text.js'
@@ -98,6 +99,7 @@ export const exportCommand = defineCommand({
         "with --manifest: the API server's encryption configuration file",
         textOf('path'),
       )
+      .option(...folderPrefixFlag)
       .option(...separatorFlag),
   options(flags, args, line) {
     if (line.explicitFlags.has('columns')) {
@@ -105,8 +107,8 @@ export const exportCommand = defineCommand({
       throw new UsageError(`an export has no --columns; ${advice}`, 'unsupportedValue')
     }
     const [prefix = ''] = args
-    const { from, format, toDir: folder, separator, namespace } = flags
-    const directory = { prefix: argToBytes(prefix), separator: parseSeparator(separator) }
+    const { from, format, toDir: folder, namespace } = flags
+    const directory = parseFolder(prefix, flags)
     const { manifest: isManifest, encryptionProviderConfig: encryptionConfig } = flags
     checkDeletedFlags(flags)
     if (flags.prune && folder === undefined) throw new UsageError('--prune needs --to-dir')

@@ -18,6 +18,7 @@ import { parseSizeBytes } from '../framework/flags/size-flag.js'
 import { sortByFlag } from '../framework/flags/sort-flags.js'
 import { separatorFlag } from '../framework/flags/source-flag.js'
 import { checkDeletedFlags, sinceFlag } from '../framework/sources/deleted-flags.js'
+import { anyPrefixFlag, toKeysWithPrefix } from '../framework/sources/folder-flags.js'
 import { RemainingTtls } from '../framework/sources/remaining-ttls.js'
 import { currentClusterOf, fromFlag, withSource } from '../framework/sources/sources.js'
 import type { KeyValueRow } from '../output/columns/key-value-columns.js'
@@ -68,6 +69,7 @@ export const findCommand = defineCommand({
       .option(...encryptionConfigFlag)
       .option(...managedFieldsFlag)
       .option(...fromFlag)
+      .option(...anyPrefixFlag)
       .option(...separatorFlag),
   options(flags, args, { explicitFlags, values }) {
     const [prefix = ''] = args
@@ -81,7 +83,8 @@ export const findCommand = defineCommand({
       keyOrValueSubstring: flags.text === undefined ? undefined : argToBytes(flags.text),
       lease: lease === undefined ? undefined : parseLeaseId(lease),
     }
-    const directory = { prefix: argToBytes(prefix), separator: search.separator }
+    const folder = { prefix: argToBytes(prefix), separator: search.separator }
+    const directory = flags.prefix ? toKeysWithPrefix(folder) : folder
     const { null: endsWithNul, long: isLong } = flags
     const sortWord = explicitFlags.has('count-by') ? undefined : findWord(sortWords, flags.sortBy)
     checkDeletedFlags(flags)

@@ -28,6 +28,7 @@ import {
   refuseCheckAcrossGap,
   requireCompletePeriod,
 } from '../framework/sources/deleted-flags.js'
+import { anyPrefixFlag, toKeysWithPrefix } from '../framework/sources/folder-flags.js'
 import { resolveLocation } from '../framework/sources/location.js'
 import { fromFlag, parseSeparator, printNotices, withSource } from '../framework/sources/sources.js'
 import { suggestSeparator } from '../framework/suggested/suggested-command.js'
@@ -70,6 +71,7 @@ export const historyCommand = defineCommand({
         '--who',
         'print who made each change (user names need --from with the data directory of a member)',
       )
+      .option(...anyPrefixFlag)
       .option(...separatorFlag),
   /** `/app` selects that key, and `/app/` selects all keys under it. */
   options(flags, args, { values }) {
@@ -80,8 +82,9 @@ export const historyCommand = defineCommand({
       )
     }
     const name = argToBytes(keyArg)
-    const separator = parseSeparator(flags.separator)
-    const isPrefix = keyArg.endsWith(separator.toString())
+    const folder = { prefix: name, separator: parseSeparator(flags.separator) }
+    const { separator } = flags.prefix ? toKeysWithPrefix(folder) : folder
+    const isPrefix = childPrefix({ prefix: name, separator }).equals(name)
     const range = isPrefix ? prefixRange(name) : { key: name, range_end: Buffer.alloc(0) }
     const { diff: withDiff, who: withAuthors, from, since } = flags
     const { shouldDecode } = parseDecodeOptions(flags)

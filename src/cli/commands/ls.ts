@@ -5,10 +5,11 @@ import { type DirectoryEntry, listDirectory } from '../../data/keyspace/listing/
 import type { Source } from '../../data/keyspace/sources/source.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { parseWholeNumber } from '../framework/arguments/flag-values.js'
-import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
+import { defineCommand, UsageError } from '../framework/command.js'
 import { separatorFlag } from '../framework/flags/source-flag.js'
 import { reportNoKeys } from '../framework/mistakes/keys-below.js'
-import { fromFlag, parseSeparator, withSource } from '../framework/sources/sources.js'
+import { folderPrefixFlag, parseFolder } from '../framework/sources/folder-flags.js'
+import { fromFlag, withSource } from '../framework/sources/sources.js'
 import { type Column, countKind, requestedColumn } from '../output/columns/column.js'
 import { displayText } from '../output/text/display-text.js'
 
@@ -23,12 +24,13 @@ export const lsCommand = defineCommand({
       .option('-l, --long', 'also print the number of keys under each entry', false)
       .option('--depth <int>', 'number of levels to print, as a tree', parseWholeNumber, 1)
       .option(...fromFlag)
+      .option(...folderPrefixFlag)
       .option(...separatorFlag),
   options(flags, args) {
     const [prefix = ''] = args
     const { depth, from } = flags
     if (depth < 1) throw new UsageError(`--depth must be at least 1, not ${depth}`)
-    const directory = { prefix: argToBytes(prefix), separator: parseSeparator(flags.separator) }
+    const directory = parseFolder(prefix, flags)
     return { directory, depthMax: depth, withCounts: flags.long, from }
   },
   formats: 'rows',

@@ -39,13 +39,9 @@ import {
 import { parseRevisionRanges, undoLocation } from '../framework/plans/undo.js'
 import { checkDeletedFlags, sinceFlag } from '../framework/sources/deleted-flags.js'
 import { type Destination, openDestination } from '../framework/sources/destination.js'
+import { folderPrefixFlag, parseFolder } from '../framework/sources/folder-flags.js'
 import { resolveLocation } from '../framework/sources/location.js'
-import {
-  fromFlag,
-  openCommandSource,
-  parseSeparator,
-  withSource,
-} from '../framework/sources/sources.js'
+import { fromFlag, openCommandSource, withSource } from '../framework/sources/sources.js'
 
 export const rollbackCommand = defineCommand({
   declareArgs: (command) =>
@@ -70,13 +66,14 @@ export const rollbackCommand = defineCommand({
         .option(...sinceFlag)
         .option('--prune', 'delete keys that do not exist in the source', false)
         .option('--force', 'prune even if the prefix is empty or ends with the separator', false)
+        .option(...folderPrefixFlag)
         .option(...separatorFlag),
     ),
   options(flags, args) {
-    const { from, changes, deleted, since, prune, separator, movedFrom, fingerprint } = flags
+    const { from, changes, deleted, since, prune, movedFrom, fingerprint } = flags
     const planFlags: PlanFlags = flags
     const [prefix = ''] = args
-    const directory = { prefix: argToBytes(prefix), separator: parseSeparator(separator) }
+    const directory = parseFolder(prefix, flags)
     checkDeletedFlags(flags)
     const move = movedFrom === undefined ? undefined : parseMove(movedFrom, directory)
     if (move !== undefined && changes === undefined) {

@@ -56,7 +56,7 @@ export const topCommand = defineCommand({
     }
   },
   formats: 'rows',
-  rows: { columns: flatColumns, isSimpleText: true },
+  rows: { columns: flatColumns, isSimpleText: true, hasJsonDocument: true },
   countFlags: [],
   sorting: { words: writeOrders, defaultField: 'bytes', ownFlags: ['sort-by', 'limit'] },
   async run(ctx, { past, durationMs, ...given }) {

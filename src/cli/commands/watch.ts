@@ -108,13 +108,27 @@ async function watchInMode(ctx: CommandContext, options: Options): Promise<void>
   const matches = await rows?.loadEventFilter(ctx)
   switch (options.mode) {
     case 'plain':
-      return watchPlain(ctx, { ...options, matches })
+      return watchPlain(ctx, { ...(await withNamedColumns(ctx, options)), matches })
     case 'resumable':
-      return watchResumable(ctx, { ...options, matches })
+      return watchResumable(ctx, { ...(await withNamedColumns(ctx, options)), matches })
     case 'interactive': {
       const { runInteractiveWatch } = await import('./watch/interactive.js')
       return runInteractiveWatch(ctx, { ...options, matches })
     }
+  }
+}
+
+/** The columns `time` and `previous` switch on --time and --prev-kv. */
+async function withNamedColumns<T extends WatchOptions>(
+  ctx: CommandContext,
+  options: T,
+): Promise<T> {
+  const named = await ctx.out.namedColumns()
+  const { createRequest: request, withTime } = options
+  return {
+    ...options,
+    createRequest: named.has('previous') ? { ...request, prev_kv: true } : request,
+    withTime: named.has('time') || withTime,
   }
 }
 

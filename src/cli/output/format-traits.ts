@@ -22,6 +22,8 @@ const noTraits = {
   isForPeople: false,
   /** People read it in a terminal, so it may also have colors and hints. */
   isForTerminal: false,
+  /** With --columns or --count-by, `jsonArrayFormat` replaces it for a list. */
+  hasArrayForm: false,
   /** etcdctl refuses `get --count-only` in it. */
   refusesCount: false,
   /** The command of a `watch` receives each event in it, on standard input. */
@@ -42,7 +44,13 @@ const terminal = { isForPeople: true, isForTerminal: true, refusesCount: true }
 /** The values of --write-out. Its help, completion and check all derive from this table. */
 const traitsByName = {
   simple: { ...terminal, isText: true, isSelectable: true, printsLists: true },
-  json: { isVerbatim: true, refusesCount: true, printsLists: true, documentSyntax: 'json' },
+  json: {
+    isVerbatim: true,
+    refusesCount: true,
+    printsLists: true,
+    hasArrayForm: true,
+    documentSyntax: 'json',
+  },
   fields: { isVerbatim: true },
   protobuf: { isVerbatim: true, refusesCount: true },
   table: { ...rows, ...terminal, hasCells: true, isFitted: true },
@@ -68,4 +76,12 @@ export const formatsWith = (trait: keyof typeof noTraits): readonly FormatName[]
 /** The plan chooses these for --count-only, and for the simple format with --columns. */
 export function scriptFormat(name: 'count' | 'tab-separated'): OutputFormat {
   return { ...noTraits, ...rows, replacesText: true, name, isKnown: true }
+}
+
+/** The plan chooses this for -w json if the line selects from a list. */
+export const jsonArrayFormat: OutputFormat = {
+  ...noTraits,
+  ...rows,
+  name: 'json-array',
+  isKnown: true,
 }

@@ -3,6 +3,7 @@
 // Formats are loaded lazily, but `print()` is synchronous in each. A format is loaded before the
 // request is sent, but may reject the result afterward, so `member add … -w fields` adds the member
 // and then fails. etcdctl does the same, and scripts may rely on that.
+import { jsonArrayFormat } from './format-traits.js'
 import type { OutputPlan } from './plan.js'
 import {
   type Format,
@@ -22,8 +23,11 @@ const responseFormats: Loaders<Format> = {
   protobuf: async () => (await import('./formats/protobuf.js')).createProtobufFormat(),
 }
 
+const loadJsonArray = async () => (await import('./formats/json-rows.js')).createJsonArrayFormat()
+
 const rowFormats: Loaders<RowFormat> = {
-  json: async () => (await import('./formats/json-rows.js')).createJsonArrayFormat(),
+  json: loadJsonArray,
+  'json-array': loadJsonArray,
   jsonl: async () => (await import('./formats/json-rows.js')).createJsonLinesFormat(),
   yaml: async () => (await import('./formats/yaml.js')).createYamlFormat(),
   csv: async (it) => (await import('./formats/csv.js')).createCsvFormat(it),
@@ -50,11 +54,16 @@ export async function loadFormat(
   if (!isKnown) throw UnsupportedFormatError.unknownName(name)
   const responseFormat = await responseFormats[name]?.(settings)
   if (responseFormat && plan.isRaw) return responseFormat
-  const { withStages, asCount, asResponse, asOneList } = await import('./result-rows.js')
+  const { withStages, asCount, asResponse, asOneList, asWholeList } = await import(
+    './result-rows.js'
+  )
   const stages = { plan, settings, onCount, pickRows: await loadPickRows(plan) }
   if (plan.isCountOnly) return withStages(asCount, stages)
   if (responseFormat) return withStages(asResponse(responseFormat, plan), stages)
-  if (!isFitted) return withStages(asOneList(await loadRowFormat(plan, settings)), stages)
+  if (!isFitted) {
+    const asList = plan.format === jsonArrayFormat ? asWholeList : asOneList
+    return withStages(asList(await loadRowFormat(plan, settings)), stages)
+  }
   const { createTableFormat } = await import('./formats/table.js')
   return withStages(await createTableFormat(settings), stages)
 }

@@ -1,7 +1,13 @@
 // `planOutput()` decides once, from the command line and the command's declaration, how a run
 // prints its rows. It does no I/O. The rows then pass through `stages.ts`.
 import { type Column, defaultColumns } from './columns/column.js'
-import { findFormat, formatsWith, type OutputFormat, scriptFormat } from './format-traits.js'
+import {
+  findFormat,
+  formatsWith,
+  jsonArrayFormat,
+  type OutputFormat,
+  scriptFormat,
+} from './format-traits.js'
 import { NoRowsError, UnsupportedFormatError } from './result.js'
 
 export type CountFlag = 'count-only' | 'exit-code' | 'expect-count'
@@ -26,6 +32,8 @@ export interface DeclaredColumns {
   readonly isSimpleText?: boolean | undefined
   /** Whether the rows are changes that arrive for as long as the command runs. */
   readonly followsChanges?: boolean | undefined
+  /** Whether -w json prints these rows as an array, even without --columns. */
+  readonly isJsonArray?: boolean | undefined
   /** Whether one of the command's own flags makes it a check, as --exit-code does. */
   readonly isCheck?: boolean | undefined
   /** Whether only the simple format applies --columns: see `printsAllColumns()`. */
@@ -85,6 +93,10 @@ export type RefusalMoment = 'beforeNames' | 'afterNames' | 'beforeConnecting'
 export const directions = ['ascend', 'descend'] as const
 type Direction = (typeof directions)[number]
 
+/** Returns the direction that a value of --order names. `asc` and `desc` are those of SQL. */
+export const findDirection = (text: unknown): Direction | undefined =>
+  findWord(directions, text) ?? findWord(directions, `${text}end`)
+
 type RowFlags = Pick<
   OutputPlan,
   'conditions' | 'requirements' | 'isGrouped' | 'sortField' | 'limit'
@@ -143,7 +155,7 @@ export function planOutput(request: OutputRequest, declared?: DeclaredColumns): 
   const requested = findFormat(request.writeOut)
   const rowFlags = readRowFlags(request)
   const rowFlag = findRowFlag(rowFlags)
-  const direction = request.sorting && findWord(directions, values.order)
+  const direction = request.sorting && findDirection(values.order)
   const isCountOnly = values.countOnly === true && countFlags.includes('count-only')
   const needsRow = values.exitCode === true && countFlags.includes('exit-code')
   const { expectCount } = values
@@ -151,7 +163,11 @@ export function planOutput(request: OutputRequest, declared?: DeclaredColumns): 
   const isTested = needsRow || isExpected || rowFlags.requirements.length > 0
   const columns = isCountOnly ? [] : chooseColumns(request, { requested, isTested }, declared)
   const replacesText = isCountOnly || (requested.isText && columns.length > 0)
-  const format = replacesText ? scriptFormat(isCountOnly ? 'count' : 'tab-separated') : requested
+  const format = replacesText
+    ? scriptFormat(isCountOnly ? 'count' : 'tab-separated')
+    : requested.hasArrayForm && printsArray(request, declared, columns)
+      ? jsonArrayFormat
+      : requested
   const hasRows = declared !== undefined && declared.printable.length > 0
   const isRaw = !(format.hasColumns || isTested || (hasRows && rowFlag !== undefined))
   const counting = { isCountOnly, needsRow, expectedCount: isExpected ? expectCount : undefined }
@@ -168,6 +184,13 @@ export function planOutput(request: OutputRequest, declared?: DeclaredColumns): 
   const rule = refusalRules.find(({ applies }) => applies(facts))
   return { ...plan, refusal: rule && { moment: rule.moment, error: rule.error(facts) } }
 }
+
+/** Only named columns may change the shape of the JSON that scripts read. */
+const printsArray = (
+  { sorting }: OutputFlags,
+  declared: DeclaredColumns | undefined,
+  columns: readonly string[],
+): boolean => declared?.isJsonArray === true || (sorting !== undefined && columns.length > 0)
 
 const lacksSortField = ({ values, sorting }: OutputFlags): boolean =>
   sorting !== undefined && values.order !== undefined && !(values.sortBy || sorting.defaultField)

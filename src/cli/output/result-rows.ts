@@ -60,6 +60,17 @@ export const asResponse = (format: Format, plan: OutputPlan): ResultRowsFormat =
   },
 })
 
+/** Ends the list with its response, so that it is complete even if the command then fails. */
+export const asWholeList = (createWriter: RowFormat): ResultRowsFormat => ({
+  print(_, { columns, rows }) {
+    const out = new OutputBuffer({ hex: false })
+    const writer = createWriter(columns)
+    for (const row of rows) writer.writeRow(out, row)
+    writer.end(out, {})
+    return { stdout: out.finish() }
+  },
+})
+
 /** Prints the rows of all responses as one list, so that its header is printed only once. */
 export function asOneList(createWriter: RowFormat): ResultRowsFormat {
   const out = new OutputBuffer({ hex: false })

@@ -88,7 +88,7 @@ describe('a line that is accepted', () => {
 })
 
 test.each([
-  ['list', 'w=json columns=key', 'beforeNames: --columns does not work with the format json'],
+  ['list', 'w=json where=key=a', 'beforeNames: --where does not work with the format json'],
   ['list', 'w=fields where=key=a', 'beforeNames: --where does not work with the format fields'],
   ['list', 'w=tabel where=key=a', 'beforeNames: --where does not work with the format tabel'],
   ['text', 'where=key=a', 'afterNames: --where selects rows, but this command prints text'],

@@ -43,6 +43,7 @@ const countColumns = (count?: number): readonly Column<unknown>[] => [
 export const declareRows = ({ countOnly }: { countOnly: boolean }): DeclaredRows => ({
   columns: countOnly ? countColumns() : keyColumns({}),
   comparable: keyColumns({}),
+  hasJsonDocument: true,
 })
 
 export interface RowOptions extends ReadOptions {

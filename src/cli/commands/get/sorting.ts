@@ -4,7 +4,7 @@ import {
   RangeRequest_SortTarget as SortTarget,
 } from '../../../protocol/etcd/gen/rpc.js'
 import { etcdctlChoice } from '../../framework/flags/etcdctl-choice.js'
-import { findWord } from '../../output/plan.js'
+import { findDirection, findWord } from '../../output/plan.js'
 import type { Request } from './read.js'
 
 interface SortFlags {
@@ -43,9 +43,10 @@ export function parseSortFields(flags: SortFlags): Request {
 
 /** Returns the flags as the server gets them under the name `tsctl`. */
 export function withTsctlOrder<Flags extends SortFlags>(
-  flags: Flags,
+  typed: Flags,
   { isGrouped }: { isGrouped: boolean },
 ): Flags {
+  const flags = { ...typed, order: findDirection(typed.order) ?? typed.order }
   if (flags.sortBy === '' && !isGrouped) return flags
   const order = sortOrder.resolve(flags.order)
   const word = findWord(sortWords, flags.sortBy)

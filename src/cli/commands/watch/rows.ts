@@ -8,14 +8,12 @@ interface RowFlags {
   readonly prevKv: boolean
   readonly diff: boolean
   readonly interactive: boolean
-  readonly time: boolean | undefined
 }
 
-export function declareRows({ prevKv, diff, interactive, time }: RowFlags): DeclaredRows {
-  const withPrevious = prevKv || diff || interactive
+export function declareRows({ prevKv, diff, interactive }: RowFlags): DeclaredRows {
   return {
-    columns: watchColumns({ withPrevious, withTime: time }),
-    comparable: watchColumns({ withPrevious }),
+    columns: watchColumns({ withPrevious: true, withTime: !interactive }),
+    comparable: watchColumns({ withPrevious: prevKv || diff || interactive }),
     followsChanges: true,
   }
 }

@@ -25,11 +25,12 @@ export class ValueError extends OperatingError {
 /**
  * What the value of a flag or argument is. A list is a fixed set of choices. A `source` is a path
  * or a context, and a `name` selects an object such as a namespace. A boolean flag of the kind
- * `childCommand` announces a command after `--`.
+ * `childCommand` announces a command after `--`. One of the kind `folder` is a --prefix whose
+ * argument selects the keys below it even without the flag.
  */
 export type ValueKind =
   | ('key' | 'path' | 'source' | 'context' | 'member' | 'columns' | 'condition' | 'sortField')
-  | ('lease' | 'urls' | 'name' | 'childCommand' | 'commandName')
+  | ('lease' | 'urls' | 'name' | 'childCommand' | 'commandName' | 'folder')
   | readonly string[]
 
 /** Returns a copy of `parse` that declares the kind of its value. */

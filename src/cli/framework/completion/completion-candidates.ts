@@ -80,6 +80,7 @@ export async function findCompletions(
       return { ...base, candidates: [], allowsFiles: true }
     case 'urls':
     case 'name':
+    case 'folder':
       return { ...base, candidates: [] }
     case 'source':
       return { ...base, candidates: 'contexts', allowsFiles: true }

@@ -15,14 +15,19 @@ export type DeclaredRows = (
   readonly comparable?: readonly Column<never>[]
   /** Whether the simple format is a text, from which --where cannot remove rows. */
   readonly isSimpleText?: boolean
+  /** Whether -w json prints a document, and not an array of the declared columns. */
+  readonly hasJsonDocument?: boolean
   /** See `DeclaredColumns` for these two. */
   readonly followsChanges?: boolean
   readonly isCheck?: boolean
 }
 
 export async function loadDeclaredColumns(rows: DeclaredRows): Promise<DeclaredColumns> {
-  if ('columns' in rows)
-    return { ...rows, printable: rows.columns, comparable: rows.comparable ?? rows.columns }
+  if ('columns' in rows) {
+    const { columns: printable, comparable = printable } = rows
+    const isJsonArray = !rows.hasJsonDocument && !rows.followsChanges
+    return { ...rows, printable, comparable, isJsonArray }
+  }
   const { resultColumns, printsAllColumns } = await import('../../output/columns/result-columns.js')
   const printable = resultColumns(rows.kind)
   return { comparable: printable, ...rows, printable, printsAllColumns: printsAllColumns(rows) }

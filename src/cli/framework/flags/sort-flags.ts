@@ -1,5 +1,5 @@
 // This module declares --sort-by, --order and --limit. `output/plan.ts` reads their values.
-import { directions, type SortDeclaration } from '../../output/plan.js'
+import { directions, findDirection, type SortDeclaration } from '../../output/plan.js'
 import type { ArgsDeclaration } from '../arguments/declaration.js'
 import { parseChoice, parseWholeNumber, ValueError, withKind } from '../arguments/flag-values.js'
 
@@ -22,8 +22,8 @@ export const sortByFlag = (help: string) => ['--sort-by <field>', help, parseFie
 
 const orderFlag = [
   '--order <direction>',
-  'sort order: ascend or descend',
-  withKind(directions, (text: string) => parseChoice(directions)(text.toLowerCase())),
+  'sort order: ascend (asc) or descend (desc)',
+  withKind(directions, (text: string) => findDirection(text) ?? parseChoice(directions)(text)),
 ] as const
 
 export function parseRowCount(text: string): number {

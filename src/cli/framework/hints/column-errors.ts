@@ -1,5 +1,5 @@
 // This module completes the error for an unknown column. It names the flag that the column needs,
-// as `watch --columns time` needs --time, or the path that a name in another syntax means.
+// as `history --columns who` needs --who, or the path that a name in another syntax means.
 import { type Column, columnTitle } from '../../output/columns/column.js'
 import { NoRowsError, UnknownColumnError } from '../../output/result.js'
 import { suggestField } from '../../output/selection/foreign-paths.js'

@@ -299,8 +299,9 @@ function explainFlag(
   if (formattingFlags.includes(flag.name))
     return `there is no --${flag.name}; \`tsctl help formatting\` shows how to print fields\n`
   if (flag.name !== 'prefix') return undefined
-  const meaning = ownValue(prefixArguments, resolved.declaredArgs[0]?.name() ?? '')
-  return meaning && `${command} needs no --prefix: ${meaning}\n`
+  if (!resolved.declaredArgs[0]?.name().endsWith('prefix')) return undefined
+  const meaning = 'its argument already is a prefix, so /app selects all keys under /app/'
+  return `${command} needs no --prefix: ${meaning}\n`
 }
 
 /** The flags with which other tools read a value from a file. */
@@ -314,15 +315,6 @@ const namesValueFile = ({ name, value }: UnknownFlag, { remainingArgs }: Resolve
 
 /** The flags with which gh and kubectl format their output. */
 const formattingFlags = ['jq', 'template', 'no-headers']
-
-const directoryMeaning = 'its argument already is a prefix, so /app selects all keys under /app/'
-
-/** What a command's first argument selects, by the declared name of that argument. */
-const prefixArguments: Readonly<Record<string, string>> = {
-  prefix: directoryMeaning,
-  'key|prefix': directoryMeaning,
-  'key|prefix/': 'an argument that ends with a slash, such as /app/, selects all keys under it',
-}
 
 /** Returns whether the command for a child process has begun before `flag`, without a `--`. */
 function followsChildCommand(

@@ -54,7 +54,8 @@ Formats
 -w FORMAT, or --write-out FORMAT, selects one of these formats:
 
 ${formatList}
-The last three do not work with --columns, --where or sorting by a field.
+fields and protobuf do not work with --columns, --where or sorting by a field.
+For a list, json with --columns or --count-by is one array of jsonl's objects.
 There are no templates or jq expressions; pass -w jsonl to jq for those.
 
 Columns

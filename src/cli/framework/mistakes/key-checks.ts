@@ -33,7 +33,9 @@ export const needsExplanation = (
 
 /** Returns the index of the key that the flag --prefix applies to, or -1 if there is none. */
 const keyIndex = ({ flags, declaredArgs }: DeclaredLine): number =>
-  flags.some(({ name, isBoolean }) => name === 'prefix' && isBoolean)
+  flags.some(
+    ({ name, isBoolean, parse }) => name === 'prefix' && isBoolean && parse.kind !== 'folder',
+  )
     ? declaredArgs.findIndex((it) => kindOf(it) === 'key')
     : -1
 

@@ -3,9 +3,8 @@ import { expect, test } from 'vitest'
 import { run } from '../../../support/cli/run.js'
 
 test.each([
-  ['watch k --columns time', '--time'],
-  ['watch k --columns key,WHEN:time', '--time'],
-  ['watch k --columns previous', '--interactive or --prev-kv or --diff'],
+  ['history k --columns key,AUTHOR:who', '--who'],
+  ['watch k --where previous=a', '--interactive or --prev-kv or --diff'],
   ['ls --sort-by keys', '--long'],
   ['history k --where who=ann', '--who'],
   ['find --columns delete-revision', '--deleted'],
@@ -24,7 +23,7 @@ test.each([
 })
 
 test.each([
-  ['watch k --columns previous.value', 'no paths; it exists only with --interactive or --prev-kv'],
+  ['watch k --where previous.value=x', 'no paths; it exists only with --interactive or --prev-kv'],
   ['watch k --prev-kv --where previous.value=x', 'the column previous has no paths; use one of'],
 ])('`%s` advises no path within the value', async (line, text) => {
   const { stderr } = await run(line.split(' '))

@@ -45,16 +45,9 @@ test('a counterpart is declared for a flag that its command lacks, and names one
   }
 })
 
-test.each([
-  ['ls', 'already is a prefix'],
-  ['export', 'already is a prefix'],
-  ['du', 'already is a prefix'],
-  ['history', 'ends with a slash'],
-])('%s --prefix says what the argument means', async (command, meaning) => {
+test.each(['top', 'browse'])('%s --prefix says what the argument means', async (command) => {
   expect(await stderrOf(`${command} /app --prefix`)).toMatch(
-    new RegExp(
-      `^\`${command}\` needs no --prefix: .*${meaning}.*\nError: unknown flag: --prefix\n`,
-    ),
+    RegExp(`^\`${command}\` needs no --prefix: .*is a prefix.*\nError: unknown flag: --prefix\n`),
   )
 })
 

@@ -337,8 +337,10 @@ test.each(lists.filter((line) => !line.startsWith('top')))(
     const count = linesOf(await outputOf(line, '-w', 'jsonl')).length
     for (const format of ['simple', 'table', 'json', 'yaml']) {
       const { code, text } = await tsctl(line, '-w', format, '--limit=1')
-      const isText = (await declarationOf(argsOf(line)))?.isSimpleText
-      expect(code).toBe(isText && ['simple', 'json'].includes(format) ? 4 : 0)
+      const declared = await declarationOf(argsOf(line))
+      const isText =
+        format === 'simple' || (format === 'json' && (declared?.kind || declared?.hasJsonDocument))
+      expect(code).toBe(declared?.isSimpleText && isText ? 4 : 0)
       if (count > 1) expect(text).not.toBe(await outputOf(line, '-w', format))
     }
   },

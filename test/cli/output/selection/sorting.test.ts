@@ -57,9 +57,9 @@ test.each([
   ['history /s/ --order descend --limit 2 --columns modRevision', '0 | 7 6'],
   ['diff /s --from 2 --sort-by key --order descend --limit 2 --columns key', '0 | /s/c /s/b/2'],
   [`${get} --sort-by value.none --limit 1`, '0 | a | no value has the field value.none'],
-  [`${get} --sort-by size -w json`, '4 | Error: --columns does not work with the format json'],
+  [`${get} --sort-by size -w fields`, '4 | Error: --columns does not work with the format fields'],
   ['get /s/ --prefix --sort-by size -w json', '4 | Error: --sort-by does not work with the format'],
-  ['find /s --sort-by modRevision -w json', '4 | Error: --sort-by does not work with the format'],
+  ['member list --sort-by name -w json', '4 | Error: --sort-by does not work with the format'],
   ['member list --order descend', '4 | Error: --order needs --sort-by FIELD'],
   [`${find} --columns N:value.n --sort-by N`, '4 | Error: unknown column "N"; that is a title'],
 ])('%s', async (line, expected) => {
