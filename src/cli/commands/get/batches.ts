@@ -15,15 +15,15 @@ export async function* readInBatches(
   connection: Connection,
   request: DeepPartial<RangeRequest>,
 ): AsyncGenerator<Buffer> {
-  const { key = Buffer.alloc(0), range_end = Buffer.alloc(0), serializable = false } = request
+  const { key = Buffer.alloc(0), range_end = Buffer.alloc(0) } = request
   let { revision = '0' } = request
   const pinned: Pick<Connection, 'rangeRaw' | 'rangeStream'> = {
     async rangeRaw(page, call) {
-      const message = await connection.rangeRaw({ ...page, serializable, revision }, call)
+      const message = await connection.rangeRaw({ ...page, revision }, call)
       if (revision === '0') revision = summarizeRange(message).metadata.header?.revision ?? '0'
       return message
     },
-    rangeStream: (rest, call) => connection.rangeStream({ ...rest, serializable, revision }, call),
+    rangeStream: (rest, call) => connection.rangeStream({ ...rest, revision }, call),
   }
   const options = {
     keysOnly: request.keys_only === true,

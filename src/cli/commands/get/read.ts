@@ -99,7 +99,8 @@ async function* readFromServer(
   { connection, budget, stream, isBatched }: Server & { stream: boolean; isBatched: boolean },
   request: Request,
 ): AsyncGenerator<Buffer> {
-  if (isBatched && isWholeRange(request))
+  // A gRPC proxy caches serializable responses, so the revision of a first batch may be compacted.
+  if (isBatched && isWholeRange(request) && !request.serializable)
     return yield* (await import('./batches.js')).readInBatches(ctx, connection, request)
   if (!stream)
     return yield await connection.rangeRaw(request, budget()).catch(suggestStream(request))

@@ -77,6 +77,12 @@ async function compact(): Promise<void> {
   expect(code).toBe(0)
 }
 
+test('a serializable report is whole although the revision of its response is compacted', async () => {
+  // A gRPC proxy returns such a response from its cache.
+  const { code, lines } = await get('--columns key --consistency s', { afterFirstBatch: compact })
+  expect([code, lines]).toEqual([0, keys])
+})
+
 describe.each([
   ['a stream', true],
   ['pages', false],
@@ -129,6 +135,7 @@ test.each([
   ['--columns key --require value!=', false],
   ['--columns key --sort-by value.state', false],
   ['--where version>0', false],
+  ['--columns key --consistency l', true],
   // Since etcd 3.7, a response without values has no leases.
   ['--columns key,lease', false],
 ])('%s is read in batches, with keys_only %s', async (flags, isKeysOnly) => {
@@ -143,6 +150,7 @@ test.each<[string, RunOptions['program']?]>([
   ['', 'etcdctl'],
   ['--columns key --sort-by MODIFY'],
   ['--columns key --order DESCEND'],
+  ['--columns key --consistency s'],
   ['--columns key --min-mod-rev 2'],
   ['--columns key --max-create-rev 99999'],
 ])('"%s" keeps its one request (%s)', async (flags, program = 'tsctl') => {
