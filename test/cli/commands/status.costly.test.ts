@@ -2,6 +2,7 @@
 // it summarizes the responses.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { ContextError } from '../../../src/platform/abort/context-error.js'
+import { pause, waitAtMost } from '../../../src/platform/time/pause.js'
 import { MemberListResponse, StatusResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { type RunningCluster, startCluster } from '../../../src/sdk/test-server/cluster.js'
 import { liveRun } from '../../support/cli/live-run.js'
@@ -40,11 +41,12 @@ function runStatus(
     onMemberList = (_ID: string) => {},
     read = (_ID: string, _deadlineMs: number) => {},
     list = members,
+    clock = skippingClock(),
     endpoints = ['http://10.0.0.1:2379', 'http://10.0.0.2:2379'],
   } = {},
 ): Promise<Run> {
   return run([`--endpoints=${endpoints}`, 'status', ...args], {
-    clock: skippingClock(),
+    clock,
     connection({ endpoints, user }) {
       if (user !== undefined) throw new Error('etcdserver: no leader')
       const ID = /\.(\d):/.exec(endpoints[0] ?? '')?.[1] ?? ''
@@ -336,6 +338,45 @@ describe('--wait and --where', () => {
       if (++listCount > 10) throw new ContextError('deadlineExceeded')
     }
     const { code, stderr } = await runStatus(['--wait=1m'], leaderless, { onMemberList })
+    expect([code, stderr]).toEqual([7, expect.stringContaining('no member has responded within')])
+  })
+
+  test('--wait ends at its limit during a survey, and prints the last finished one', async () => {
+    let surveyCount = 0
+    const status = async (ID: string) => {
+      if (ID !== '3') return statusResponse(ID)
+      // The member freezes during the third survey, and responds only after the limit.
+      if (++surveyCount < 3) throw new Error('refused')
+      await pause({ clock }, 60_000)
+      return statusResponse(ID)
+    }
+    const clock = skippingClock()
+    const args = ['--wait=4s', '--command-timeout=10m', '--columns=name,health']
+    const { code, stdout, stderr } = await runStatus(args, status, { clock })
+    expect([code, `${stdout}`]).toEqual([7, 'm1\thealthy\nm2\thealthy\nm3\tno answer\n'])
+    expect(stderr).toContain('not healthy after 4s')
+  })
+
+  test('--wait lets its first survey finish after the limit', async () => {
+    const clock = skippingClock()
+    const status = (ID: string) => pause({ clock }, 3000).then(() => statusResponse(ID))
+    const args = ['--wait=1s', '--command-timeout=10m', '--columns=health']
+    const { code, shown } = await runStatus(args, status, { clock })
+    expect([code, shown]).toEqual([0, 'healthy\n'.repeat(3)])
+  })
+
+  test('--wait ends the login of the survey that it abandons', async () => {
+    const clock = skippingClock()
+    const { code, stderr } = await run(['status', '--wait=1m', '--endpoints=a:1'], {
+      clock,
+      async connection({ loginSignal }) {
+        // In the second half of the wait, only its signal ends a login.
+        const never = new Promise(() => {})
+        const isSecondHalf = clock.now() > 30_000 && clock.now() < 60_000
+        if (isSecondHalf) await waitAtMost(never, { clock, ms: undefined, signal: loginSignal })
+        throw new ContextError('deadlineExceeded')
+      },
+    })
     expect([code, stderr]).toEqual([7, expect.stringContaining('no member has responded within')])
   })
 

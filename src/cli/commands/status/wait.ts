@@ -2,7 +2,9 @@
 
 import { isTransientFailure } from '../../../connection/failure-rules.js'
 import type { ClusterHealth } from '../../../health/cluster-health.js'
-import { pause } from '../../../platform/time/pause.js'
+import { ContextError } from '../../../platform/abort/context-error.js'
+import { LinkedAbortController } from '../../../platform/abort/linked-abort.js'
+import { pause, waitAtMost } from '../../../platform/time/pause.js'
 import { surveyHealth } from '../../framework/cluster/member-survey.js'
 import type { MemberTimeout } from '../../framework/cluster/member-timeout.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
@@ -19,8 +21,8 @@ export interface HealthWait {
 const pollIntervalMs = 500
 
 /**
- * Returns the first survey that meets `goal`, or the last one after `waitMs`. Throws if no
- * member has responded by then, and at once for a failure that waiting cannot cure.
+ * Returns the first survey that meets `goal`, or the last one that has finished within `waitMs`.
+ * Throws if no member has responded to it, and at once for a failure that waiting cannot cure.
  */
 export async function waitForHealth(
   ctx: CommandContext,
@@ -34,33 +36,62 @@ export async function waitForHealth(
     ctx,
     `waiting for the cluster to become ${goal.state}${suffix}`,
   )
+  const controller = new LinkedAbortController(ctx.signal)
+  const surveyCtx = contextUntilAborted(ctx, controller.signal)
+  const attempt = () => attemptSurvey(surveyCtx, { timeout, goal }, remainingMs())
   try {
-    for (;;) {
-      // The last survey begins at the limit, so that the reported cause is the current one.
-      const isLast = remainingMs() === 0
-      const listTimeoutMs = Math.min(remainingMs(), ctx.globals.commandTimeoutMs)
-      try {
-        const health = await surveyHealth(ctx, {
-          ...timeout,
-          listTimeoutMs,
-          acceptsPlaceholders: true,
-        })
-        const hasRows = await hasEnoughRows(ctx, health, goal)
-        const survey = await completeSurvey(ctx, health, goal)
-        if ((hasState(survey, goal) && hasRows) || isLast) return survey
-      } catch (error) {
-        if (!isTransientFailure(error)) throw error
-        if (isLast) {
-          const problem = `no member has responded within ${waitMs / 1000}s`
-          throw new CommandError(problem, { code: 'conditionNotMet', cause: error })
-        }
-      }
-      await pause(ctx, Math.min(pollIntervalMs, remainingMs()), { signal: ctx.signal })
+    // The first attempt has no deadline, so that even a short wait has something to report.
+    let last = await attempt()
+    while (!('survey' in last && (await meetsGoal(ctx, last.survey, goal)))) {
+      await pause(ctx, pollIntervalMs, { deadline: endMs, signal: ctx.signal })
+      if (remainingMs() === 0) break
+      const next = await waitAtMost(attempt(), { clock: ctx.clock, ms: remainingMs() })
+      if (next === undefined) break
+      last = next
     }
+    if ('survey' in last) return last.survey
+    const problem = `no member has responded within ${waitMs / 1000}s`
+    throw new CommandError(problem, { code: 'conditionNotMet', cause: last.failure })
   } finally {
+    controller.abort()
     cancelNotice()
   }
 }
+
+async function attemptSurvey(
+  ctx: CommandContext,
+  { timeout, goal }: Omit<HealthWait, 'waitMs'>,
+  remainingMs: number,
+): Promise<{ survey: Survey } | { failure: unknown }> {
+  const listTimeoutMs = Math.min(remainingMs, ctx.globals.commandTimeoutMs)
+  try {
+    const health = await surveyHealth(ctx, { ...timeout, listTimeoutMs, acceptsPlaceholders: true })
+    return { survey: await completeSurvey(ctx, health, goal) }
+  } catch (failure) {
+    if (!isTransientFailure(failure)) throw failure
+    return { failure }
+  }
+}
+
+/**
+ * Returns a context in which `signal` ends the pauses and logins of a survey, and prevents further
+ * connections. The end of the command closes the open ones, but would wait for a login.
+ */
+function contextUntilAborted(ctx: CommandContext, signal: AbortSignal): CommandContext {
+  const overrides = {
+    signal,
+    async connect(options) {
+      if (signal.aborted) throw new ContextError('canceled')
+      const login = new LinkedAbortController(signal, options?.loginSignal)
+      return ctx.connect({ ...options, loginSignal: login.signal }).finally(() => login.abort())
+    },
+  } satisfies Partial<CommandContext>
+  // The other properties are inherited, because some are lazy getters with side effects.
+  return Object.create(ctx, Object.getOwnPropertyDescriptors(overrides))
+}
+
+const meetsGoal = async (ctx: CommandContext, survey: Survey, goal: StatusGoal): Promise<boolean> =>
+  (await hasEnoughRows(ctx, survey.health, goal)) && hasState(survey, goal)
 
 async function hasEnoughRows(
   ctx: CommandContext,

@@ -30,6 +30,8 @@ select.
 * --quorum requires only that a voting member in --endpoints serves a linearizable read, and that no
 alarm or full database refuses writes. It writes nothing, and its user needs no role.
 * With --wait, the command also waits until a check such as --count or --require passes.
+* When --wait expires, the command prints the last check of the members that has finished. The first
+check always finishes, so it may take as long as a plain \`status\`.
 * --count includes learners and members that are down, unless --where excludes them.
 * If the cluster has no leader, tsctl cannot log in to read the member list. It then prints one row
 for each endpoint.
