@@ -192,7 +192,7 @@ async function authenticate(
     }).finish()
   if (!node.isFenced) await node.linearizable()
   for (;;) {
-    const checkedRevision = await checkPassword(deps, name, password)
+    const checkedRevision = await checkPassword(deps, { name, password }, caller.signal)
     const outcome = await executeLoggedRead(deps, requestField.authenticate, encode, { caller })
     const { login, revision } = expectOutcome(outcome, 'login')
     if (login.revision !== checkedRevision) continue
@@ -210,7 +210,11 @@ const tokenIndexOf = (version: string): TokenIndex =>
   compareVersions(version, '3.5.0') < 0 ? 'login' : 'beforeLogin'
 
 /** Verifies a password, and returns the auth revision at which it was valid. */
-async function checkPassword({ auth, log }: ServiceDeps, name: string, password: string) {
+async function checkPassword(
+  { auth, log }: ServiceDeps,
+  { name, password }: rpc.AuthenticateRequest,
+  signal: AbortSignal,
+) {
   if (!auth.isEnabled) throw new EtcdError('authNotEnabled')
   const { revision } = auth
   const user = auth.user(name)
@@ -218,7 +222,7 @@ async function checkPassword({ auth, log }: ServiceDeps, name: string, password:
     const text = 'auth: authentication failed, password was given for no password user'
     throw new RpcError(Status.unknown, text)
   }
-  if (user !== undefined && (await auth.passwords.matches(password, user.password.toString()))) {
+  if (user && (await auth.passwords.matches(password, user.password.toString(), signal))) {
     return revision
   }
   // A client that is given the password twice sends `NAME:PASSWORD` as the name.

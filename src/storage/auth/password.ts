@@ -41,6 +41,8 @@ interface HasherOptions {
 }
 
 interface HashJob extends HashRequest {
+  /** If it is aborted before the job starts, the hash is not computed. */
+  readonly signal: AbortSignal | undefined
   resolve(hash: string): void
   reject(error: unknown): void
 }
@@ -77,18 +79,15 @@ export class PasswordHasher {
   /**
    * Returns whether `password` matches `hash`. A malformed hash matches no password.
    * @throws EtcdError tooManyRequests if too many hashes are queued.
+   * @throws the reason of `signal` if it is aborted before the hash has started.
    */
-  async matches(password: string, hash: string): Promise<boolean> {
+  async matches(password: string, hash: string, signal?: AbortSignal): Promise<boolean> {
     const expected = parseHash(hash)
     if (expected === undefined) return false
     const { cost, salt } = expected
     const expectedHash = formatHash(expected)
-    const result = await this.#enqueue({
-      password: Buffer.from(password),
-      cost,
-      salt,
-      expectedHash,
-    })
+    const request = { password: Buffer.from(password), cost, salt, expectedHash }
+    const result = await this.#enqueue(request, signal)
     if (result.length !== expectedHash.length) return false
     return timingSafeEqual(Buffer.from(result), Buffer.from(expectedHash))
   }
@@ -114,11 +113,11 @@ export class PasswordHasher {
     }
   }
 
-  async #enqueue(request: HashRequest): Promise<string> {
+  async #enqueue(request: HashRequest, signal?: AbortSignal): Promise<string> {
     if (this.#queuedCount >= this.#queuedHashesMax) throw new EtcdError('tooManyRequests')
     this.#queuedCount++
     return new Promise<string>((resolve, reject) => {
-      this.#waiting.push({ ...request, resolve, reject })
+      this.#waiting.push({ ...request, signal, resolve, reject })
       this.#startWaitingJobs()
     }).finally(() => this.#queuedCount--)
   }
@@ -126,6 +125,11 @@ export class PasswordHasher {
   /** Starts jobs in call order. A lone login needs no worker thread. */
   #startWaitingJobs(): void {
     for (let job = this.#waiting[0]; job !== undefined; job = this.#waiting[0]) {
+      if (job.signal?.aborted) {
+        this.#waiting.shift()
+        job.reject(job.signal.reason)
+        continue
+      }
       const running = this.#isHashingWithoutThread
         ? this.#tryThread(job)
         : this.#runWithoutThread(job)

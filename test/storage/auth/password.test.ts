@@ -59,6 +59,18 @@ test('without threads, computes hashes one at a time, in call order', async () =
   expect(done).toEqual(['slow', 'quick', 'last'])
 })
 
+test('skips a waiting hash whose signal is aborted, and computes the next one', async () => {
+  const hash = passwords.hashSync('p')
+  const [leaving, staying] = [new AbortController(), new AbortController()]
+  const results = Promise.allSettled([
+    passwords.matches('p', hash),
+    passwords.matches('p', hash, leaving.signal),
+    passwords.matches('p', hash, staying.signal),
+  ])
+  leaving.abort('left')
+  expect(await results).toMatchObject([{ value: true }, { reason: 'left' }, { value: true }])
+})
+
 test('rejects a request immediately when the queue is full', async () => {
   const options: { queuedHashesMax?: number } = repetitions({
     always: { queuedHashesMax: 3 },
