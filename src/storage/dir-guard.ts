@@ -154,7 +154,9 @@ export class DirGuard {
     log.error('lost the data directory; refusing writes until a restart', {
       dir,
       cause: second.cause,
-      advice: 'if this member has the last copy of the data, run `snapshot save` before it stops',
+      advice:
+        'if this member has the last copy of the data, ' +
+        'run `snapshot save FILE --consistency s` before it stops',
     })
     this.#lostError = new DataDirLostError(`lost data-dir "${dir}": ${second.cause}`)
     this.#onLost(this.#lostError)

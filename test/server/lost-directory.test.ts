@@ -40,8 +40,11 @@ describe('a member', skipWhen(isWindows, 'Windows cannot move a directory in use
     expect(await client.outcome('Range', { key }, token)).toContain('lost its data directory')
     expect(await client.outcome('UserList', {}, token)).toContain('lost its data directory')
     expect(await tsctl('--user=root:secret', 'status')).toMatch(/^1.*directory lost/s)
-    expect(await tsctl('--user=root:secret', 'doctor')).toMatch(/^1.*lost its data.*snapshot save/s)
-    expect(await tsctl('--user=root:secret', 'snapshot', 'save', `${dataDir}.db`)).toMatch(/^0/)
+    const remedy = /^1.*lost its data.*snapshot save FILE --consistency s/s
+    expect(await tsctl('--user=root:secret', 'doctor')).toMatch(remedy)
+    const save = ['--user=root:secret', 'snapshot', 'save']
+    expect(await tsctl(...save, `${dataDir}.unconfirmed.db`)).toMatch(/^7/)
+    expect(await tsctl(...save, `${dataDir}.db`, '--consistency=s')).toMatch(/^0/)
     expect(await readFile(`${dataDir}.db`, 'latin1')).toContain('kept')
     const problems = log.slice(lineCount).filter((line) => /"(warn|error)"/.test(line))
     expect(problems).toEqual([expect.stringContaining('was deleted or moved')])

@@ -529,7 +529,8 @@ export const clusterDiagnoses = {
     dataDirLost: permanent(
       '{member} has lost its data directory (its log has the cause), and refuses writes',
       'if the other members have a quorum, use `member replace`; otherwise, run ' +
-        '`snapshot save` at its endpoint before you stop it, and restore that snapshot',
+        '`snapshot save FILE --consistency s` at its endpoint before you stop it, ' +
+        'and restore that snapshot',
     ),
     diskFull: permanent(
       'the disk of {member} is full, and it refuses writes',

@@ -44,8 +44,8 @@ const offlineCommands = ({ snapshotFile }: Scene) => [
 
 const refusal = { code: 1, output: expect.stringContaining('is in use by') }
 
-async function save(scene: Scene, { tsctl }: Server): Promise<void> {
-  expect(await tsctl('snapshot', 'save', scene.snapshotFile)).toMatch(/^0/)
+async function save(scene: Scene, { tsctl }: Server, ...flags: string[]): Promise<void> {
+  expect(await tsctl('snapshot', 'save', scene.snapshotFile, ...flags)).toMatch(/^0/)
 }
 
 async function restore({ snapshotFile, dataDir }: Scene, { tsctl }: Server): Promise<void> {
@@ -131,7 +131,7 @@ for (const setting of settings)
               ),
             )
             await expectFenced(scene, server)
-            await save(scene, server)
+            await save(scene, server, '--consistency=s')
             expect((await server.stop()).output.match(/lost the data directory/g)).toHaveLength(1)
             await restore(scene, server)
             await scene.expectIntact(runtime)

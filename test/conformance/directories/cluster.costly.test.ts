@@ -39,7 +39,7 @@ test('a lost leader is replaced, and a lost follower is in no quorum', needsLinu
 
   for (const follower of others.filter((member) => member !== leader)) {
     await loseDirectory(follower)
-    const save = ['snapshot', 'save', `${follower.dataDir}.db`]
+    const save = ['snapshot', 'save', `${follower.dataDir}.db`, '--consistency=s']
     expect(await liveTsctl(() => follower)(...save)).toMatch(/^0/)
   }
   expect(await tsctl('put', 'key', 'other', '--command-timeout=300ms')).not.toMatch(/^0/)

@@ -25,6 +25,7 @@ import {
   defineCommand,
   UsageError,
 } from '../../framework/command.js'
+import { consistency } from '../../framework/flags/etcdctl-choice.js'
 import { originOf } from '../../framework/flags/settings.js'
 import { reportOutages } from '../../framework/hints/waiting-notice.js'
 import { resolveStoredLocation } from '../../framework/sources/location.js'
@@ -35,11 +36,12 @@ import {
   withSpinner,
 } from '../../framework/terminal/progress-line.js'
 import { confirmOtherUsers, yesFlag } from './confirm-users.js'
+import { LeaderCheck } from './leader-check.js'
 import { rethrowAsNotSaved, saveError } from './save-error.js'
 import { parseObjectLocation, withUpload, writeOrUpload } from './upload.js'
 
 type SaveOptions = { file: string; ifAbsent: boolean } & (
-  | { mode: 'plain' }
+  | { mode: 'plain'; needsLeader: boolean }
   // `file` is a folder.
   | { mode: 'rotate'; keep: number }
   // `yes` accepts other users and roles than the moment of a backup had.
@@ -75,8 +77,15 @@ const declareFlags = (command: ArgsDeclaration) =>
       "save into a folder, verify, and keep only this many of the cluster's snapshots there",
       parseWholeNumber,
     )
+    .option(
+      '--consistency <string>',
+      'l exits with code 7 if the member has no leader; s accepts its possibly outdated data',
+      consistency,
+      'l',
+    )
     .option(...yesFlag)
     .conflicts('keep', ['from', 'if-absent'])
+    .conflicts('consistency', ['keep', 'from'])
 
 export const saveCommand = defineCommand({
   declareArgs: declareFlags,
@@ -99,7 +108,10 @@ async function saveIntoFolder(ctx: CommandContext, location: string, keep: numbe
   await saveAndRotate(ctx, { location, keep, openSender: () => openSender(ctx) })
 }
 
-async function saveFromServer(ctx: CommandContext, { file }: SaveOptions): Promise<void> {
+async function saveFromServer(
+  ctx: CommandContext,
+  { file, needsLeader }: SaveOptions & { mode: 'plain' },
+): Promise<void> {
   const { endpoints } = ctx.globals
   const isFromContext = originOf('endpoints', ctx.settings) === 'context'
   const mayChoose = isFromContext || (!ctx.isDropIn && endpoints.length > 1)
@@ -110,14 +122,16 @@ async function saveFromServer(ctx: CommandContext, { file }: SaveOptions): Promi
   // Catch Ctrl-C, so that the stream is canceled and the partial file is removed before the
   // command exits.
   ctx.catchInterrupts()
-  const result = await download(ctx, file).catch(rethrowAsNotSaved(ctx))
+  const leaderCheck = needsLeader && !ctx.isDropIn ? new LeaderCheck(ctx) : undefined
+  const result = await download(ctx, file, leaderCheck).catch(rethrowAsNotSaved(ctx))
   const version = result.version === '' ? '' : `Server version ${result.version}\n`
   const text = `Snapshot saved at ${file}\n${version}`
   if (file === standardOutput) ctx.writeStderr(text)
   else await ctx.out.write(text)
+  await leaderCheck?.throwIfLeaderless()
 }
 
-async function download(ctx: CommandContext, file: string) {
+async function download(ctx: CommandContext, file: string, leaderCheck: LeaderCheck | undefined) {
   const timeout = ctx.globals.isCommandTimeoutSet ? ctx.commandTimeout() : {}
   const connection = await connectToOneMember(ctx)
   const s3Location = parseObjectLocation(file)
@@ -125,7 +139,8 @@ async function download(ctx: CommandContext, file: string) {
   // `isLent` lets the stream reuse a chunk's buffer for the next chunk. That is safe for a file,
   // because writing copies the data. Standard output and an S3 upload keep a reference to each
   // chunk for a while.
-  const chunks = connection.snapshot({ signal: ctx.signal, ...timeout, isLent: isFile })
+  const stream = connection.snapshot({ signal: ctx.signal, ...timeout, isLent: isFile })
+  const chunks = leaderCheck?.observe(connection, stream) ?? stream
   // The reader of a pipe does not print a snapshot, so only a terminal would mix it with progress.
   const progressDeps = file === standardOutput && ctx.out.isTerminal ? withoutProgress(ctx) : ctx
   const warning = aboveProgress(progressDeps, ctx.warning)
@@ -165,7 +180,8 @@ function parseSaveOptions(
   if (from !== undefined && file === standardOutput) {
     throw new UsageError('with --from, the snapshot cannot go to standard output; specify a file')
   }
-  if (from === undefined) return { mode: 'plain', file, ifAbsent }
+  const needsLeader = consistency.resolve(flags.consistency).linearizable
+  if (from === undefined) return { mode: 'plain', file, ifAbsent, needsLeader }
   if (damaged !== undefined) return { mode: 'salvage', file, ifAbsent, damaged }
   return { mode: 'source', file, ifAbsent, from, yes }
 }

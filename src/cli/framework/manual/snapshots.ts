@@ -101,7 +101,11 @@ $ tsctl snapshot save s3://backups/prod.db
 - recover the data of a member that no longer starts
 $ tsctl snapshot save salvaged.db --from /var/lib/etcd --salvage
 ! needs a stopped member
+- save the data of a member that has no leader
+$ tsctl snapshot save last-copy.db --consistency s
 * If the command is interrupted, it leaves no file behind and exits with code 5.
+* If the member has no leader, its data may be outdated. The command saves the snapshot, and then
+exits with code 7, unless --consistency is s.
 * An existing file is replaced, unless --if-absent is set.
 * With --keep, the exit code is 7 if the cluster's revision is lower than that of an earlier
 snapshot in the folder, as after a restore. The new snapshot is saved, but no old snapshot is

@@ -23,7 +23,8 @@ export async function openSender(ctx: CommandContext): Promise<SnapshotSender> {
   refuseKine(status)
   const problem = findStatusProblem(status)
   if (problem !== undefined) {
-    throw new SnapshotError(`the member is not healthy (${problem}); to use it anyway, omit --keep`)
+    const advice = 'to use it anyway, replace --keep with --consistency s'
+    throw new SnapshotError(`the member is not healthy (${problem}); ${advice}`)
   }
   // The read is linearizable, because the revision of a member that lags would look like a restore.
   const { header } = await connection.kv
