@@ -51,7 +51,7 @@ export function startBackgroundTasks(deps: BackgroundDeps): readonly Cancellable
   const { clock, wait, config, node, store, hub, leaderless, versions, guard } = deps
   const timers = [
     clock.every(expireIntervalMs, () => wait.expire(clock.now(), deps.timeoutReason)),
-    clock.every(config.electionTimeoutMs, () => leaderless.check(node.leader !== 0n)),
+    clock.every(config.electionTimeoutMs, () => leaderless.check(node.hasLeader)),
     startWatcherSync(hub, clock),
     versions,
     guard && clock.every(dataDirCheckIntervalMs, () => void guard.poll()),

@@ -171,6 +171,14 @@ export class Node {
     return this.#isReadOnly
   }
 
+  /**
+   * True if this member leads, or a leader keeps it up to date. With a full disk, it drops all
+   * messages, so `leader` keeps its last value while the other members continue without it.
+   */
+  get hasLeader(): boolean {
+    return this.#leader !== 0n && !this.#isLeftBehind
+  }
+
   /** True if the node stopped itself after a fatal error. */
   get hasFailed(): boolean {
     return this.#hasFailed
@@ -223,8 +231,10 @@ export class Node {
     return this.#reads.stats
   }
 
+  /** Returns the status for clients. A member that its full disk leaves behind names no leader. */
   status(): RaftStatus {
     const status = this.#deps.raft.status()
+    if (this.#isLeftBehind) return { ...status, leader: 0n }
     return this.#isReadOnly || this.#isFenced ? { ...status, leader: this.#leader } : status
   }
 
@@ -326,6 +336,11 @@ export class Node {
 
   #refusal(): EtcdError {
     return new EtcdError(this.#isFenced ? 'dataDirLost' : 'stopped')
+  }
+
+  /** A read-only member is the only voter, so no other member can continue without it. */
+  get #isLeftBehind(): boolean {
+    return this.#isDiskFull && !this.#isReadOnly
   }
 
   get #isWaitingForDisk(): boolean {

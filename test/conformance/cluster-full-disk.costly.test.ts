@@ -12,6 +12,8 @@ import { systemRandom } from '../../src/platform/random.js'
 import { systemClock } from '../../src/platform/time/clock.js'
 import { resolveServerConfig } from '../../src/server/config.js'
 import { startServer } from '../../src/server/server.js'
+import { liveRun } from '../support/cli/live-run.js'
+import { liveTsctl } from '../support/cli/live-tsctl.js'
 import { run } from '../support/cli/run.js'
 import { fillingFiles } from '../support/disks/filling-files.js'
 import { canMountSmallDisk, mountSmallDisk } from '../support/disks/small-disk.js'
@@ -129,6 +131,19 @@ const putWithShortDeadline = (member: Member, key: string, value: string) =>
 const hasLoggedFullDisk = ({ log }: Member): boolean =>
   log.some((line) => line.includes('no space left for the WAL; waiting for free space'))
 
+async function fillUntilNoticed({ members: [full, second], fill }: FullDiskCluster): Promise<void> {
+  await fill()
+  await eventually('the full disk', async () => {
+    await put(second, 'filler', large('x'))
+    return hasLoggedFullDisk(full) || undefined
+  })
+}
+
+async function countWatchStreams({ endpoint }: Member): Promise<number> {
+  const metrics = await (await fetch(`http://${endpoint}/metrics`)).text()
+  return Number(/^etcd_debugging_mvcc_watch_stream_total (\d+)/m.exec(metrics)?.[1])
+}
+
 describe.each(setups)('a full disk, $what', ({ start, isPossible = canMountSmallDisk() }) => {
   const options = skipWhen(!isPossible, 'only root may mount a small file system')
 
@@ -160,6 +175,58 @@ describe.each(setups)('a full disk, $what', ({ start, isPossible = canMountSmall
     await eventually('the member accepts writes again', () => put(full, 'k', 'after'))
     expect(await readValue(full, 'k')).toBe('after')
     await waitForSameHash(fixture.members)
+  })
+
+  test('a watch, `wait` and a queued lock move to another member', options, async () => {
+    await using fixture = await start()
+    const [full, second] = fixture.members
+    await moveLeader(fixture, second)
+    await put(full, 'k', 'before')
+    // A connection begins with the first of its endpoints.
+    const endpoints = `--endpoints=${fixture.members.map(({ endpoint }) => endpoint)}`
+    const holder = liveRun([`--endpoints=${second.endpoint}`, 'lock', 'job', '--ttl=600'])
+    await holder.waitForOutput(/job\//)
+    const watch = liveRun([endpoints, 'watch', 'k', '--initial', '--count=2', '--timeout=1h'])
+    const wait = liveRun([endpoints, 'wait', 'done', '--timeout=1h'])
+    const queued = liveRun([endpoints, 'lock', 'job', '--ttl=600'])
+    await eventually('three watches', async () => (await countWatchStreams(full)) >= 3 || undefined)
+
+    await fillUntilNoticed(fixture)
+    await put(second, 'k', 'after')
+    await put(second, 'done', 'yes')
+    holder.interrupt()
+    expect([await watch.code, watch.stdout()]).toEqual([0, 'PUT\nk\nbefore\nPUT\nk\nafter\n'])
+    expect(await wait.code).toBe(0)
+    await queued.waitForOutput(/job\//)
+    queued.interrupt()
+    expect([await holder.code, await queued.code]).toEqual([0, 0])
+  })
+
+  test('the member names no leader and refuses streams until it has space', options, async () => {
+    await using fixture = await start()
+    const [full, second] = fixture.members
+    await moveLeader(fixture, second)
+    await put(full, 'k', 'before')
+    await fillUntilNoticed(fixture)
+    await put(second, 'k', 'after')
+    const tsctl = liveTsctl(() => full)
+    const watchOnce = () =>
+      withMember(full, async (connection) => {
+        for await (const response of connection.watch({ key: Buffer.from('k') })) return response
+        return undefined
+      })
+    expect(await watchOnce()).toMatchObject({ cancel_reason: 'etcdserver: no leader' })
+    const file = path.join(testDir(), 'old.db')
+    expect(await tsctl('snapshot', 'save', file)).toMatch(/^7 .*has no leader$/s)
+    expect(await tsctl('get', 'k', '--from', file, '--raw')).toBe('0 | before')
+    expect(await tsctl('put', 'k', 'refused')).toMatch(/^1 .*no space left on the disk/)
+    expect(await tsctl('status', '--columns=name,health')).toMatch(/^1 .*m1\tdisk full/s)
+
+    await fixture.free()
+    await eventually('the member accepts writes again', () => put(full, 'other', 'v'))
+    expect(await watchOnce()).toMatchObject({ created: true, canceled: false })
+    expect(await tsctl('snapshot', 'save', file)).toMatch(/^0/)
+    expect(await tsctl('get', 'k', '--from', file, '--raw')).toBe('0 | after')
   })
 
   test('the leader is replaced and no acknowledged write is lost', options, async () => {

@@ -3,6 +3,8 @@
 // cluster.
 import { expect, test } from 'vitest'
 import { type Files, systemFiles } from '../../src/platform/files/files.js'
+import { systemClock } from '../../src/platform/time/clock.js'
+import { AdvancingClock } from '../../src/sdk/test-server/clock.js'
 import { connected, failure } from '../support/clients/connecting.js'
 import { TokenClient } from '../support/clients/token-client.js'
 import { fillingFiles } from '../support/disks/filling-files.js'
@@ -58,6 +60,33 @@ test('a single member serves reads while its disk is full and accepts writes aga
   await eventually('it takes writes again', () => put(embedded.endpoint, 'b').then(() => true))
   expect(await listKeys(embedded.endpoint)).toEqual(['a', 'b', 'unsure'])
   expect(await healthReason(embedded.endpoint)).toBe('')
+})
+
+test('a single member keeps its leader and its watches while its disk is full', async () => {
+  const disk = fillingFiles(systemFiles)
+  const clock = new AdvancingClock(systemClock)
+  await using embedded = await startEmbedded({ files: disk, clock })
+  await using connection = await connected(embedded.endpoint)
+  const key = Buffer.from('a')
+  const earlier = connection.watch({ key })[Symbol.asyncIterator]()
+  await earlier.next()
+  disk.isFull = true
+  const pendingPut = put(embedded.endpoint, 'a').catch(() => {})
+  const { node, config } = embedded.server.service
+  await eventually('the log is stopped', async () => node.isDiskFull || undefined)
+  for (let check = 0; check < 5; check++) {
+    clock.shift(config.electionTimeoutMs)
+    clock.runDueTimers()
+  }
+  const { leader, header } = await connection.maintenance.status()
+  expect(leader).toBe(header?.member_id)
+  await using other = await connected(embedded.endpoint)
+  const later = other.watch({ key })[Symbol.asyncIterator]()
+  expect((await later.next()).value).toMatchObject({ created: true, canceled: false })
+  disk.isFull = false
+  for (const watch of [earlier, later])
+    expect((await watch.next()).value).toMatchObject({ events: [{ kv: { key } }] })
+  await pendingPut
 })
 
 test('a single member that restarts on a full disk accepts logins, and serves its last write', async () => {

@@ -74,11 +74,14 @@ const methodsBeforeReady: ReadonlySet<string> = new Set([
 export function withGuards(deps: GuardDeps, path: string, handler: Handler): Handler {
   const { access } = deps
   const waitsUntilReady = !methodsBeforeReady.has(path)
+  // A write to a member with a full disk passes, so that its error names the disk.
+  const lacksLeader = (): boolean =>
+    handler.kind === 'stream' ? !deps.node.hasLeader : deps.node.leader === 0n
   const check = (call: ServerCall): Promise<void> | undefined => {
     if (deps.isLearner() && !learnerMethods.has(path)) {
       throw new EtcdError('notSupportedForLearner')
     }
-    if (deps.node.leader === 0n && needsLeader(call)) {
+    if (lacksLeader() && needsLeader(call)) {
       // `noLeader` sends a client to another member. Without one, it would only hide the cause.
       const isLostAlone = deps.node.isFenced && deps.membership.size <= 1
       throw new EtcdError(isLostAlone ? 'dataDirLost' : 'noLeader')
