@@ -138,7 +138,12 @@ async function watchPlain(ctx: CommandContext, options: FollowOptions): Promise<
   const connection = await ctx.connect()
   using _outages = reportOutages(ctx, connection)
   using reader = new ReaderCheck(ctx)
-  const watchOptions = { signal: ctx.signal, decodesLate: true, onInterrupt: reader.suspend }
+  const watchOptions = {
+    signal: ctx.signal,
+    decodesLate: true,
+    onInterrupt: reader.suspend,
+    waitsForLeader: !ctx.isDropIn,
+  }
   const responses = connection.watch(options.createRequest, watchOptions)
   const startRevision = BigInt(options.createRequest.start_revision ?? 0)
   const runWatch: RunWatch = async (print) => {

@@ -142,8 +142,6 @@ async function runScenario(program: Program, seed: number, beginStep: (name: str
     }).catch((error: Error) => {
       throw new Error(`${error.message}\n${worker.messages?.()}`, { cause: error.cause })
     })
-    // As in etcdctl, a watch ends if an election takes long, which a busy machine can cause.
-    if (/-(watch|resumableWatch|wait)-/.test(id) && outcome.failure?.includes('no leader')) return
     if (isPasswordChanged && id.startsWith('fixed')) {
       if (outcome.failure)
         expect(outcome.failure, what).toMatch(/authentication failed|no user app with/)

@@ -363,13 +363,14 @@ function takeFallback(watch: RunningWatch): Checkpoint | undefined {
   return fallback.checkpoint
 }
 
-const outlastsOutages = ({ state, options }: RunningWatch): boolean =>
-  state !== undefined || options.timeoutMs !== undefined
-
-/** A stream resumes by itself, but the reads before it time out. This repeats them. */
+/**
+ * A stream resumes by itself, but the reads before it time out. With --state or --timeout, this
+ * repeats them.
+ */
 async function waitForCluster(watch: RunningWatch, error: unknown): Promise<void> {
-  const { ctx, connection, call } = watch
-  if (!outlastsOutages(watch) || !isTransientFailure(error)) throw error
+  const { ctx, connection, call, state, options } = watch
+  const repeatsReads = state !== undefined || options.timeoutMs !== undefined
+  if (!repeatsReads || !isTransientFailure(error)) throw error
   watch.timeout.onInterrupt()
   // `reportOutages` reports the failures to connect.
   if (!watch.isUnavailable && connection.lastConnectError === undefined)
@@ -385,7 +386,7 @@ async function followParamsOf(watch: RunningWatch): Promise<FollowParams<KeyValu
     request: requestOf(options),
     checkpoint,
     decodesLate: true,
-    waitsForLeader: outlastsOutages(watch),
+    waitsForLeader: true,
     async findEvidence(start) {
       const evidence = await state?.updateCounters(watch, start)
       watch.isUnavailable = false

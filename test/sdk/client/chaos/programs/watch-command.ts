@@ -23,7 +23,6 @@ const exitReasons = {
   compacted: /compacted/,
   authFailed: /authentication failed/,
   permissionDenied: /permission denied/,
-  noLeader: /no leader/,
 }
 
 interface WatchRun {
@@ -98,8 +97,7 @@ export class WatchCommand implements AsyncDisposable {
     assert(exitCode !== 0, `${name} ended without an error`)
     const [code] = Object.entries(exitReasons).find(([, text]) => text.test(errorText)) ?? []
     const error = Object.assign(new Error(errorText), { code })
-    // As etcdctl does, the command exits during an election that takes long.
-    this.#scene.journal.reportError(name, error, ['noLeader'])
+    this.#scene.journal.reportError(name, error)
     return code
   }
 
