@@ -234,7 +234,7 @@ export function withFailedLogin(
   response: WatchResponse,
   status: RpcError | undefined,
 ): WatchResponse {
-  if (status && etcdErrorCode(status.details) === 'authFailed') failedLogins.set(response, status)
+  if (status) failedLogins.set(response, status)
   return response
 }
 

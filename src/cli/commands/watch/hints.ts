@@ -1,10 +1,14 @@
 // This module explains a watch that stays silent, or that the server has canceled.
 
+import { isAccessRefused } from '../../../connection/auth/login.js'
 import type { WatchCreate } from '../../../connection/connect.js'
 import { withFailedCall } from '../../../connection/errors.js'
+import { isPasswordRejected } from '../../../connection/unnamed-errors.js'
+import { causeChain } from '../../../platform/operating-error.js'
 import { WatchCreateRequest, type WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { describeEmpty } from '../../framework/arguments/declaration.js'
 import { type CommandContext, CommandError } from '../../framework/command.js'
+import type { FailureCode } from '../../framework/errors.js'
 import { scheduleNoKeysHint } from '../../framework/hints/waiting-notice.js'
 import { type FollowOptions, followWatch, type RunWatch } from './single-watch.js'
 
@@ -49,9 +53,20 @@ export function explainSilentWatch(
 }
 
 /** The cause has the request, so that a hint can name the permission that the user lacks. */
-export function canceledError({ createRequest }: FollowOptions, cancellation: Error | undefined) {
+export function canceledError(options: FollowOptions, cancellation: Error | undefined) {
+  const { createRequest, stateFile } = options
   const request = WatchCreateRequest.encode(WatchCreateRequest.fromPartial(createRequest)).finish()
   const call = { path: '/etcdserverpb.Watch/Watch', request }
   const cause = withFailedCall(call, cancellation)
-  return new CommandError('watch is canceled by the server', { code: 'interrupted', cause })
+  const code = stateFile === undefined ? 'interrupted' : codeWithState(cancellation)
+  return new CommandError('watch is canceled by the server', { code, cause })
+}
+
+/**
+ * With --state, exit code 5 tells a script to delete the state file. A refusal loses no change, so
+ * it gets the code that it has in `get`.
+ */
+function codeWithState(cancellation: Error | undefined): FailureCode {
+  if (causeChain(cancellation).some(isPasswordRejected)) return 'noConnection'
+  return isAccessRefused(cancellation) ? 'failure' : 'interrupted'
 }

@@ -19,6 +19,7 @@ import { statusOf } from '../../failure-rules.js'
 import { correctKineEvents } from '../../kine/kine-events.js'
 import { isKineHeader } from '../../kine/known-server.js'
 import { attemptTimeoutMs } from '../../retry.js'
+import { isPasswordRejected } from '../../unnamed-errors.js'
 import { revisionOf } from '../restore/baseline.js'
 import { WatchHistory } from '../restore/watch-history.js'
 import type { Delivery } from '../stream/subscription.js'
@@ -233,5 +234,6 @@ export class WatchSession implements Watch {
 function canceledResponse(error: unknown): WatchResponse {
   if (!(error instanceof RpcError || error instanceof EtcdError)) throw error
   const fields = { canceled: true, watch_id: '-1', cancel_reason: error.message }
-  return withFailedLogin(WatchResponse.fromPartial(fields), statusOf(error))
+  const response = WatchResponse.fromPartial(fields)
+  return isPasswordRejected(error) ? withFailedLogin(response, statusOf(error)) : response
 }
