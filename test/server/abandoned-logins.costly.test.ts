@@ -1,5 +1,5 @@
-// Tests that the server verifies a password only while its caller waits. It logs each wrong password
-// that it has hashed.
+// Tests that the server verifies a password only while its caller waits. It logs each wrong
+// password that it has hashed.
 import { expect, test } from 'vitest'
 import { TokenClient } from '../support/clients/token-client.js'
 import { startEmbedded } from '../support/servers/embedded.js'

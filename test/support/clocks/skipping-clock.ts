@@ -1,5 +1,5 @@
-// This clock skips each delay instead of waiting for it, for code that calls only stubs. Timers fire
-// in the order in which they are due, one in each turn of the event loop.
+// This clock skips each delay instead of waiting for it, for code that calls only stubs. Timers
+// fire in the order in which they are due, one in each turn of the event loop.
 import { type Clock, systemClock } from '../../../src/platform/time/clock.js'
 
 export function skippingClock(): Clock {

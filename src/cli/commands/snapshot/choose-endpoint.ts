@@ -33,8 +33,8 @@ export async function chooseHealthyEndpoint(
   if (chosen === undefined) {
     for (const { result } of views) refuseKine(result?.status)
     const problems = views.map(describeProblem).join('; ')
-    const flagAdvice = isRotating ? 'replace --keep with' : 'add'
-    const advice = `to use a member anyway, pass only its endpoint and ${flagAdvice} --consistency s`
+    const flagAdvice = isRotating ? 'replace --keep with --consistency s' : 'add --consistency s'
+    const advice = `to use a member anyway, pass only its endpoint and ${flagAdvice}`
     throw new CommandError(`no member is healthy (${problems}); ${advice}`, notSaved)
   }
   return chosen.endpoint

@@ -17,7 +17,7 @@ import {
 import { cancelableFiles } from '../../../platform/files/cancelable-files.js'
 import { isBucketPath } from '../../../platform/files/url-scheme.js'
 import type { ArgsDeclaration, FlagsOf } from '../../framework/arguments/declaration.js'
-import { parseWholeNumber, textOf } from '../../framework/arguments/flag-values.js'
+import { parseChoice, parseWholeNumber, textOf } from '../../framework/arguments/flag-values.js'
 import { requireOneArg } from '../../framework/arguments/text-argument.js'
 import {
   type CommandContext,
@@ -25,7 +25,6 @@ import {
   defineCommand,
   UsageError,
 } from '../../framework/command.js'
-import { consistency } from '../../framework/flags/etcdctl-choice.js'
 import { originOf } from '../../framework/flags/settings.js'
 import { reportOutages } from '../../framework/hints/waiting-notice.js'
 import { resolveStoredLocation } from '../../framework/sources/location.js'
@@ -80,7 +79,7 @@ const declareFlags = (command: ArgsDeclaration) =>
     .option(
       '--consistency <string>',
       'l exits with code 7 if the member has no leader; s accepts its possibly outdated data',
-      consistency,
+      parseChoice(['l', 's']),
       'l',
     )
     .option(...yesFlag)
@@ -180,7 +179,7 @@ function parseSaveOptions(
   if (from !== undefined && file === standardOutput) {
     throw new UsageError('with --from, the snapshot cannot go to standard output; specify a file')
   }
-  const needsLeader = consistency.resolve(flags.consistency).linearizable
+  const needsLeader = flags.consistency === 'l'
   if (from === undefined) return { mode: 'plain', file, ifAbsent, needsLeader }
   if (damaged !== undefined) return { mode: 'salvage', file, ifAbsent, damaged }
   return { mode: 'source', file, ifAbsent, from, yes }

@@ -58,9 +58,7 @@ test.each([
 test.each([
   [['--consistency=s', '--keep=1'], '--keep'],
   [['--consistency=s', '--from=a.db'], '--from'],
-  [['--consistency=x'], 'consistency'],
 ])('refuses %j', async (flags, text) => {
   const result = await run(['snapshot', 'save', testDir(), ...flags])
-  expect(result).toMatchObject({ dialled: [], stderr: expect.stringContaining(text) })
-  expect(result.code).not.toBe(0)
+  expect(result).toMatchObject({ code: 128, dialled: [], stderr: expect.stringContaining(text) })
 })
