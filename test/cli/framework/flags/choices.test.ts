@@ -79,8 +79,11 @@ const conflicts = commands.flatMap(({ path, flags }) =>
   flags.flatMap(({ name, option }) => option.conflictsWith.map((it) => [path, name, it])),
 )
 
+/** The values for the flags that do not accept 1. */
+const validValues: Record<string, string> = { timeout: '1s', consistency: 's' }
+
 test.each(conflicts)('%s refuses --%s with --%s', async (path, name, other) => {
-  const flags = [name, other].map((flag) => `--${flag}=${flag === 'timeout' ? '1s' : 1}`)
+  const flags = [name, other].map((flag = '') => `--${flag}=${validValues[flag] ?? 1}`)
   const { code, stderr } = await run([...path.split(' '), ...flags, 'k'])
   expect(stderr).toMatch(new RegExp(`^Error: --${name} .*cannot be used with --${other}\n$`))
   expect(code).toBe(128)
