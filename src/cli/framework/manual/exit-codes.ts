@@ -48,7 +48,8 @@ export const exitCodeDescriptions: Readonly<
   5: {
     meaning: 'The command [did not finish](../reference/exit-codes.md#code-5).',
     cases: [
-      'The server canceled a watch, for example because its revision was compacted.',
+      'The server canceled a watch, for example because its revision was compacted. With ' +
+        '`--state`, a rejected login gives 2 instead, and a missing permission gives 1.',
       '`watch --initial` or `watch --state` [may have missed a deletion]' +
         '(file-formats.md#state-file-of-a-watch).',
       '`watch --timeout` without `--state` ended before its command had run for every event.',
@@ -81,6 +82,7 @@ export const exitCodeDescriptions: Readonly<
       '`status --count` found too few members.',
       "`snapshot save --keep` found that the cluster's revision is lower than in an earlier " +
         'snapshot.',
+      '`snapshot save` saved the data of a member that has no leader, without `--consistency s`.',
       '`snapshot save --salvage` could not make an exact copy.',
       '`auth import` would leave a working password to a `certificateOnly` user.',
       'A mirror cannot continue until you decide what to do.',

@@ -186,9 +186,11 @@ and ETCD_WATCH_REVISION. The first three are in double quotes, with escapes such
 command fails, the watch exits with 1.
 * If no server is reachable, the watch keeps trying. If --timeout expires during an outage, the
 exit code is 2.
+* If its member loses its leader, the watch continues on another member, or waits for a leader. With
+-i, the watch is canceled instead.
 * The exit code is 5 if changes were compacted before the watch received them, if the cluster was
-restored, or if the watch's member loses its leader. With --timeout or --state, the watch waits for
-a leader instead.
+restored, or if the server cancels the watch. With --state, a rejected login gives 2 instead, and a
+missing permission gives 1.
 + The value of a DELETE event is an empty line.
 + With --user or --initial, the watch fails if no server is reachable at the start. To make it wait,
 add --timeout or --state.
