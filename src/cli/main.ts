@@ -171,12 +171,13 @@ type PreparedCommand = ReturnType<DefinedCommand['prepare']>
 /** Validates the flags and arguments. */
 async function prepareCommand(invocation: Invocation): Promise<PreparedCommand> {
   const { argv, resolved, parsed, command, io, output } = invocation
-  const { explicitFlags, values, positionalsBeforeSeparator, positionals } = parsed
+  const { explicitFlags, values, typedFlags, positionalsBeforeSeparator, positionals } = parsed
   const { env, program = 'tsctl' } = io
   const line: CommandLine = {
     argv,
     explicitFlags,
     values,
+    typedFlags,
     positionalsBeforeSeparator,
     env,
     program,

@@ -12,6 +12,7 @@ import type { CountFlag, OutputFlags, SortDeclaration } from '../output/plan.js'
 import { goQuote } from './arguments/argument.js'
 import { type ArgsDeclaration, type ArgsDeclarer, toArgsDeclarer } from './arguments/declaration.js'
 import { describeIdForm } from './arguments/id-form.js'
+import type { TypedFlag } from './arguments/parse.js'
 import type { Environment, ProgramName } from './arguments/program.js'
 import { UsageError } from './errors.js'
 import {
@@ -155,6 +156,8 @@ export interface CommandLine {
   readonly explicitFlags: ReadonlySet<string>
   /** The values of the flags that were set explicitly, by `Flag.key`. */
   readonly values: Readonly<Record<string, unknown>>
+  /** Each occurrence of a flag, for flags whose order matters. */
+  readonly typedFlags: readonly TypedFlag[]
   readonly env: Environment
   /** The name under which the CLI was invoked. */
   readonly program: ProgramName

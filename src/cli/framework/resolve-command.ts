@@ -190,7 +190,11 @@ export const collectFlags = (declareArgs: ArgsDeclarer): readonly DeclaredFlag[]
 /** Returns whether the last positional argument belongs to a command for a child process. */
 export function endsWithChildCommand(
   { declaredArgs, flags }: Pick<ResolvedCommand, 'declaredArgs' | 'flags'>,
-  { values, positionals, positionalsBeforeSeparator }: Omit<ParsedArgs, 'explicitFlags'>,
+  {
+    values,
+    positionals,
+    positionalsBeforeSeparator,
+  }: Omit<ParsedArgs, 'explicitFlags' | 'typedFlags'>,
 ): boolean {
   const index = declaredArgs.findIndex((argument) => kindOf(argument) === 'childCommand')
   const needsSeparator = declaredArgs[index]?.name().startsWith('--') ?? true

@@ -38,7 +38,16 @@ export interface ParsedArgs {
   readonly positionals: readonly string[]
   /** The number of positional arguments before the first `--`, or undefined if there is no `--`. */
   readonly positionalsBeforeSeparator: number | undefined
-  readonly lastFlag?: { readonly name: string; readonly positionalsBefore: number } | undefined
+  /** Each occurrence of a flag, in the order of the line. */
+  readonly typedFlags: readonly TypedFlag[]
+}
+
+export interface TypedFlag {
+  readonly name: string
+  /** The value before it is parsed. It may be a secret. */
+  readonly text: string
+  /** The number of positional arguments that precede it. */
+  readonly positionalsBefore: number
 }
 
 export interface UnknownFlag {
@@ -98,7 +107,7 @@ export function parseCommandLine(
   const values: Record<string, unknown> = {}
   const explicitFlags = new Set<string>()
   const positionals: string[] = []
-  let lastFlag: ParsedArgs['lastFlag']
+  const typedFlags: TypedFlag[] = []
   const rest = [...args].reverse() // reversed, so that pop() returns the next argument
 
   const set = (flag: Flag, text: string): void => {
@@ -113,7 +122,7 @@ export function parseCommandLine(
       throw new ParseError(`${message}: ${error.message}`, { cause: error })
     }
     explicitFlags.add(flag.name)
-    lastFlag = { name: flag.name, positionalsBefore: positionals.length }
+    typedFlags.push({ name: flag.name, text, positionalsBefore: positionals.length })
   }
 
   const state = { remainingArgs: rest, flags, positionals, setFlag: set }
@@ -125,7 +134,7 @@ export function parseCommandLine(
         explicitFlags,
         positionals: [...positionals, ...rest.reverse()],
         positionalsBeforeSeparator,
-        lastFlag,
+        typedFlags,
       }
     }
     if (isServer && /^-[^-]./s.test(arg)) parseLongFlag(`-${arg}`, state)
@@ -133,7 +142,7 @@ export function parseCommandLine(
     else if (arg.startsWith('-') && arg.length > 1) parseShortFlags(arg, state)
     else positionals.push(arg)
   }
-  return { values, explicitFlags, positionals, positionalsBeforeSeparator: undefined, lastFlag }
+  return { values, explicitFlags, positionals, positionalsBeforeSeparator: undefined, typedFlags }
 }
 
 interface ParserState {

@@ -102,7 +102,7 @@ function positionalKind(resolved: ResolvedCommand, scanned: ScannedArgs): ValueK
 const findFlag = (arg: string, { flags }: ResolvedCommand): Flag | undefined =>
   flags.find(({ name, short }) => arg === `--${name}` || arg === `-${short}`)
 
-type ScannedArgs = Omit<ParsedArgs, 'explicitFlags'>
+type ScannedArgs = Omit<ParsedArgs, 'explicitFlags' | 'typedFlags'>
 
 /** Unlike the parser, this accepts any line. The next argument is the value of `pendingFlag`. */
 function scanArgs(resolved: ResolvedCommand): ScannedArgs & { pendingFlag: Flag | undefined } {

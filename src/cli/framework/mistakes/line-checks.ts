@@ -72,7 +72,8 @@ function findPastedFlag(line: DeclaredLine): string | undefined {
 }
 
 export function findFlagAfterChild(line: DeclaredLine): string | undefined {
-  const { lastFlag, positionalsBeforeSeparator = 0 } = line
+  const { typedFlags, positionalsBeforeSeparator = 0 } = line
+  const lastFlag = typedFlags.at(-1)
   const index = childIndex(line)
   if (index < 0) return undefined
   const advice = "write tsctl's flags, then `--`, and then the command"
