@@ -3,7 +3,6 @@
 
 import { planChange } from '../../data/keyspace/plans/plan.js'
 import { indentForEditing } from '../../data/values/json-layout.js'
-import { textOf } from '../../data/values/value-kind.js'
 import { startChild } from '../../platform/process/child-process.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { requireOneArg } from '../framework/arguments/text-argument.js'
@@ -17,9 +16,9 @@ import { executePlan } from '../framework/plans/execute-plan.js'
 import { describeChildFailure } from '../framework/process/child-process.js'
 import { openDestination } from '../framework/sources/destination.js'
 import { shellQuote } from '../framework/suggested/shell-quote.js'
-import { kubectlEditHint } from '../output/text/decode.js'
 import { displayText } from '../output/text/display-text.js'
 import { createDraft, type Draft } from './edit/draft.js'
+import { requireEditable } from './edit/editable.js'
 import { detectSyntax, type ValueSyntax } from './edit/value-syntax.js'
 
 export const editCommand = defineCommand({
@@ -111,23 +110,6 @@ const editDurationMsMin = 1000
 const waitHint =
   'the editor exited immediately; if it opens its own window, it needs a flag to wait, as in ' +
   'EDITOR="code --wait"'
-
-/**
- * Throws for binary values, which an editor would corrupt, and for Kubernetes objects, which the
- * API server must validate and convert.
- */
-function requireEditable({ key, value }: { key: Buffer; value: Buffer }): void {
-  const kubectlCommand = kubectlEditHint({ key, value })
-  if (kubectlCommand !== undefined) {
-    const message = `${displayText(key)} is a Kubernetes object`
-    throw new CommandError(
-      `${message}, which must be edited through the API server: ${kubectlCommand}`,
-    )
-  }
-  if (textOf(value) !== undefined) return
-  const hint = '`tsctl put KEY < FILE` replaces it'
-  throw new CommandError(`the value of ${displayText(key)} is not text; ${hint}`)
-}
 
 /**
  * Runs the editor repeatedly until the value has valid syntax. After a syntax error, it throws
