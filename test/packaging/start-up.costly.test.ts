@@ -34,6 +34,7 @@ const lazyModules = [
   ...['src/data/backup/', 'src/data/snapshot/', 'src/data/mirror/', 'src/data/kubernetes/'],
   ...['src/data/keyspace/plans/', 'src/data/keyspace/import/', 'src/data/keyspace/export/'],
   ...['src/connection/diagnosis/', 'src/connection/concurrency/'],
+  ...['src/cli/commands/put/', 'src/data/values/json-splice.ts'],
   ...['src/cli/ui/', 'src/cli/framework/manual/', 'src/cli/framework/completion/'],
   ...['node_modules/@aws-sdk/', 'node_modules/@smithy/', 'node_modules/@noble/'],
   ...['node_modules/yaml/', 'node_modules/diff/', 'node_modules/yauzl/'],

@@ -26,6 +26,7 @@ import {
   UsageError,
 } from '../framework/command.js'
 import type { ConditionalPutOptions } from './put/conditional.js'
+import type { PutFieldsOptions } from './put/fields.js'
 import type { PutWhileOptions } from './put/while.js'
 
 const declareFlags = (command: ArgsDeclaration) =>
@@ -38,6 +39,8 @@ const declareFlags = (command: ArgsDeclaration) =>
       textOf('lease'),
       '0',
     )
+    .option('--set <path=text>', 'change a field of a JSON value; path:=json sets any JSON')
+    .option('--unset <path>', 'remove a field of a JSON value')
     .option('--prev-kv', 'print the previous key and value', false)
     .option('--ignore-value', 'keep the current value', false)
     .option('--ignore-lease', 'keep the current lease', false)
@@ -59,6 +62,11 @@ const declareFlags = (command: ArgsDeclaration) =>
       ['lease', 'prev-kv', 'ignore-value', 'ignore-lease', 'if-rev', 'if-value'],
       'creates a new key with its own lease',
     )
+    .conflicts('set', ['if-absent', 'ignore-value', 'while'], 'changes an existing value')
+    .conflicts('unset', ['if-absent', 'ignore-value', 'while'], 'changes an existing value')
+
+/** The flags that change fields of a JSON value. */
+export const fieldFlagNames: readonly string[] = ['set', 'unset']
 
 export type PutFlags = FlagsOf<typeof declareFlags>
 
@@ -71,6 +79,7 @@ interface PutArgs extends Pick<PutFlags, 'prevKv' | 'ignoreValue' | 'ignoreLease
 type PutOptions =
   | (PutArgs & { mode: 'plain' })
   | (PutArgs & { mode: 'conditional' } & ConditionalPutOptions) // --if-… and --ttl
+  | (PutArgs & { mode: 'fields' } & PutFieldsOptions) // --set and --unset
   | (PutArgs & { mode: 'while' } & PutWhileOptions)
 
 export const putCommand = defineCommand({
@@ -87,6 +96,10 @@ export const putCommand = defineCommand({
         const { putConditionally } = await import('./put/conditional.js')
         const request = buildPutRequest(options, await readValueToStore(ctx, options))
         return putConditionally(ctx, request, options)
+      }
+      case 'fields': {
+        const { putFields } = await import('./put/fields.js')
+        return putFields(ctx, buildPutRequest(options, Buffer.alloc(0)), options)
       }
       case 'while': {
         const { putWhile } = await import('./put/while.js')
@@ -123,10 +136,15 @@ export const missingValueMessage =
 export function parsePutOptions(
   flags: PutFlags,
   args: readonly string[],
-  line?: Pick<CommandLine, 'positionalsBeforeSeparator'>,
+  line?: Pick<CommandLine, 'positionalsBeforeSeparator' | 'typedFlags' | 'explicitFlags'>,
 ): PutOptions {
   const { lease, ifAbsent, ifRev, ifValue, ttl: ttlSeconds } = flags
   const [key, value] = args
+  const fieldFlags = line?.typedFlags.filter(({ name }) => fieldFlagNames.includes(name)) ?? []
+  if (fieldFlags.length > 0 && args.length !== 1) {
+    const usage = 'put KEY --set PATH=TEXT --set PATH=TEXT'
+    throw new UsageError(`--set and --unset need a key, and take no value: ${usage}`)
+  }
   if (key === undefined) throw new UsageError(missingValueMessage)
   if (flags.ignoreValue && value !== undefined) {
     throw new UsageError("put command needs only 1 argument when 'ignore-value' is set")
@@ -143,15 +161,19 @@ export function parsePutOptions(
       '--while needs a value and a command: put <key> <value> --while -- command',
     )
   }
-  if (!ifAbsent && (ifRev ?? ifValue ?? ttlSeconds) === undefined) return { mode: 'plain', ...put }
   const condition = { isAbsent: ifAbsent, revision: ifRev, value: ifValue }
+  if (fieldFlags.length > 0) {
+    const keepsLease = !['lease', 'ttl', 'ignore-lease'].some((it) => line?.explicitFlags.has(it))
+    return { mode: 'fields', ...put, condition, ttlSeconds, fieldFlags, keepsLease }
+  }
+  if (!ifAbsent && (ifRev ?? ifValue ?? ttlSeconds) === undefined) return { mode: 'plain', ...put }
   return { mode: 'conditional', ...put, condition, ttlSeconds }
 }
 
 export function buildPutRequest(
   { key, leaseId, prevKv, ignoreValue, ignoreLease }: PutArgs,
   value: Buffer,
-): DeepPartial<PutRequest> {
+): DeepPartial<PutRequest> & { key: Buffer } {
   return {
     key: argToBytes(key),
     value,

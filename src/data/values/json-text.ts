@@ -150,7 +150,7 @@ export class JsonText {
 }
 
 /** Returns undefined for an item of an array. */
-const nameOf = (text: string, { nameStart, nameEnd }: ChildSpan): string | undefined =>
+export const nameOf = (text: string, { nameStart, nameEnd }: ChildSpan): string | undefined =>
   nameStart === nameEnd ? undefined : decodeString(text.slice(nameStart, nameEnd))
 
 function findChild(text: string, spans: readonly ChildSpan[], name: string): ChildSpan | undefined {

@@ -101,7 +101,7 @@ test.each([
   [{ ttl: 5 }, 'conditional'],
   [{ while: true, ttl: 5 }, 'while'],
 ])('%o selects the mode %s', (flags, mode) => {
-  const line = { positionalsBeforeSeparator: 2 }
+  const line = { positionalsBeforeSeparator: 2, typedFlags: [] }
   expect(parsePutOptions({ ...noFlags, ...flags }, ['k', 'v', 'job'], line).mode).toBe(mode)
 })
 

@@ -2,10 +2,18 @@
 // lease (--ttl). If the condition fails, nothing is written and the exit code is 7.
 
 import { revokeLease } from '../../../connection/concurrency/session.js'
+import type { Connection } from '../../../connection/connect.js'
 import { GuardError } from '../../../connection/contracts/guard.js'
+import { isOutcomeUnknown } from '../../../connection/errors.js'
 import { putConditions } from '../../../protocol/etcd/comparisons.js'
 import type { KeyValue } from '../../../protocol/etcd/gen/kv.js'
-import type { DeepPartial, PutRequest, PutResponse } from '../../../protocol/etcd/gen/rpc.js'
+import type {
+  Compare,
+  DeepPartial,
+  PutRequest,
+  PutResponse,
+} from '../../../protocol/etcd/gen/rpc.js'
+import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { argToBytes, type CommandContext, CommandError, goQuote } from '../../framework/command.js'
 
 /** The conditions that the key must meet for the put to take effect. */
@@ -25,48 +33,81 @@ export interface ConditionalPutOptions {
   ttlSeconds: number | undefined
 }
 
-/**
- * Runs the put in a transaction. If the condition fails, revokes the lease that it granted and
- * throws a `CommandError`.
- */
+/** The put that is to be written, and the options of the calls that write it. */
+export interface PendingPut {
+  readonly request: DeepPartial<PutRequest> & { readonly key: Buffer }
+  readonly kv: Connection['kv']
+  budget(): { deadlineMs: number }
+}
+
+/** Runs the put in a transaction. If the condition fails, throws a `CommandError`. */
 export async function putConditionally(
   ctx: CommandContext,
-  request: DeepPartial<PutRequest>,
-  { key, condition, ttlSeconds }: ConditionalPutOptions,
+  request: PendingPut['request'],
+  options: ConditionalPutOptions,
 ): Promise<void> {
+  const response = await withOwnLease(ctx, { request, ...options }, async (put) => {
+    const compare = buildCompares(request.key, options.condition)
+    if (compare.length === 0) return put.kv.put(put.request, put.budget())
+    const { written, current } = await putIf(put, compare)
+    if (written !== undefined) return written
+    throw conditionError(options, current)
+  })
+  await ctx.out.print({ kind: 'put', response })
+}
+
+/**
+ * Connects, and calls `write` with the request, to which it adds the lease of --ttl. If the write
+ * is refused, it revokes that lease. `write` must not throw once it has written the key.
+ */
+export async function withOwnLease<Result>(
+  ctx: CommandContext,
+  { request, ttlSeconds }: Pick<PendingPut & ConditionalPutOptions, 'request' | 'ttlSeconds'>,
+  write: (put: PendingPut) => Promise<Result>,
+): Promise<Result> {
   const budget = ctx.startCommandTimeout()
   const { kv, lease } = await ctx.connect()
-  const print = (response: PutResponse) => ctx.out.print({ kind: 'put', response })
-  const leaseId =
-    ttlSeconds === undefined
-      ? undefined
-      : (await lease.leaseGrant({ TTL: String(ttlSeconds) }, budget())).ID
-  const put = { ...request, ...(leaseId !== undefined && { lease: leaseId }) }
-  const compare = buildCompares(argToBytes(key), condition)
-  const revokeOwnLease = async (): Promise<void> => {
-    if (leaseId !== undefined) await revokeLease({ lease }, leaseId, budget())
-  }
-  // After any other error, the key may have been written, and must keep its lease.
-  const revokeIfRefused = async (error: unknown): Promise<never> => {
-    if (error instanceof GuardError) await revokeOwnLease()
+  if (ttlSeconds === undefined) return write({ request, kv, budget })
+  const { ID } = await lease.leaseGrant({ TTL: String(ttlSeconds) }, budget())
+  try {
+    return await write({ request: { ...request, lease: ID }, kv, budget })
+  } catch (error) {
+    // The budget may be spent. A lease that cannot be revoked has no key, and expires by itself.
+    if (isRefusal(error)) await revokeLease({ lease }, ID, ctx.commandTimeout()).catch(() => {})
     throw error
   }
-  if (compare.length === 0) return print(await kv.put(put, budget()).catch(revokeIfRefused))
-  const failure = [{ request_range: { key: argToBytes(key) } }]
-  const txn = { compare, success: [{ request_put: put }], failure }
-  const response = await kv.txn(txn, budget()).catch(revokeIfRefused)
-  const [first] = response.responses
-  if (first?.response_put) return print({ ...first.response_put, header: response.header })
-  await revokeOwnLease()
-  const [currentKv] = first?.response_range?.kvs ?? []
-  const state = currentKv === undefined ? 'does not exist' : describeMismatch(condition, currentKv)
-  throw new CommandError(`nothing written: ${goQuote(key)} ${state}`, { code: 'conditionNotMet' })
+}
+
+/** After any other error, the key may have been written, and must keep its lease. */
+const isRefusal = (error: unknown): boolean =>
+  [CommandError, GuardError, EtcdError].some((it) => error instanceof it) &&
+  !isOutcomeUnknown(error)
+
+/** Writes the put if the comparisons hold. Otherwise the same transaction reads the key. */
+export async function putIf(
+  { request, kv, budget }: PendingPut,
+  compare: Partial<Compare>[],
+): Promise<{ written?: PutResponse; current?: KeyValue | undefined }> {
+  const failure = [{ request_range: { key: request.key } }]
+  const txn = { compare, success: [{ request_put: request }], failure }
+  const { header, responses } = await kv.txn(txn, budget())
+  const [first] = responses
+  if (first?.response_put) return { written: { ...first.response_put, header } }
+  return { current: first?.response_range?.kvs[0] }
+}
+
+/** Returns the error for a key that does not exist, or that does not meet the condition. */
+export function conditionError(
+  { key, condition }: ConditionalPutOptions,
+  current: KeyValue | undefined,
+): CommandError {
+  const state = current === undefined ? 'does not exist' : describeMismatch(condition, current)
+  return new CommandError(`nothing written: ${goQuote(key)} ${state}`, { code: 'conditionNotMet' })
 }
 
 /** Names a final newline, which `echo` adds and `$(...)` removes, if only that differs. */
-function describeNewline(value: string | undefined, stored: Buffer): string {
-  const expected = value === undefined ? stored : argToBytes(value)
-  if (stored.equals(expected) || withoutNewlines(stored) !== withoutNewlines(expected)) return ''
+function describeNewline(expected: Buffer, stored: Buffer): string {
+  if (withoutNewlines(stored) !== withoutNewlines(expected)) return ''
   const [longer, shorter] =
     stored.length > expected.length ? ['the value', '--if-value'] : ['--if-value', 'the value']
   return `; ${longer} ends with a newline that ${shorter} lacks`
@@ -75,16 +116,17 @@ function describeNewline(value: string | undefined, stored: Buffer): string {
 const withoutNewlines = (value: Buffer): string =>
   value.toString('latin1', 0, value.findLastIndex((byte) => byte !== 0x0a && byte !== 0x0d) + 1)
 
-/** Says which condition an existing key does not meet. */
-function describeMismatch(
+/** Says which condition an existing key does not meet. Returns undefined if it meets them all. */
+export function describeMismatch(
   { isAbsent, revision, value }: PutCondition,
   { mod_revision: modRevision, value: stored }: KeyValue,
-): string {
+): string | undefined {
   const modified = `last modified at revision ${modRevision}`
   if (isAbsent) return `already exists (${modified})`
   if (revision !== undefined && revision !== BigInt(modRevision))
     return `was ${modified}, but --if-rev is ${revision}`
-  const newline = describeNewline(value, stored)
+  if (value === undefined || stored.equals(argToBytes(value))) return undefined
+  const newline = describeNewline(argToBytes(value), stored)
   return `does not have the value given in --if-value (${modified})${newline}`
 }
 

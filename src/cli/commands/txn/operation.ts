@@ -18,6 +18,7 @@ import { checkUnconfirmed, type DelFlags, delCommand, parseDelOptions } from '..
 import { type GetFlags, getCommand, parseGetOptions } from '../get.js'
 import {
   buildPutRequest,
+  fieldFlagNames,
   missingValueMessage,
   type PutFlags,
   parsePutOptions,
@@ -55,6 +56,10 @@ export async function parseOperation(
   } catch (error) {
     if (!(error instanceof ParseError)) throw error
     ctx.writeStderr(`${error.message}\n`)
+    // The error of etcdctl repeats the line, but the text of a field may be a secret.
+    const flag = error.unknownFlag?.name ?? ''
+    if (!ctx.isDropIn && kind.name === 'put' && fieldFlagNames.includes(flag))
+      throw invalidInputError(`txn cannot change a field; run put --${flag} as its own command`)
     throw invalidInputError(`invalid txn request: ${line}`)
   }
 }

@@ -58,6 +58,7 @@ which prints one object per line.
 
 # put
 Stores a value under a key. Without VALUE, it reads the value from standard input, byte for byte.
+With --set or --unset, it changes fields of the JSON value that the key has.
 - store a string
 $ tsctl put greeting hello
 - store the contents of a file
@@ -68,6 +69,15 @@ $ tsctl put worker/2 alive --ttl 30s
 - write only if the key does not exist
 < tsctl put owner host-1
 $ tsctl put owner host-2 --if-absent
+- change two fields of a JSON value, which keep their types
+< tsctl put /flags/pay '{"rollout":5,"owner":"web","expires":"May"}'
+$ tsctl put /flags/pay --set rollout=50 --set owner=payments
+- add a field with any JSON, and remove another field
+$ tsctl put /flags/pay --set 'regions:=["eu"]' --unset expires
+- append an item to a list
+$ tsctl put /flags/pay --set 'regions[]:="us"'
+- add a field whose text is in a variable, and may contain quotes
+$ X='say "hi"' && tsctl put /flags/pay --set 'note:=""' --set "note=$X"
 - write only if the key still has the value that you read
 $ tsctl put owner host-3 --if-value host-1
 - print the previous value
@@ -83,7 +93,28 @@ $ tsctl put worker/3 http://10.0.0.7:80 --while -- ./serve
 * \`OK\` means that a majority of the members have the value on disk.
 * If the condition of --if-absent, --if-rev or --if-value is false, nothing is written and the exit
 code is 7.
+* --set and --unset lose no change of another client, and keep the lease of the key. If the key does
+not exist, the exit code is 7.
 * With --while, tsctl exits with the exit code of your command.
++ The path of --set and --unset is that of --columns: \`db.host\`, \`.db.host\` and
+\`value.db.host\` name the same field, and \`tags[0]\` names an item of a list. If the JSON has a
+field \`value\`, write \`.value.a\` or \`.a\` instead of \`value.a\`. The first \`=\` ends the path.
++ \`PATH=TEXT\` changes a string, a number or a boolean that exists. A string takes the text as it
+is, so \`zip=01234\` stays a string. A number or a boolean takes only its own kind.
++ A TEXT is refused if it is empty, is \`@\` with the name of an existing file, or has a comma that
+is followed by another field and \`=\`. \`:=\` stores such a text, as in \`--set 'note:=""'\`. Both
+forms need UTF-8.
++ \`PATH:=JSON\` sets any JSON, and may add the last name of the path. An index must exist.
+\`PATH[]:=JSON\` appends to a list, and creates the list if it is missing.
++ --unset removes a field of an object, but no item of a list. A missing field causes a warning. It
+is refused with --strict, or if the object has a similar field.
++ --set and --unset may be repeated. They apply in their order, and are written together or not at
+all. All other bytes of the value stay, and a new field follows the layout of the field before it.
++ If another client changes the key first, --set and --unset start again with the new value, until
+--command-timeout. They need permission to read and to write the key. On a terminal, they print a
+command that undoes the change.
++ --set and --unset refuse a Kubernetes object, a value that is not a JSON object or list, and a
+field that occurs twice. Use \`edit\` to change YAML.
 + The size of a value is limited by --max-request-bytes. The server has its own limit, 1.5 MiB by
 default.
 + If the key already exists, --while does not start your command, and the exit code is 7.

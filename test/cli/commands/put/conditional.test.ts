@@ -33,3 +33,12 @@ test('put --ttl creates a lease, and leaves none behind if nothing is written', 
   expect(await tsctl('put', 'a', '1', '--ttl', '90s', '--lease', '1')).toMatch(/^128 /)
   expect(await tsctl('put', 'a', '1', '--ttl', '0s')).toMatch(/^1 /)
 })
+
+test('put --set and --unset change fields under a condition, and keep the lease', async () => {
+  await tsctl('put', 'json', '{"a": 1, "b": 2}', '--ttl', '1h')
+  const lease = await tsctl('get', 'json', '--columns', 'lease')
+  expect(await tsctl('put', 'json', '--set', 'b=5', '--if-rev', '1')).toMatch(/^7 /)
+  expect(await tsctl('put', 'json', '--unset', 'a', '--set', 'a:=3')).toBe('0 | OK')
+  expect(await storedValue('json')).toBe('0 | {"b": 2, "a": 3}')
+  expect(await tsctl('get', 'json', '--columns', 'lease')).toBe(lease)
+})
