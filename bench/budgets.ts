@@ -8,6 +8,8 @@ export const budgets = {
   heldRate: { atLeast: 0.9 },
   /** The executable's time for a short command on loopback, without TLS, a context or a login. */
   shortCommands: { oneKey: { atMost: 0.9 }, others: { atMost: 1.3 } },
+  /** The executable's `put --set`, relative to `etcdctl get | jq | etcdctl put`. */
+  putSet: { atMost: 0.5 },
   /**
    * `get --prefix` of the package on another Node than its builder's, relative to the later runs of
    * the last release that had no cache in the user's folder.

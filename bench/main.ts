@@ -28,6 +28,7 @@ import { benchGrowth } from './commands/growth.js'
 import { benchImportExport } from './commands/imports.js'
 import { benchLatency } from './commands/latency.js'
 import { benchLiveStreams, benchLiveWatch } from './commands/live-watch.js'
+import { benchPutSet } from './commands/put-set.js'
 import { benchReports } from './commands/reports.js'
 import { benchRollback } from './commands/rollback.js'
 import { benchSample } from './commands/sample.js'
@@ -81,6 +82,7 @@ const benchmarks: Readonly<Record<string, Benchmark>> = {
   cluster: { run: benchCluster, needsEtcd: true },
   start: { run: benchServerStart, needsEtcd: true },
   puts: { run: benchManyPuts, needsEtcd: true },
+  'put-set': { run: benchPutSet, needsEtcd: true },
   large: { run: benchLargeGet, needsEtcd: true },
   fields: { run: benchFields, needsEtcd: true },
   sorting: { run: benchSorting, needsEtcd: false },
