@@ -67,6 +67,7 @@ export const exitCodeDescriptions: Readonly<
         'has no `--else`.',
       '`auth can-i` found that the user lacks the permission.',
       '`get --raw` did not find the key or the field.',
+      '`put --set` or `put --unset` did not find the key.',
       '`diff --exit-code` found a difference.',
       'A command had `--require`, and found no row, or one that does not meet the condition.',
       'A command had `--expect-count`, and found another number of rows.',
