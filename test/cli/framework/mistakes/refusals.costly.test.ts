@@ -20,7 +20,12 @@ let contexts: ContextsFixture
 
 /** DIR is a temporary folder, URL the server, CA a certificate, and JOB a script that does nothing. */
 function argsOf(line: string): string[] {
-  const names = { NODE: process.execPath, DIR: contexts.folder, URL: `http://${server.endpoint}`, CA: caFile }
+  const names = {
+    NODE: process.execPath,
+    DIR: contexts.folder,
+    URL: `http://${server.endpoint}`,
+    CA: caFile,
+  }
   const withJob = line.replace('JOB', 'NODE DIR/job.js')
   return [...withJob.matchAll(/'([^']*)'|\S+/g)].map(([arg, quoted]) =>
     (quoted ?? arg).replace(/NODE|DIR|URL|^CA$/, (name) => names[name]),
