@@ -104,6 +104,16 @@ test.each([
   expectFastStart(chunks, { forbidden, bytesMax: loadedBytesMax.fullCli })
 })
 
+test.each([
+  ['--where=version=1', false],
+  ['--columns=key.1', false],
+  ['--columns=value.a', true],
+])('`get k %s` loads the YAML parser: %s', async (flag, isLoaded) => {
+  const chunks = await recordChunks(script, ['get', 'k', flag], server)
+  const files = chunks.flatMap(({ chunk }) => modulesByChunk[chunk] ?? [])
+  expect(files.some((file) => file.startsWith('node_modules/yaml/'))).toBe(isLoaded)
+})
+
 describe.each([[[]], [['--width=400']], [['--width=50']]])('a table with the flags %j', (flags) => {
   test.each([
     ['k', false],

@@ -2,6 +2,7 @@
 // first. When --from names a database file, it also prints the space used by old revisions, which a
 // compaction would free.
 
+import { childPrefix } from '../../data/keyspace/key-directory.js'
 import {
   type EntryUsage,
   entriesMaxDefault,
@@ -45,7 +46,8 @@ export const duCommand = defineCommand({
   async run(ctx, options) {
     const { directory, depthMax, word } = options
     const { limit, direction } = ctx.out.plan
-    const selection = await ctx.out.selectRows(usageColumns({ hasOldRevisions: true }))
+    const prefix = childPrefix(directory)
+    const selection = await ctx.out.selectRows(usageColumns({ hasOldRevisions: true, prefix }))
     const order = selection.order ?? orderOfWord(word, { isDescending: direction !== 'ascend' })
     const compare = order && (await loadSorting()).compareRows(order)
     const isLimited = limit > 0 && limit <= entriesMaxDefault
@@ -57,7 +59,7 @@ export const duCommand = defineCommand({
         isWanted: selection.matches,
       })
       const hasOldRevisions = total.pastBytes !== undefined
-      const columns = usageColumns({ hasOldRevisions })
+      const columns = usageColumns({ hasOldRevisions, prefix })
       const header = `    SIZE ${hasOldRevisions ? '     OLD ' : ''}    KEYS  NAME`
       await ctx.out.printRows(
         columns,
@@ -95,12 +97,14 @@ function orderOfWord(
 const formatOptionalSize = (value: number | undefined): string | undefined =>
   value === undefined ? undefined : humanSize(value)
 
-const nameColumn: Column<EntryUsage> = {
+/** The paths are relative to `prefix`. */
+const nameColumn = (prefix: Buffer): Column<EntryUsage> => ({
   name: 'name',
   fit: { narrowing: 'middle' },
   isLeftAligned: true,
   value: ({ path }) => path,
-}
+  wholeKey: ({ path }) => Buffer.concat([prefix, path]),
+})
 const countColumn: Column<EntryUsage> = {
   name: 'keys',
   kind: countKind,
@@ -123,8 +127,14 @@ const oldRevisionsColumn: Column<EntryUsage> = {
   cell: ({ pastBytes }) => formatOptionalSize(pastBytes),
 }
 
-const usageColumns = ({ hasOldRevisions }: { hasOldRevisions: boolean }) => [
-  nameColumn,
+const usageColumns = ({
+  hasOldRevisions,
+  prefix = Buffer.alloc(0),
+}: {
+  hasOldRevisions: boolean
+  prefix?: Buffer
+}) => [
+  nameColumn(prefix),
   countColumn,
   bytesColumn,
   ...(hasOldRevisions ? [oldRevisionsColumn] : []),

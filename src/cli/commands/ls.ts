@@ -90,6 +90,7 @@ const nameColumn: Column<ListingRow> = {
   fit: { narrowing: 'middle' },
   isLeftAligned: true,
   value: ({ path }) => path,
+  wholeKey: ({ range }) => range.key,
 }
 const countColumn: Column<ListingRow> = {
   name: 'keys',

@@ -44,7 +44,9 @@ test('ETCDCTL_COLUMNS applies only to formats that have columns', async () => {
 test('an unknown column is an error that lists the valid columns', async () => {
   const { code, stderr, stdout } = await runLine('get a -w table --columns=keys')
   expect([code, `${stdout}`]).toEqual([4, ''])
-  expect(stderr).toMatch(/^Error: unknown column "keys"; use one of: key, value, value.PATH, /)
+  expect(stderr).toMatch(
+    /^Error: unknown column "keys"; use one of: key, key.N, value, value.PATH, /,
+  )
   expect((await runLine('lease grant 60 -w jsonl --columns=keys')).code).toBe(4)
 })
 

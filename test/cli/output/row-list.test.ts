@@ -93,7 +93,7 @@ test('--columns selects and orders columns in any spelling, and rejects unknown 
   const rows = [{ ...row('a'), lease: '1f' }]
   expect(await printRows(rows, 'jsonl', selection)).toBe('{"lease":"1f","totalSize":1,"key":"a"}\n')
   await expect(printRows(rows, 'jsonl', { columns: ['value'] })).rejects.toThrow(
-    'unknown column "value"; use one of: key, totalSize, lease',
+    'unknown column "value"; use one of: key, key.N, totalSize, lease',
   )
 })
 

@@ -29,7 +29,7 @@ export async function deleteSelected(
   ctx: CommandContext,
   { range, selectors, isDryRun, prompts, isDoubtful }: SelectedDeletion,
 ): Promise<number> {
-  const { read, finish } = createSelection(ctx, range, selectors)
+  const { read, finish } = await createSelection(ctx, range, selectors)
   const destination = await openDestination(ctx)
   const { connection, call } = destination
   const count = await withSource(ctx, destination, async (source) => {

@@ -11,8 +11,10 @@ import { argToBytes, type CommandContext, UsageError } from '../../framework/com
 import { RemainingTtls } from '../../framework/sources/remaining-ttls.js'
 import type { Column } from '../../output/columns/column.js'
 import { type KeyValueRow, keyValueColumns } from '../../output/columns/key-value-columns.js'
-import { equalityPattern } from '../../output/selection/condition.js'
-import { createRowQuery } from '../../output/selection/row-query.js'
+import { splitCondition } from '../../output/selection/condition-syntax.js'
+import { isSameName } from '../../output/selection/field-names.js'
+import { tryCompile } from '../../output/selection/match.js'
+import { loadRowQuery } from '../../output/selection/row-query.js'
 import { selectRows } from '../../output/selection/select-rows.js'
 import { parseGlob, parseRegex, toKeySearch } from '../find/patterns.js'
 
@@ -30,17 +32,17 @@ export const comparableColumns = (ttls = new RemainingTtls()): readonly Column<K
 ]
 
 /** Throws for an invalid selector, without any request. */
-export function createSelection(
+export async function createSelection(
   ctx: CommandContext,
   range: KeyRange,
   { where = [], literal = false, allowUnjudged = false, ...patterns }: Selectors,
 ) {
-  const empty = where.find((it) => equalityPattern.exec(it)?.[0] === it)
-  if (empty !== undefined) throw new UsageError(describeEmpty(`the text of --where ${empty}`))
+  for (const condition of where) refuseUnsetVariable(condition, { range, isLiteral: literal })
   const isWanted = createKeyMatcher(patterns)
-  if (patterns.regex !== undefined) refuseEmptyAlternative(patterns.regex, range)
+  if (patterns.regex !== undefined)
+    refuseEmptyAlternative(patterns.regex, { range, flag: '--regex' })
   const conditions = where.map(argToBytes)
-  const query = createRowQuery({
+  const query = await loadRowQuery({
     conditions,
     nowMs: ctx.clock.wall(),
     decode: undefined,
@@ -71,11 +73,35 @@ export function createSelection(
   }
 }
 
+/** Refuses a condition that has the form which an unset variable leaves. */
+function refuseUnsetVariable(
+  condition: string,
+  { range, isLiteral }: { range: KeyRange; isLiteral: boolean },
+): void {
+  const flag = `--where ${condition}`
+  const parts = splitCondition(argToBytes(condition), { allowsAngles: isLiteral })
+  if (parts?.kind === 'equality' && parts.typed.length === 0)
+    throw new UsageError(describeEmpty(`the text of ${flag}`))
+  if (parts?.kind !== 'match') return
+  const pattern = tryCompile(`${parts.typed}`)
+  // The query reports an invalid expression.
+  if (pattern instanceof SyntaxError) return
+  if (pattern.test('')) {
+    const problem = `the expression of ${flag} matches the empty text; is a shell variable unset?`
+    throw new UsageError(`${problem} Make it require a character, as . does`)
+  }
+  if (isSameName(parts.field, 'key')) refuseEmptyAlternative(`${parts.typed}`, { range, flag })
+}
+
 /** `^$prefix` and `(old|$name)` match every key if their variable is unset. */
-function refuseEmptyAlternative(regex: string, { key, range_end: end }: KeyRange): void {
+function refuseEmptyAlternative(
+  regex: string,
+  { range, flag }: { range: KeyRange; flag: string },
+): void {
+  const { key, range_end: end } = range
   const prefix = prefixRange(key).range_end.equals(end) ? `${key}` : ''
   if (/^[$()^]*$/.test(regex) || hasAllMatchingEmptyAlternative(regex, prefix))
-    throw new UsageError(describeEmpty('--regex or one of its alternatives'))
+    throw new UsageError(describeEmpty(`${flag} or one of its alternatives`))
 }
 
 function createKeyMatcher({ name, regex }: Selectors): (kv: KeyValueView) => boolean {

@@ -1,5 +1,10 @@
 // This module implements --name and --regex, which `find` and `del` share.
-import { compileGlob, compileRegex, type Pattern } from '../../../data/keyspace/search/pattern.js'
+import {
+  compileGlob,
+  compileRegex,
+  describePatternError,
+  type Pattern,
+} from '../../../data/keyspace/search/pattern.js'
 import type { Search } from '../../../data/keyspace/search/search-filter.js'
 import { emptyMeans, onlyPattern, ValueError } from '../../framework/arguments/flag-values.js'
 import { parseSeparator } from '../../framework/sources/sources.js'
@@ -18,9 +23,7 @@ function compilePattern(compile: (text: string) => Pattern, text: string): Patte
   try {
     return compile(text)
   } catch (error) {
-    // The engine quotes the compiled expression, which is not what the user typed.
-    if (error instanceof SyntaxError)
-      throw new ValueError(error.message.replace(/: \/.*\/\w*:/s, ':'))
+    if (error instanceof SyntaxError) throw new ValueError(describePatternError(error))
     throw error
   }
 }

@@ -34,7 +34,7 @@ export function observeWildcards(search: Search): WildcardObserver | undefined {
       const flag = isValuePlain ? '--text' : '--value'
       const problem = `${flag} has no wildcards, and ${meantKey} matches only without the stars`
       const text = `${problem}; remove them, use --value-regex, or add --literal for real stars`
-      if (ctx.out.isCheck) throw new UsageError(text, 'unsupportedValue')
+      if (ctx.out.refusesLikelyMistakes) throw new UsageError(text, 'unsupportedValue')
       ctx.mistake(text)
     },
   }

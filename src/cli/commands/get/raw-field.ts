@@ -2,12 +2,15 @@
 
 import type { KeyValue } from '../../../protocol/etcd/gen/kv.js'
 import { type CommandContext, CommandError, goQuote } from '../../framework/command.js'
-import { toKeyValueRow, valueColumn } from '../../output/columns/key-value-columns.js'
+import { toKeyValueRow } from '../../output/columns/key-value-columns.js'
+import { UnsupportedFormatError } from '../../output/result.js'
 import { withoutTitle } from '../../output/selection/column-titles.js'
 import { fieldText } from '../../output/selection/field-text.js'
+import { loadYamlReader } from '../../output/selection/value-document.js'
 import { FieldReader } from '../../output/selection/value-fields.js'
 import { decodeValue } from '../../output/text/decode.js'
 import { displayText } from '../../output/text/display-text.js'
+import { keyColumns } from './rows.js'
 
 export async function printRawField(
   ctx: CommandContext,
@@ -16,12 +19,16 @@ export async function printRawField(
 ): Promise<void> {
   const name = withoutTitle(ctx.globals.columns[0] ?? '')
   const decode = (await ctx.out.loadDecoder())?.decode ?? decodeValue
-  const fields = new FieldReader(decode)
-  const field = fields.findColumn([valueColumn({})], name)?.value(toKeyValueRow(kv))
+  const fields = new FieldReader({ decode, readYaml: await loadYamlReader() })
+  const field = fields.findColumn(keyColumns({}), name)?.value(toKeyValueRow(kv))
   if (field !== undefined) return ctx.out.write(fieldText(field))
-  const isDocument = typeof decode(kv.value, kv.key) === 'object'
-  const notJson = `the value of ${displayText(kv.key)} is not JSON, so it has no fields`
-  let problem = isDocument ? fields.describeSuggestion() : (fields.describeUnreadable() ?? notJson)
+  const refused = fields.describeUnseenFields().find(({ severity }) => severity === 'refused')
+  if (refused !== undefined) throw new UnsupportedFormatError(refused.text)
+  const isDocument = fields.hasDocuments
+  const plainText = `the value of ${displayText(kv.key)} is not JSON or YAML, so it has no fields`
+  let problem = isDocument
+    ? fields.describeSuggestion()
+    : (fields.describeUnreadable() ?? plainText)
   if (defaultValue !== undefined && isDocument) {
     if (problem !== undefined) ctx.warning(problem)
     return ctx.out.write(defaultValue)

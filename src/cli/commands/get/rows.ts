@@ -31,7 +31,7 @@ import {
   withRangeReader,
 } from './read.js'
 
-const keyColumns = (
+export const keyColumns = (
   settings: KeyValueSettings,
   ttls = new RemainingTtls(),
 ): readonly Column<KeyValueRow>[] => [...keyValueColumns(settings), ttls.column, keyNameColumn()]

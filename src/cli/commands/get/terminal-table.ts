@@ -60,7 +60,9 @@ function withFieldsOfObjects(
   columns: readonly KeyColumn[],
   isCompared: TableRequest['isCompared'],
 ): readonly KeyColumn[] {
-  const fields = new FieldReader(parseJson).findColumn(columns, 'value.*', { expandsStar: true })
+  const fields = new FieldReader({ decode: parseJson }).findColumn(columns, 'value.*', {
+    expandsStar: true,
+  })
 
   const named = (name: string) => columns.filter((column) => column.name === name)
 

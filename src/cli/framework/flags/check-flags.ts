@@ -16,7 +16,8 @@ export const declareWhereFlags = <Flags>(command: ArgsDeclaration<Flags>) =>
   command
     .option(
       '--where <condition>',
-      'select by FIELD=TEXT, or with !=, <, <=, > or >=; repeat it for several conditions',
+      'select by FIELD=TEXT, or with !=, <, <=, >, >=, in or matches; ' +
+        'repeat it for several conditions',
       addCondition,
     )
     .option('--literal', 'accept a field or a text that looks like a mistake', false)

@@ -1,6 +1,7 @@
 // This module finds a list of --columns that the shell has split.
 import { type Column, columnTitle } from '../../output/columns/column.js'
-import { isPathOf, isSameName } from '../../output/selection/select-rows.js'
+import { hasSegments, isSameName, segmentNumberOf } from '../../output/selection/field-names.js'
+import { isPathOf } from '../../output/selection/select-rows.js'
 import { UsageError } from '../errors.js'
 
 /**
@@ -32,6 +33,9 @@ export function refuseSplitColumns(
 
 /** Returns the name that follows the comma with which `tail` begins, if it is that of a column. */
 function findLeadingName(printable: readonly Column<never>[], tail: string): string | undefined {
+  const [, field = ''] = /^, ?(\.\w[^, ]*|key\.[^, ]+)/i.exec(tail) ?? []
+  const isSegment = segmentNumberOf(field) !== undefined && printable.some(hasSegments)
+  if (isSegment || printable.some((it) => isPathOf(it, field))) return field
   const [, name, dot] = /^, ?(\w[\w-]*)(?:(\.)|[, ]|$)/.exec(tail) ?? []
   if (name === undefined) return undefined
   const column = printable.find(

@@ -2,8 +2,9 @@
 // as `history --columns who` needs --who, or the path that a name in another syntax means.
 import { type Column, columnTitle } from '../../output/columns/column.js'
 import { NoRowsError, UnknownColumnError } from '../../output/result.js'
+import { hasSegments, isSameName, segmentNumberOf } from '../../output/selection/field-names.js'
 import { suggestField } from '../../output/selection/foreign-paths.js'
-import { isPathOf, isSameName } from '../../output/selection/select-rows.js'
+import { isPathOf } from '../../output/selection/select-rows.js'
 import { type FieldList, listFields } from '../manual/fields.js'
 import { type Program, resolveCommand } from '../resolve-command.js'
 
@@ -29,7 +30,8 @@ export async function describeColumnError(
   // The error for `--sort-by=-FIELD` is about the minus sign, which `isSameName` ignores.
   const isOffered = lacksPaths && hasColumn(error.columns, firstStep)
   const needsFlags = flags !== undefined && !typedName.startsWith('-') && !isOffered
-  const pathRule = lacksPaths ? `the column ${firstStep} has no paths; ` : ''
+  const segments = isSameName(firstStep, 'key') ? ', only segments such as key.1 and key.-1' : ''
+  const pathRule = lacksPaths ? `the column ${firstStep} has no paths${segments}; ` : ''
   const condition = needsFlags ? `it exists only with ${flags}; otherwise ` : ''
   const advice = lacksPaths ? error.advice : adviseOnName(error)
   return new UnknownColumnError(typedName, pathRule + condition + advice).message
@@ -47,7 +49,11 @@ function adviseOnName({ typedName, advice, columns }: UnknownColumnError): strin
 
 const hasColumn = (columns: readonly Column<never>[], name: string): boolean =>
   columns.some(
-    (it) => isSameName(it.name, name) || isSameName(columnTitle(it), name) || isPathOf(it, name),
+    (it) =>
+      isSameName(it.name, name) ||
+      isSameName(columnTitle(it), name) ||
+      isPathOf(it, name) ||
+      (hasSegments(it) && segmentNumberOf(name) !== undefined),
   )
 
 /** Returns undefined if no flag helps. One of `lists` may need none, if a flag has replaced it. */

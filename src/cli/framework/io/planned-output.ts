@@ -17,6 +17,8 @@ import {
   throwIfRefused,
 } from '../../output/plan.js'
 import { type FormatSettings, UnsupportedFormatError } from '../../output/result.js'
+import { withoutTitle } from '../../output/selection/column-titles.js'
+import type { RowQueryOptions } from '../../output/selection/row-query.js'
 import { type RowSelection, selectRows } from '../../output/selection/select-rows.js'
 import { loadPaint } from '../../output/text/colors.js'
 import type { ValueDecoder } from '../../output/text/decode.js'
@@ -145,6 +147,11 @@ export class PlannedOutput {
     return hasCheckFlag(this.deps.flags.values) || this.#declared?.isCheck === true
   }
 
+  /** A script trusts a count as it does the exit code of a check. */
+  get refusesLikelyMistakes(): boolean {
+    return this.isCheck || this.deps.flags.values.countOnly === true
+  }
+
   /** Call it after the last row. Neither 0 nor 7 may come from rows that were misjudged. */
   refuseDoubtfulResult(): void {
     if (this.isCheck || !this.deps.output.writer.isReaderGone())
@@ -205,22 +212,24 @@ export class PlannedOutput {
     const { columns, conditions, requirements, isGrouped, sortField } = this.plan
     const isNeeded = conditions.length + requirements.length > 0 || isGrouped || sortField
     if (!isNeeded && !columns.some((name) => /[.[]/.test(name))) return undefined
-    const { createRowQuery } = await import('../../output/selection/row-query.js')
-    const { literal, allowUnjudged } = this.deps.flags.values
+    const { loadRowQuery } = await import('../../output/selection/row-query.js')
+    const { literal, allowUnjudged, separator } = this.deps.flags.values
     const { followsChanges, printable } = this.#declared ?? {}
-    return createRowQuery({
+    const options: RowQueryOptions = {
       conditions: conditions.map(argToBytes),
       requirements: requirements.map(argToBytes),
       // A fixed `now` would grow stale, and a moving one would change results without an event.
       nowMs: followsChanges ? undefined : this.io.clock.wall(),
       decode: decoder?.decode,
-      purpose: this.isCheck ? 'check' : 'report',
+      separator: typeof separator === 'string' && separator ? argToBytes(separator) : undefined,
+      purpose: this.refusesLikelyMistakes ? 'check' : 'report',
       isLiteral: literal === true,
       // A command that prints changes for as long as it runs has no end at which to fail.
       allowsUnjudged: allowUnjudged === true || Boolean(followsChanges && printable?.length),
       onWarning: (text, { isMistake }) =>
         isMistake ? this.#mistakes.push(text) : this.#notices.push({ kind: 'warning', text }),
-    })
+    }
+    return loadRowQuery(options, [...columns.map(withoutTitle), ...(sortField?.split(',') ?? [])])
   }
 
   protected get hasNotices(): boolean {

@@ -61,9 +61,10 @@ There are no templates or jq expressions; pass -w jsonl to jq for those.
 Columns
 
 --columns selects the fields to print, and their order. value.PATH is a field
-inside a JSON value, such as value.owner, value.db.host or value.ports.0, and
-'value.*' is all of them. The simple format separates the fields with tabs, and
-prints no header.
+inside a JSON or YAML value, such as value.owner or value.ports.0, and 'value.*'
+is all of them. As in jq, you can also write .owner and '.ports[0]'. key.1 is
+the first segment of the key, and key.-1 the last. The simple format separates
+the fields with tabs, and prints no header.
 
   $ tsctl get /demo/web --columns key,version,value.owner -w jsonl
   {"key":"/demo/web","version":1,"value.owner":"ann"}
@@ -97,9 +98,16 @@ takes them for redirections. FIELD= selects the rows that lack a field.
   'value.started<now-24h'   a time that is older than a day
   value.owner=              a missing, null or empty field
 
+The operator "in" takes a list, and "matches" takes a regular expression. Their
+opposites are "notin" and "not matches".
+
+  $ tsctl get /demo/ --prefix --columns key \\
+      --where 'value.owner in (ann, eve)' --where 'key matches web$'
+  /demo/web
+
 If a row cannot be judged, as n/a cannot beside a number, the exit code is 4.
---allow-unjudged only warns. A text such as a,b or run* is no list or pattern,
-and is refused if the rows show that one was meant. --literal accepts it.
+--allow-unjudged only warns. After =, a text such as a,b or run* is refused if
+the rows show that a list or a pattern was meant. --literal accepts it.
 
 Sorting
 

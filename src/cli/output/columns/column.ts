@@ -30,6 +30,8 @@ export interface Column<Row> {
   readonly onlyFrom?: 'BACKUP' | 'SNAPSHOT'
   /** Whether the column's bytes are stored values, which are displayed less strictly than keys. */
   readonly isStoredValue?: boolean
+  /** Whether the column is one of the fields `key.N`. */
+  readonly isKeySegment?: boolean
   readonly fit?: ColumnFit
   /** What the column can hold, if that is not any single text. --where follows it. */
   readonly kind?: ColumnKind
@@ -51,6 +53,8 @@ export interface Column<Row> {
   expand?(rows: readonly Row[]): readonly Column<Row>[]
   /** For a column whose fields are the columns `NAME.PATH`: returns the value that has them. */
   fieldSource?(row: Row): StoredValue | undefined
+  /** For a row without the column `key`: returns the key whose segments are the fields `key.N`. */
+  wholeKey?(row: Row): Uint8Array
 }
 
 export interface ColumnKind {
@@ -90,7 +94,7 @@ export function columnOfPart<Row, Part>(
   { value, cell, fieldSource, isRecorded, ...rest }: Column<Part>,
   partOf: (row: Row) => Part | undefined,
 ): Column<Row> {
-  const { comparedCell: _, describeUnreadable: __, expand: ___, ...column } = rest
+  const { comparedCell: _, describeUnreadable: __, expand: ___, wholeKey: ____, ...column } = rest
   const adapt =
     <T>(read: (part: Part) => T) =>
     (row: Row): T | undefined => {

@@ -6,7 +6,7 @@ import type { Column } from './column.js'
 export interface RowQuery {
   readonly hasConditions: boolean
   readonly isLiteral: boolean
-  /** Returns the column for a name such as `value.host`, or undefined for any other name. */
+  /** Returns the column for a name such as `value.host` or `key.1`, or else undefined. */
   findField<Row>(
     offered: readonly Column<Row>[],
     name: string,
@@ -57,6 +57,8 @@ export interface UnjudgedRows {
   readonly key: Uint8Array | undefined
   /** It continues a sentence about the first, as in `has text in value.n`. It shows no value. */
   readonly reason: string
+  /** For a group or an order: whether it could judge any row. */
+  readonly areOthersJudged?: boolean
 }
 
 export interface RowFilter<Row> {

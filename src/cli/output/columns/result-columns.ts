@@ -15,7 +15,7 @@ import { hexId } from '../../../protocol/etcd/ids.js'
 import { isOpenEnd } from '../../../protocol/etcd/key-order.js'
 import { alarmName, permissionName, rolePermissions } from '../formats/response-text.js'
 import type { EndpointHealth, ResultKind, ResultOf, ResultTable, RowResult } from '../result.js'
-import { isSameName } from '../selection/select-rows.js'
+import { isSameName } from '../selection/field-names.js'
 import { displayText } from '../text/display-text.js'
 import { zeroPaddedId } from '../text/numbers.js'
 import {

@@ -22,6 +22,7 @@ import {
   parseQuantity,
   parseRfc3339,
   parseTime,
+  readUnixTime,
   readValue,
   round,
 } from './ordered-value.js'
@@ -46,9 +47,13 @@ export function createComparison<Row>(
   }
   const wantsLess = operator.startsWith('<')
   const acceptsEqual = operator.endsWith('=')
+  // A revision may have ten digits too, so a field of tsctl is never a Unix time.
+  const takesUnixTime = bound.kind === 'time' && (column.isStoredValue || column.isKeySegment)
   const test = (value: Value): Verdict => {
     if (isEmptyField(value)) return false
-    const actual = readValue(value, column)
+    const reading = readValue(value, column)
+    const mayBeUnixTime = takesUnixTime && (reading?.kind === 'number' || column.isKeySegment)
+    const actual = (mayBeUnixTime && readUnixTime(value)) || reading
     const order =
       actual === undefined || actual.kind === 'text' ? undefined : compare(actual, bound)
     if (order === undefined) return describeOtherKind(value, { column, bound, acceptsNow })
@@ -107,7 +112,7 @@ function adviceForBound(
   { acceptsNow }: { acceptsNow: boolean },
 ): string {
   if (text === '') return 'its right side is empty; is a shell variable unset?'
-  if (/^[<>]/.test(text)) return 'the operators are =, !=, <, <=, > and >='
+  if (/^[<>]/.test(text)) return 'the operators are =, !=, <, <=, >, >=, in and matches'
   if (/.[<>=]/.test(text))
     return 'each condition needs its own flag; --literal allows < and > in a field'
   if (/^\s|\s$|["']/.test(text)) return 'write its right side without spaces or quotes'

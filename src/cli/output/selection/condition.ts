@@ -1,20 +1,21 @@
 // This module parses one condition, and tests `=` and `!=` as the kind of its column demands.
-// The other operators are in `comparison.ts`.
+// The other operators are in `comparison.ts` and `match.ts`.
 import { JsonText } from '../../../data/values/json-text.js'
 import { ownValue } from '../../../platform/own-value.js'
-import { bufferView, quoteGoString } from '../../../protocol/etcd/quote.js'
+import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import type { Column } from '../columns/column.js'
 import type { FieldUse } from '../columns/query-types.js'
-import { isList, type Value } from '../columns/value.js'
-import { UnsupportedFormatError } from '../result.js'
+import type { Value } from '../columns/value.js'
 import { type Comparison, createComparison } from './comparison.js'
+import { invalidCondition, type ListItem, parseList, splitCondition } from './condition-syntax.js'
+import { itemsOf } from './field-items.js'
 import { fieldText } from './field-text.js'
-import { findColumn, isPathOf, validNames } from './select-rows.js'
-import type { FieldReader } from './value-fields.js'
+import { createMatch, type Match } from './match.js'
+import { isPathOf, validNames } from './select-rows.js'
 
-export type Condition<Row> = Equality<Row> | Comparison<Row>
+export type Condition<Row> = Equality<Row> | Membership<Row> | Comparison<Row> | Match<Row>
 
-/** A condition with `=` or `!=`. */
+/** A condition with `=` or `!=`, or one item of a list. */
 export interface Equality<Row> {
   readonly kind: 'equality'
   readonly column: Column<Row>
@@ -23,18 +24,22 @@ export interface Equality<Row> {
   readonly wantsEqual: boolean
   /** It is set if the column has fixed words, and the text is none of them. */
   readonly wordProblem: string | undefined
+  /** It is set for an item of a list. */
+  readonly position?: { readonly list: readonly ListItem[]; readonly index: number }
   isEqual(value: Value): boolean
 }
 
-/**
- * These match the field and the operator. A field that ends with a space or with part of another
- * operator, as in `value.n~=5`, is a mistake and not a name.
- */
-export const equalityPattern = /^([^=]*[^=!<>~ \t])(!?==?)/
-const comparisonPattern = /^([^=<>]*[^=!<>~ \t])([<>]=?)/
+/** A condition with `in` or `notin`, which is `=` with any item, or `!=` with all of them. */
+export interface Membership<Row> {
+  readonly kind: 'list'
+  readonly column: Column<Row>
+  readonly items: readonly Equality<Row>[]
+}
 
-interface ConditionDeps {
-  readonly fields: FieldReader
+interface ConditionDeps<Row> {
+  readonly columns: readonly Column<Row>[]
+  /** Throws `UnknownColumnError` for an unknown field. */
+  findColumn(field: string, use?: FieldUse): Column<Row>
   /** The time that `now` stands for. Without it, `now` is refused. */
   readonly nowMs?: number | undefined
   readonly isLiteral: boolean
@@ -43,41 +48,42 @@ interface ConditionDeps {
 /** Throws `UnsupportedFormatError` for a malformed condition or an unknown column. */
 export function parseCondition<Row>(
   argument: Buffer,
-  columns: readonly Column<Row>[],
-  { fields, nowMs, isLiteral }: ConditionDeps,
+  { columns, findColumn, nowMs, isLiteral }: ConditionDeps<Row>,
 ): Condition<Row> {
-  const text = argument.toString()
-  const equality = equalityPattern.exec(text)
-  const comparison = comparisonPattern.exec(text)
-  const find = (field: string, use?: FieldUse): Column<Row> =>
-    fields.findColumn(columns, field, use) ?? fields.observeEncryption(findColumn(columns, field))
-  // With --literal, `value.a>b=c` tests the field `a>b`.
-  if (equality && (!comparison || (isLiteral && columns.some((it) => isPathOf(it, text))))) {
-    const [start, field = '', operator = ''] = equality
-    const typed = argument.subarray(Buffer.byteLength(start))
-    // A text such as `<none>` is no bound.
-    if (!isLiteral && operator === '=' && /^[<>] ?(?:-?\.?\d|now(?:[+-]\d|$))/i.test(`${typed}`)) {
-      const advice = `write ${`${typed}`[0]}= to compare, or add --literal if that text is meant`
-      throw new UnsupportedFormatError(`invalid condition ${quoteGoString(argument)}; ${advice}`)
-    }
-    if (!isLiteral && operator === '==' && `${typed}`.startsWith('=')) {
-      const advice = 'write = or ==, or add --literal if the text begins with ='
-      throw new UnsupportedFormatError(`invalid condition ${quoteGoString(argument)}; ${advice}`)
-    }
-    const mayBeGone = operator.startsWith('!') && typed.length === 0
-    return createEquality(find(field, { mayBeGone }), { operator, typed })
+  const allowsAngles = isLiteral && columns.some((it) => isPathOf(it, `${argument}`))
+  const parts = splitCondition(argument, { allowsAngles })
+  if (parts === undefined) throw malformedError(argument, columns)
+  const { kind, field, operator, isNegated, typed } = parts
+  if (kind === 'comparison')
+    return createComparison(findColumn(field), { operator, text: `${typed}`, nowMs })
+  if (kind === 'match') return createMatch(findColumn(field), parts, { argument, isLiteral })
+  if (kind === 'list') {
+    const column = findColumn(field)
+    const list = parseList(typed, argument)
+    const items = list.map(({ bytes }, index) => ({
+      ...createEquality(column, { operator: isNegated ? '!=' : '=', typed: bytes }),
+      position: { list, index },
+    }))
+    return { kind, column, items }
   }
-  if (!comparison) throw malformedError(argument, columns)
-  const [start, field = '', operator = ''] = comparison
-  return createComparison(find(field), { operator, text: text.slice(start.length), nowMs })
+  // A text such as `<none>` is no bound.
+  if (!isLiteral && operator === '=' && /^[<>] ?(?:-?\.?\d|now(?:[+-]\d|$))/i.test(`${typed}`)) {
+    const advice = `write ${`${typed}`[0]}= to compare, or add --literal if that text is meant`
+    throw invalidCondition(argument, advice)
+  }
+  if (!isLiteral && operator === '==' && `${typed}`.startsWith('='))
+    throw invalidCondition(argument, 'write = or ==, or add --literal if the text begins with =')
+  const mayBeGone = isNegated && typed.length === 0
+  return createEquality(findColumn(field, { mayBeGone }), { operator, typed })
 }
 
 function malformedError(argument: Buffer, columns: readonly Column<never>[]): Error {
   const isBareField = /^[^=<>]+$/.test(argument.toString())
   const quoting = 'quote a condition that has < or >, which a shell takes for a redirection; '
-  return new UnsupportedFormatError(
-    `invalid condition ${quoteGoString(argument)}; ${isBareField ? quoting : ''}` +
-      'use FIELD=TEXT, FIELD!=TEXT or a comparison such as FIELD>=NUMBER, without spaces, ' +
+  return invalidCondition(
+    argument,
+    `${isBareField ? quoting : ''}use FIELD=TEXT, FIELD!=TEXT, FIELD in (A, B), ` +
+      'FIELD matches REGEX or a comparison such as FIELD>=NUMBER, ' +
       `with one of: ${validNames(columns).join(', ')}`,
   )
 }
@@ -118,21 +124,3 @@ export const isWord = (text: string): boolean =>
   !/^(null|true|false|)$/i.test(text) && JsonText.parse(text) === undefined
 
 const withoutLeadingZeros = (id: string): string => id.replace(/^0+/, '')
-
-const openingBracket = 0x5b
-
-/** Returns the items of a list, or of a JSON array of plain values. Anything else has none. */
-export function itemsOf(value: Value, column: Column<never>): readonly Value[] | undefined {
-  if (typeof value !== 'object' || isList(value)) return isList(value) ? value : undefined
-  // A stored value is bytes unless --decode is set, which must not change what matches.
-  const mayBeArray = value instanceof Uint8Array && column.isStoredValue
-  const json =
-    mayBeArray && value.find((byte) => byte > 0x20) === openingBracket
-      ? JsonText.parse(bufferView(value).toString())
-      : value
-  if (!(json instanceof JsonText) || json.type !== 'array') return undefined
-  const items = [...json.children().values()]
-  return items.every(({ type }) => type === 'scalar')
-    ? items.map((it) => it.toPrimitive())
-    : undefined
-}

@@ -1,13 +1,17 @@
 // This module has the rules that `del` adds to --where. A mistyped `=` selects nothing, but a
-// mistyped `!=` selects every key, so it selects only what it can compare.
+// mistyped `!=`, `notin` or `not matches` selects every key, so it selects only what it can judge.
 import { JsonText } from '../../../data/values/json-text.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
+import type { Finding } from '../columns/query-types.js'
 import { UnsupportedFormatError } from '../result.js'
-import { type Equality, isWord, itemsOf } from './condition.js'
+import { type Equality, isWord } from './condition.js'
+import { itemsOf } from './field-items.js'
 import { fieldText } from './field-text.js'
-import { separatorPattern } from './other-readings.js'
+import { type Match, searchedTexts } from './match.js'
+import { offerCondition } from './offered-condition.js'
 import { booleanSynonyms, isMistyped, isSameWord } from './other-spelling.js'
 import type { Evidence, RowTest } from './row-tests.js'
+import { separatorPattern } from './text-readings.js'
 
 interface ExclusionDeps<Row> {
   readonly test: RowTest<Row>
@@ -17,12 +21,17 @@ interface ExclusionDeps<Row> {
 
 /** Narrows the test of a `!=`. Throws for a text that would hardly exclude a key. */
 export function guardExclusion<Row>(
-  { column, bytes }: Equality<Row>,
+  equality: Equality<Row>,
   { test, evidence, isLiteral }: ExclusionDeps<Row>,
 ): RowTest<Row> {
+  const { column, bytes, position } = equality
   const text = `${bytes}`
-  const problem = describeImpossibleText({ column, bytes }) ?? (!isLiteral && describeSyntax(text))
+  const problem = describeImpossibleText(equality) ?? (!isLiteral && describeVariable(text))
   if (problem) throw new UnsupportedFormatError(`nothing deleted: ${problem}`)
+  // The quotes of an item show that its spaces and punctuation are meant.
+  const isQuoted = position?.list[position.index]?.isQuoted
+  if (!isQuoted && (/\s/.test(text) || separatorPattern.test(text)))
+    evidence.doubtfulSyntax = describeSyntax(equality)
   const keepsObjects = isWord(text)
   const spellings = [text, JSON.stringify(text), ...booleanSynonyms(text)]
   // The text may have the syntax of another language, as in `in("done")` or `^done$`.
@@ -59,6 +68,56 @@ export function guardExclusion<Row>(
   }
 }
 
+/** Narrows the test of a `not matches` as `guardExclusion()` does, for each of its words. */
+export function guardMismatch<Row>(
+  { column, expression }: Match<Row>,
+  { test, evidenceOf, isLiteral }: MismatchDeps<Row>,
+): RowTest<Row> {
+  const problem = !isLiteral && describeVariable(expression.replace(/\\\$/g, ''))
+  if (problem) throw new UnsupportedFormatError(`nothing deleted: ${problem}`)
+  const ignoresCase = /^\(\?[ms]*i/.test(expression)
+  const fold = (text: string): string => (ignoresCase ? text.toLowerCase() : text)
+  const words = wordsOf(fold(expression.replace(regexSyntaxPattern, ' '))).map((word, index) => ({
+    word,
+    evidence: evidenceOf(index),
+  }))
+  const condition = `${column.name} not matches ${expression}`
+  const textsOf = (row: Row): string[] => searchedTexts(column.value(row), column)
+  return {
+    column,
+    isObserving: () => words.some(({ evidence }) => !evidence.hasEqualRow),
+    judge(row) {
+      if (column.value(row) === undefined) return column.describeUnreadable?.(row) ?? false
+      for (const { word, evidence } of words)
+        evidence.hasEqualRow ||= textsOf(row).some((it) => fold(it).includes(word))
+      return test.judge(row)
+    },
+    onSelected(row) {
+      for (const actual of textsOf(row)) {
+        for (const { word, evidence } of words) {
+          const isSame = fold(actual) !== word && isSameWord(actual, word)
+          const isSimilar = (it: string): boolean => isMistyped(it, word)
+          if (!isSame && (evidence.hasEqualRow || !wordsOf(actual).some(isSimilar))) continue
+          const text = `${condition} also selects ${quoteGoString(actual)}`
+          evidence[isSame ? 'deletionMistake' : 'otherReading'] ??= {
+            text,
+            severity: 'likelyMistake',
+          }
+        }
+      }
+    },
+  }
+}
+
+interface MismatchDeps<Row> extends Omit<ExclusionDeps<Row>, 'evidence'> {
+  evidenceOf(wordIndex: number): Evidence
+}
+
+/** Matches the flags, the escapes and the classes of an expression, whose letters are no words. */
+const regexSyntaxPattern = /\(\?[ims]+\)|\\[pP]\{.*?\}|\\.|\[(?:\\.|[^\]])*\]/gs
+
+const wordsOf = (text: string): string[] => text.match(/\p{L}[\p{L}\p{M}\p{N}]*/gu) ?? []
+
 /** It follows a value after any other separator, as in `done+value.n<3`, but not in a URL. */
 const nextConditionPattern = /^[^\w?]+[^?=<>]+[=<>]/
 
@@ -68,13 +127,17 @@ const matchesPattern = (actual: string, word: string): boolean =>
 const holdsObject = (json: JsonText): boolean =>
   json.type === 'array' ? [...json.children().values()].some(holdsObject) : json.type === 'object'
 
-function describeSyntax(text: string): string | undefined {
-  const advice =
-    /\s/.test(text) || separatorPattern.test(text)
-      ? 'give each value and each condition its own --where'
-      : /\$[{A-Z_]/i.test(text) && 'put a shell variable in double quotes'
-  const problem = `!= would keep only the keys with the whole text ${quoteGoString(text)}`
-  return advice ? `${problem}; ${advice}, or add --literal if that text is meant` : undefined
+function describeSyntax(equality: Equality<never>): Finding {
+  const text = quoteGoString(equality.bytes)
+  const problem = `!= would keep only the keys with the whole text ${text}, which no key has`
+  const advice = offerCondition(equality) ?? 'give each condition its own --where'
+  return { text: `${problem}; ${advice}`, severity: 'refused' }
+}
+
+function describeVariable(text: string): string | undefined {
+  if (!/\$[{A-Z_]/i.test(text)) return undefined
+  const advice = 'put a shell variable in double quotes, or add --literal if that text is meant'
+  return `${quoteGoString(text)} has an unexpanded variable, so it would protect no key; ${advice}`
 }
 
 function describeImpossibleText({ column, bytes }: Pick<Equality<never>, 'column' | 'bytes'>) {

@@ -22,8 +22,11 @@ const negativeIndexRule = 'an index counts from the first item, so use jq on -w 
 export const dotRule = '\\. is a dot in a name'
 
 /** A bracket may be unclosed, because --where ends its field at the `=` of a filter. */
-const stepPattern =
-  /\[?"(?<double>[^"]*)"\]?|\['(?<single>[^']*)'\]|\[(?<bracketed>[^\]]*)\]?|(?:\\+\.|\\[[\\]|[^.["])+/g
+const stepPattern = new RegExp(
+  /\[?"(?<double>[^"]*)"\]?|\['(?<single>[^']*)'\]|\[(?<bracketed>[^\]]*)\]?/.source +
+    /|(?:\\+\.|\\[[\\]|[^.["])+/.source,
+  'g',
+)
 
 /** Reads a path as kubectl or jq would. The shell may have removed the quotes in brackets. */
 export function parseForeignPath(text: string): ForeignPath {

@@ -2,8 +2,10 @@
 // the user has meant, so that the message can name it.
 import { JsonText, parseIndex } from '../../../data/values/json-text.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
+import type { Column } from '../columns/column.js'
 import type { FieldUse, Finding } from '../columns/query-types.js'
 import type { Value } from '../columns/value.js'
+import { isSameName } from './field-names.js'
 import { childrenOf, containerType, type FieldPath, fieldAt } from './field-path.js'
 import {
   advisePath,
@@ -148,6 +150,22 @@ export function describeMissingFields(fields: readonly MissingField[]): Finding[
   const names = others.map(({ name }) => name).join(' or ')
   const text = `no value has the field ${names}${found}; ${spellingRule}`
   return [...findings, { text, severity }]
+}
+
+/**
+ * On `-w jsonl`, jq reads a row's own fields as `.key` and `.value.state`. Returns the finding for
+ * such a short path, whose column is `name`, in case no value has the field.
+ */
+export function describeAmbiguousPath(
+  typedName: string,
+  { name, offered }: { name: string; offered: readonly Column<never>[] },
+): Finding | undefined {
+  const [, first = '', rest] = /^\s*\.([^.[]+)(.*)$/s.exec(typedName) ?? []
+  const column = offered.find((it) => isSameName(it.name, first))
+  if (column === undefined) return undefined
+  const problem = `${typedName.trim()} is short for ${name}, which no value has`
+  const advice = `write ${column.name}${rest} for the field of the row, or ${name} if that is meant`
+  return { text: `${problem}; ${advice}`, severity: 'refused' }
 }
 
 function hasPathInString(field: Value, path: FieldPath): boolean {

@@ -1,11 +1,19 @@
 // This module finds a value that shows `=` or `!=` to be a likely mistake, if no row has the text.
 import { JsonText } from '../../../data/values/json-text.js'
+import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import type { Finding } from '../columns/query-types.js'
 import type { Value } from '../columns/value.js'
 import { displayText } from '../text/display-text.js'
-import { createEquality, type Equality, isWord, itemsOf } from './condition.js'
+import { createEquality, type Equality, isWord } from './condition.js'
+import { itemsOf } from './field-items.js'
+import { containerType } from './field-path.js'
 import { fieldText } from './field-text.js'
-import { booleanSynonyms, createNearMatchFinder, isSameWord } from './other-spelling.js'
+import {
+  booleanSynonyms,
+  createMistypedTest,
+  createNearMatchFinder,
+  isSameWord,
+} from './other-spelling.js'
 
 const likelyMistake = (text: string): Finding => ({ text, severity: 'likelyMistake' })
 
@@ -51,5 +59,20 @@ export function createNearMatchCheck({ column, bytes, wantsEqual }: Equality<nev
     return likelyMistake(
       `${name} of a row differs from ${displayText(bytes)} only by ${difference}`,
     )
+  }
+}
+
+/** Returns a function that gives the finding for a value of which the text is a misspelling. */
+export function createMisspellingCheck({ column, bytes }: Equality<never>) {
+  // A fixed word has been checked already, and similar IDs are different IDs.
+  if (bytes.length === 0 || column.kind?.words || column.kind?.isId) return undefined
+  const isSimilar = createMistypedTest(`${bytes}`)
+  return (value: Value): Finding | undefined => {
+    for (const item of itemsOf(value, column) ?? [value]) {
+      if (containerType(item) !== undefined || !isSimilar(fieldText(item))) continue
+      const problem = `no row has the text ${quoteGoString(bytes)} in ${column.name}`
+      return likelyMistake(`${problem}, but one has ${quoteGoString(fieldText(item))}`)
+    }
+    return undefined
   }
 }

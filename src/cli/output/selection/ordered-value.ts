@@ -8,6 +8,7 @@
 // - Text in the form of an RFC 3339 date or time is a time.
 // - Only a stored value or its field may also be a duration such as `90s`, a size such as `128Mi`,
 //   or a time in one of the spellings of `parseStoredTime()`. A name such as `3d` stays text.
+// - A number is a Unix time only in a comparison with a time: see `readUnixTime()`.
 // - Null, booleans, empty text, lists, objects and IDs have no order.
 import { JsonText } from '../../../data/values/json-text.js'
 import { parseDuration, tsctlUnits } from '../../../protocol/etcd/duration.js'
@@ -15,6 +16,7 @@ import { bufferView } from '../../../protocol/etcd/quote.js'
 import type { Column } from '../columns/column.js'
 import type { Value } from '../columns/value.js'
 import { parseSize } from '../text/parse-size.js'
+import { fieldText } from './field-text.js'
 
 export type OrderedValue = OrderedNumber | OrderedTime | Quantity
 
@@ -192,6 +194,16 @@ export const parseTime = (text: string): OrderedTime | undefined =>
   zoneNamePattern.test(text.replace(programTimePattern, ''))
     ? parseStoredTime(text)
     : parseRfc3339(text)
+
+/** With 10, 13, 16 or 19 digits, only one unit gives a time between 2001 and 2286. */
+const unixTimePattern = /^\s*"?([1-9]\d{9})((?:\d{3}){0,3})(?:\.(\d+))?"?\s*$/
+
+/** Reads a number as a Unix time in seconds, milliseconds, microseconds or nanoseconds. */
+export function readUnixTime(value: Value): OrderedTime | undefined {
+  const [, seconds, digits, fraction = ''] = unixTimePattern.exec(`${fieldText(value)}`) ?? []
+  if (seconds === undefined) return undefined
+  return { kind: 'time', epochSeconds: Number(seconds), fraction: Number(`0.${digits}${fraction}`) }
+}
 
 /** Returns whether a text has a date and a time of day, but neither `Z` nor an offset. */
 export const lacksZone = (text: string): boolean => /^\d{4}-\d\d-\d\d[t ]\d\d:[\d:.]+$/i.test(text)

@@ -1,53 +1,56 @@
-// A condition has no quotes, lists or patterns. This module finds the rows that would match if it
-// had, which shows a mistake unless another row has the whole text.
+// The text of `=` has no quotes, lists or patterns. This module finds the rows that would match if
+// it had, which shows a mistake unless another row has the whole text.
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import type { Finding } from '../columns/query-types.js'
 import type { Value } from '../columns/value.js'
 import { createEquality, type Equality } from './condition.js'
+import { splitCondition } from './condition-syntax.js'
+import { isValuePath, segmentNumberOf } from './field-names.js'
 import { fieldText } from './field-text.js'
-
-/** The last three are those of a Chinese or Japanese keyboard. */
-export const separatorPattern = /[,;&|\n，；、]/
-
-const itemEndPattern = new RegExp(String.raw`${separatorPattern.source}|\s(?:and|or)\s`, 'i')
-
-/** Prometheus begins a pattern with `~`. A lone `*` is no pattern. */
-const quotedPattern = /^~?["'“„‘«「](.*)["'”“’»」]$/s
-const patternSyntax = /^(\*?)([^*].*)\*$|^~\^?(\w.*?)\$?$/s
-
-const unquote = (text: string): string => text.replace(quotedPattern, '$1')
+import { offerCondition } from './offered-condition.js'
+import { type Reading, splitItems, toReading, unquote } from './text-readings.js'
 
 /** Returns a test of the values, or undefined if the text has only one reading, as most have. */
-export function createReadingFinder({ column, bytes }: Equality<never>) {
+export function createReadingFinder(equality: Equality<never>) {
+  const { column, bytes } = equality
   const text = `${bytes}`
-  const items = unquote(text).split(itemEndPattern).concat(text.split(itemEndPattern))
-  const readings = [unquote(text), ...items.map((it) => unquote(it.trim()))].flatMap((item) => {
-    const pattern = patternSyntax.exec(item)
-    if (item === '' || (item === text && pattern === null)) return []
-    const [, leadingStar, start, part] = pattern ?? []
-    const stem = start ?? part ?? ''
+  const items = [...splitItems(unquote(text)), ...splitItems(text)]
+  const readings = [unquote(text), ...items].flatMap((item) => {
+    const { pattern } = toReading(item)
+    if (item === '' || (item === text && pattern === undefined)) return []
     const { isEqual } = createEquality(column, { operator: '=', typed: Buffer.from(item) })
-    const isCondition = item.startsWith(`${column.name}=`) || /^value\.[^=<>]+[=<>]/.test(item)
+    const isOwnCondition = isCondition(item, column.name)
     function matches(value: Value): boolean {
-      if (pattern === null) return isCondition || isEqual(value)
-      return `${fieldText(value)}`[leadingStar || part ? 'includes' : 'startsWith'](stem)
+      if (pattern === undefined) return isOwnCondition || isEqual(value)
+      return `${fieldText(value)}`[pattern.isAnchored ? 'startsWith' : 'includes'](pattern.stem)
     }
-    return { matches, finding: describe(text, { item, isPattern: pattern !== null }) }
+    return { item, pattern, matches }
   })
   if (readings.length === 0) return undefined
-  return (value: Value): Finding | undefined => readings.find((it) => it.matches(value))?.finding
+  return (value: Value): Finding | undefined => {
+    const reading = readings.find((it) => it.matches(value))
+    return reading && describe(equality, reading)
+  }
 }
 
-function describe(text: string, { item, isPattern }: { item: string; isPattern: boolean }) {
-  const isQuoted = !isPattern && item === unquote(text)
-  const rule =
-    isPattern || text.startsWith('~')
-      ? 'a condition has no patterns'
-      : isQuoted
-        ? 'a condition compares quotes too'
-        : item === text.trim()
-          ? 'a condition compares white space too'
-          : 'a condition has no alternatives, and each further condition needs its own flag'
-  const problem = `no row has the text ${quoteGoString(text)}; ${rule}`
-  return { text: problem, severity: isQuoted ? 'refusedAtOnce' : 'refused' } as const
+/** Returns whether an item is a condition on a path or on the column `name`. */
+function isCondition(item: string, name: string): boolean {
+  const field = splitCondition(Buffer.from(item))?.field
+  if (field === undefined) return false
+  return field === name || isValuePath(field) || segmentNumberOf(field) !== undefined
+}
+
+function describe(equality: Equality<never>, { item, pattern }: Reading): Finding {
+  const text = `${equality.bytes}`
+  const problem = `no row has the text ${quoteGoString(text)}`
+  const isQuoted = pattern === undefined && item === unquote(text)
+  const severity = isQuoted ? 'refusedAtOnce' : 'refused'
+  const isPattern = pattern !== undefined || text.startsWith('~')
+  if (!isPattern && (isQuoted || item === text.trim())) {
+    const compared = isQuoted ? 'quotes' : 'white space'
+    return { text: `${problem}; a condition compares ${compared} too`, severity }
+  }
+  const rule = isPattern ? 'a text has no patterns' : 'a text has no alternatives'
+  const advice = offerCondition(equality) ?? 'each further condition needs its own flag'
+  return { text: `${problem}; ${rule}; ${advice}`, severity }
 }

@@ -19,10 +19,26 @@ export const isSameWord = (first: string, second: string): boolean =>
   normalize(first) === normalize(second)
 
 /** Like `isSameWord`, but one letter may also be missing, swapped with the next, or wrong. */
-export function isMistyped(first: string, second: string): boolean {
-  const [short = '', long = ''] = [first, second].map(normalize).sort((a, b) => a.length - b.length)
+export const isMistyped = (first: string, second: string): boolean =>
+  differsByOneLetter(normalize(first), normalize(second))
+
+/** Returns `isMistyped` for one typed text, fast enough for every row. */
+export function createMistypedTest(typed: string): (stored: string | Buffer) => boolean {
+  const normalized = normalize(typed)
+  return (stored) => {
+    const code = (typeof stored === 'string' ? stored.charCodeAt(0) : stored[0]) ?? 0
+    // The first characters must be equal, and a printable one in ASCII can change only its case.
+    const isOther =
+      code > 0x20 && code < 0x7f && (code | 0x20) !== (normalized.charCodeAt(0) | 0x20)
+    return !isOther && differsByOneLetter(normalize(`${stored}`), normalized)
+  }
+}
+
+function differsByOneLetter(first: string, second: string): boolean {
+  const [short, long] = first.length <= second.length ? [first, second] : [second, first]
   if (short === long) return true
-  if (long.length < mistypedLengthMin || !/^\p{LC}+$/u.test(short + long)) return false
+  if (long.length < mistypedLengthMin || long.length > short.length + 1) return false
+  if (!/^\p{LC}+$/u.test(short + long)) return false
   let at = 0
   while (short[at] === long[at]) at++
   // Few people mistype the first letter, and it separates words such as `locked` and `blocked`.

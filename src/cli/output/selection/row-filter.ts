@@ -3,6 +3,7 @@ import type { Column } from '../columns/column.js'
 import type { RowFilter, UnjudgedRows, Verdict } from '../columns/query-types.js'
 import { displayText } from '../text/display-text.js'
 import { previewValue } from '../text/value-text.js'
+import { isValuePath } from './field-names.js'
 import { fieldText } from './field-text.js'
 import type { RowTest } from './row-tests.js'
 import { keyReaderOf } from './select-rows.js'
@@ -11,6 +12,10 @@ export interface RowCounts {
   /** The rows that meet --where, and those of them that do not meet --require. */
   selected: number
   failed: number
+  /** Whether the conditions have judged a row. */
+  hasJudgedRow?: boolean
+  /** Whether a later stage has judged none of the rows that it received. */
+  isLaterStageEmpty?: boolean
   unjudged?: UnjudgedRows
   /** The first row that --require could not judge. */
   firstUnjudgedFailure?: UnjudgedRows
@@ -18,6 +23,8 @@ export interface RowCounts {
 
 export function addUnjudged(counts: RowCounts, rows: UnjudgedRows): void {
   const { unjudged } = counts
+  if (rows.areOthersJudged === false) counts.isLaterStageEmpty = true
+  if (rows.areOthersJudged) counts.hasJudgedRow = true
   counts.unjudged = unjudged ? { ...unjudged, count: unjudged.count + rows.count } : rows
 }
 
@@ -34,14 +41,15 @@ interface FilterDeps<Row> {
  * that a row which another column excludes is not decoded.
  */
 function createJudge<Row>(tests: readonly RowTest<Row>[]): (row: Row) => Verdict {
-  const isField = ({ column }: RowTest<Row>): boolean => column.name.includes('.')
+  const isField = ({ column }: RowTest<Row>): boolean => isValuePath(column.name)
   const ordered = [...tests.filter((it) => !isField(it)), ...tests.filter(isField)]
   const firstField = tests.find(isField)
   return (row) => {
     let verdict: Verdict = true
     for (const test of ordered) {
       if (verdict === false && test === firstField) break
-      if (verdict === false && !test.isObserving?.()) continue
+      // Every key is evidence of the segments that keys have.
+      if (verdict === false && !test.column.isKeySegment && !test.isObserving?.()) continue
       const result = test.judge(row)
       if (verdict === true || result === false) verdict = result
     }
@@ -56,7 +64,9 @@ export function createFilter<Row>(deps: FilterDeps<Row>): Omit<RowFilter<Row>, '
   const keyOf = keyReaderOf(deps.columns)
   function judge(row: Row): Verdict {
     startRow()
-    return judgeConditions(row)
+    const verdict = judgeConditions(row)
+    if (typeof verdict === 'boolean') getCounts().hasJudgedRow = true
+    return verdict
   }
   const columns = [...conditions, ...requirements].map(({ column }) => column)
   return {

@@ -2,7 +2,7 @@
 // some fields. It holds only those combinations.
 import { JsonText } from '../../../data/values/json-text.js'
 import { type Column, countKind } from '../columns/column.js'
-import type { RowQuery } from '../columns/query-types.js'
+import type { RowQuery, UnjudgedRows } from '../columns/query-types.js'
 import type { Value } from '../columns/value.js'
 import { UnsupportedFormatError } from '../result.js'
 import { findTitleProblem } from './column-titles.js'
@@ -41,6 +41,8 @@ export class RowGrouper<Row> {
   readonly #query: RowQuery | undefined
   readonly #keyOf: (row: Row) => Uint8Array | undefined
   readonly #groups = new Map<string, RowGroup>()
+  #firstUnjudged: Omit<UnjudgedRows, 'count'> | undefined
+  #unjudgedCount = 0
 
   constructor(
     fields: readonly Column<Row>[],
@@ -56,7 +58,8 @@ export class RowGrouper<Row> {
     for (const field of this.#fields) {
       const reason = field.describeUnreadable?.(row)
       if (reason !== undefined) {
-        this.#query?.addUnjudged({ count: 1, key: this.#keyOf(row), reason })
+        this.#firstUnjudged ??= { key: this.#keyOf(row), reason }
+        this.#unjudgedCount++
         return
       }
       const value = field.value(row)
@@ -70,6 +73,8 @@ export class RowGrouper<Row> {
 
   /** Returns the groups, the most frequent first, and equally frequent ones in sorted order. */
   finish(): RowGroup[] {
+    const counts = { count: this.#unjudgedCount, areOthersJudged: this.#groups.size > 0 }
+    if (this.#firstUnjudged) this.#query?.addUnjudged({ ...this.#firstUnjudged, ...counts })
     const columns = groupColumns(this.#fields).slice(0, -1)
     const sorter = new RowSorter({ columns, isDescending: false }, { limit: 0 })
     sorter.addBatch(this.#groups.values(), () => true)

@@ -2,22 +2,19 @@
 // and what follows if the rows show a mistake. It is loaded only for a line that needs it.
 import { formatCount } from '../../../platform/plural.js'
 import type { Column } from '../columns/column.js'
-import type { Finding, RowQuery, UnjudgedRows } from '../columns/query-types.js'
+import type { FieldUse, Finding, RowQuery, UnjudgedRows } from '../columns/query-types.js'
 import type { Decode } from '../columns/value.js'
 import { UnsupportedFormatError } from '../result.js'
 import { decodeValue } from '../text/decode.js'
 import { displayText } from '../text/display-text.js'
 import { type Equality, parseCondition } from './condition.js'
-import { guardExclusion } from './deletion-conditions.js'
+import { createConditionTest, type Purpose } from './condition-test.js'
+import { isValuePath } from './field-names.js'
+import { SegmentReader } from './key-segments.js'
 import { addUnjudged, createFilter, type RowCounts } from './row-filter.js'
-import {
-  createComparisonTest,
-  createEqualityTest,
-  type Evidence,
-  findingOf,
-  type RowTest,
-  requirePresence,
-} from './row-tests.js'
+import { type Evidence, findingOf } from './row-tests.js'
+import { findColumn } from './select-rows.js'
+import { type DocumentParsers, loadYamlReader } from './value-document.js'
 import { FieldReader } from './value-fields.js'
 
 export interface RowQueryOptions {
@@ -28,19 +25,30 @@ export interface RowQueryOptions {
   readonly decode: Decode | undefined
   /** The time that `now` stands for. Without it, `now` is refused. */
   readonly nowMs?: number | undefined
-  /** A check and a deletion refuse a likely mistake, on which their result would depend. */
-  readonly purpose?: 'report' | 'check' | 'deletion'
+  /** It separates the segments of a key. The default is a slash. */
+  readonly separator?: Uint8Array | undefined
+  readonly purpose?: Purpose
   readonly isLiteral?: boolean
   readonly allowsUnjudged?: boolean
   onWarning(text: string, options: { isMistake: boolean }): void
 }
 
-export function createRowQuery(options: RowQueryOptions): RowQuery {
+/** `fields` has the names that are printed or sorted. */
+export async function loadRowQuery(options: RowQueryOptions, fields: readonly string[] = []) {
+  const { conditions, requirements = [] } = options
+  const hasPath = [...fields, ...conditions, ...requirements].some((it) => isValuePath(`${it}`))
+  return createRowQuery(options, hasPath ? await loadYamlReader() : undefined)
+}
+
+export function createRowQuery(
+  options: RowQueryOptions,
+  readYaml?: DocumentParsers['readYaml'],
+): RowQuery {
   const { conditions, requirements = [], nowMs, purpose = 'report', isLiteral = false } = options
-  const fields = new FieldReader(options.decode ?? decodeValue, {
-    searchesAllValues: purpose !== 'report',
-  })
-  const allEvidence = new Map([...conditions, ...requirements].map((it) => [it, {} as Evidence]))
+  const parsers = { decode: options.decode ?? decodeValue, readYaml }
+  const fields = new FieldReader(parsers, { searchesAllValues: purpose !== 'report' })
+  const segments = new SegmentReader(options.separator)
+  const allEvidence = new Map([...conditions, ...requirements].map((it) => [it, [] as Evidence[]]))
   const reported = new Set<string>()
   let counts: RowCounts = { selected: 0, failed: 0 }
   let hasReportedUnjudged = false
@@ -67,37 +75,38 @@ export function createRowQuery(options: RowQueryOptions): RowQuery {
   }
 
   const listFindings = (): Finding[] => [
-    ...[...allEvidence.values()].flatMap((it) => findingOf(it) ?? []),
+    ...[...allEvidence.values()].flat().flatMap((it) => findingOf(it) ?? []),
     ...fields.describeUnseenFields(),
+    ...segments.describeUnseenSegments(),
   ]
+
+  const findField: RowQuery['findField'] = (offered, name, use) =>
+    fields.findColumn(offered, name, use) ?? segments.findColumn(offered, name)
 
   function createTests<Row>(args: readonly Buffer[], columns: readonly Column<Row>[]) {
     const earlier: Equality<Row>[] = []
-    return args.map((argument): RowTest<Row> & { isComparison?: boolean } => {
-      const condition = parseCondition(argument, columns, { fields, nowMs, isLiteral })
-      if (condition.kind === 'comparison')
-        return { ...createComparisonTest(condition), isComparison: true }
-      const { wantsEqual, wordProblem } = condition
-      if (wordProblem !== undefined) {
-        const finding: Finding = { text: wordProblem, severity: 'likelyMistake' }
-        if (wantsEqual) throw new UnsupportedFormatError(wordProblem)
-        if (isRefused(finding)) refuse(finding)
-        warn(finding)
-      }
-      const evidence = allEvidence.get(argument) ?? {}
-      const test = createEqualityTest(condition, { evidence, earlier })
-      earlier.push(condition)
-      if (wantsEqual) return test
-      if (args === requirements) return requirePresence(condition, test)
-      if (purpose !== 'deletion') return test
-      return guardExclusion(condition, { test, evidence, isLiteral })
+    const find = (field: string, use?: FieldUse): Column<Row> =>
+      findField(columns, field, use) ?? fields.observeEncryption(findColumn(columns, field))
+    return args.map((argument) => {
+      const condition = parseCondition(argument, { columns, findColumn: find, nowMs, isLiteral })
+      const evidence = allEvidence.get(argument) ?? []
+      const test = createConditionTest(condition, {
+        purpose,
+        isRequirement: args === requirements,
+        isLiteral,
+        earlier,
+        evidenceOf: (index) => (evidence[index] ??= {}),
+        onMistake: (finding) => (isRefused(finding) ? refuse(finding) : warn(finding)),
+      })
+      if (condition.kind === 'equality') earlier.push(condition)
+      return { ...test, isComparison: condition.kind === 'comparison' }
     })
   }
 
   return {
     hasConditions: allEvidence.size > 0,
     isLiteral,
-    findField: (offered, name, use) => fields.findColumn(offered, name, use),
+    findField,
     observeEncryption: (column) => fields.observeEncryption(column),
     createFilter(comparable) {
       const columns = comparable === 'none' ? [] : comparable
@@ -136,7 +145,11 @@ export function createRowQuery(options: RowQueryOptions): RowQuery {
     refuseUnjudged() {
       if (counts.unjudged === undefined || options.allowsUnjudged) return
       hasReportedUnjudged = true
-      const advice = 'exclude such rows with another --where, or add --allow-unjudged'
+      // Without a judged row, --allow-unjudged would only turn the failure into an empty success.
+      const advice =
+        counts.hasJudgedRow && !counts.isLaterStageEmpty
+          ? 'exclude such rows with another --where, or add --allow-unjudged'
+          : 'no row could be judged, so correct the command or the values'
       throw new UnsupportedFormatError(`${describeUnjudged(counts.unjudged)}; ${advice}`)
     },
     describeUnmet() {

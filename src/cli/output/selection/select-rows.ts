@@ -6,7 +6,13 @@ import { type Column, columnTitle, defaultColumns } from '../columns/column.js'
 import type { RowFilter, RowQuery, UnjudgedRows } from '../columns/query-types.js'
 import { type FormatSettings, UnknownColumnError, UnsupportedFormatError } from '../result.js'
 import { findTitleProblem, splitTitle } from './column-titles.js'
-import { splitFieldName } from './field-names.js'
+import {
+  hasSegments,
+  isSameName,
+  normalizeName,
+  segmentNumberOf,
+  splitFieldName,
+} from './field-names.js'
 
 export interface RowOrder<Row> {
   /** Each field orders the rows that the fields before it leave equal. */
@@ -94,7 +100,8 @@ function findSortColumns<Row>(
   query: RowQuery | undefined,
 ): readonly Column<Row>[] {
   const isPath = (name: string): boolean => columns.some((column) => isPathOf(column, name))
-  const isField = (name: string): boolean => isPath(name) || lookUp(columns, name) !== undefined
+  const isField = (name: string): boolean =>
+    isPath(name) || (segmentNumberOf(name) ?? lookUp(columns, name)) !== undefined
   const parts = field.split(',')
   // A name in a path may contain a comma, as in `value.a,b`.
   const names = isPath(field) && !parts.every(isField) ? [field] : parts
@@ -196,12 +203,8 @@ export function findColumn<Row>(columns: readonly Column<Row>[], name: string): 
 }
 
 export const validNames = (columns: readonly Column<never>[]): string[] =>
-  columns.flatMap(({ name, fieldSource }) => (fieldSource ? [name, `${name}.PATH`] : name))
-
-/**
- * Compares column names loosely, so that `MOD REVISION` and `mod-revision` both match
- * `modRevision`.
- */
-export const isSameName = (a: string, b: string): boolean => normalizeName(a) === normalizeName(b)
-
-const normalizeName = (name: string): string => name.replace(/[\s_-]/g, '').toLowerCase()
+  columns.flatMap((column) => [
+    column.name,
+    ...(column.fieldSource ? [`${column.name}.PATH`] : []),
+    ...(hasSegments(column) ? ['key.N'] : []),
+  ])

@@ -85,7 +85,9 @@ export class RowSorter<Row, Held = Row> {
   finish(): Held[] {
     const rows = this.#firstRows().map(({ row }) => row)
     const mixed = this.#fields.map((field) => field.findMixedRows()).find(Boolean)
-    if (mixed) this.#order.onMixedKinds?.(mixed, { isCut: rows.length < this.#addedCount })
+    if (mixed === undefined) return rows
+    const unjudged = { ...mixed, areOthersJudged: mixed.count < this.#addedCount }
+    this.#order.onMixedKinds?.(unjudged, { isCut: rows.length < this.#addedCount })
     return rows
   }
 

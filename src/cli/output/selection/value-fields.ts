@@ -1,13 +1,12 @@
-// This module implements the columns `value.PATH`, each of which is a field of a JSON value or of a
-// Kubernetes object, and `value.*`, which stands for all fields that the values have.
+// This module implements the columns `value.PATH`, each of which is a field of JSON, of YAML or of
+// a Kubernetes object, and `value.*`, which stands for all fields that the values have.
 
 import { isEncrypted } from '../../../data/kubernetes/encryption-header.js'
 import { JsonText } from '../../../data/values/json-text.js'
-import { textOf } from '../../../data/values/value-kind.js'
-import { bufferView, quoteGoString } from '../../../protocol/etcd/quote.js'
+import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import type { Column, StoredValue } from '../columns/column.js'
 import type { FieldUse, Finding } from '../columns/query-types.js'
-import { type Decode, formatJson, type Value } from '../columns/value.js'
+import { formatJson, type Value } from '../columns/value.js'
 import { UnsupportedFormatError } from '../result.js'
 import { displayText } from '../text/display-text.js'
 import { escapeName, splitFieldName } from './field-names.js'
@@ -18,8 +17,15 @@ import {
   parseFieldPath,
   withoutIndexBrackets,
 } from './field-path.js'
-import { describeMissingFields, MissingField } from './missing-field.js'
+import { describeAmbiguousPath, describeMissingFields, MissingField } from './missing-field.js'
 import { isPathOf } from './select-rows.js'
+import {
+  type DocumentParsers,
+  type DocumentReading,
+  noDocument,
+  problemAt,
+  readDocument,
+} from './value-document.js'
 
 /** Unless a result depends on it, only the first values are searched for a misspelled field. */
 const searchedDocumentsMax = 1000
@@ -27,33 +33,26 @@ const searchedDocumentsMax = 1000
 /** Values with more names than this are maps, whose table would have mostly empty cells. */
 const expandedColumnsMax = 1000
 
-/** A template begins with `{{`. A byte order mark and UTF-16 do not make JSON plain text. */
-const objectStartPattern = /^(?:\xef\xbb\xbf|\xff\xfe|\xfe\xff)?[ \t\r\n\0[]*\{(?!\0?\{)/
-/** This is the start of an object, or of a list of objects, that was encoded twice. */
-const quotedObjectPattern = /^"(?:[ []|\\[nrt])*\{(?: |\\[nrt])*\\"/
-const objectStartBytesMax = 256
-
-const noKey = new Uint8Array()
-
 type FieldSource<Row> = (row: Row) => StoredValue | undefined
 
 /** Reads the fields of values for one run of a command. It decodes each row's value once. */
 export class FieldReader {
-  readonly #decode: Decode
+  readonly #parsers: DocumentParsers
   readonly #searchedMax: number
   /** The requested fields that no value has had yet, by column name. */
   readonly #unseenFields = new Map<string, MissingField>()
-  readonly #requestedNames = new Set<string>()
+  readonly #requestedPaths = new Map<string, FieldPath>()
+  /** The findings for short paths such as `.key`, which count if no value has the field. */
+  readonly #ambiguities = new Map<string, Finding>()
   #valueCount = 0
   #documentCount = 0
   #firstUnreadable: string | undefined
   #lastRow: unknown
-  #lastDocument: Value
-  #lastProblem: string | undefined
+  #lastReading = noDocument
 
-  constructor(decode: Decode, { searchesAllValues = false } = {}) {
+  constructor(parsers: DocumentParsers, { searchesAllValues = false } = {}) {
     this.#searchedMax = searchesAllValues ? Infinity : searchedDocumentsMax
-    this.#decode = decode
+    this.#parsers = parsers
   }
 
   /** Returns the column for a name such as `value.host`, or undefined for any other name. */
@@ -71,9 +70,12 @@ export class FieldReader {
     const column = this.#createColumn(name, path, source)
     const isStar = use.expandsStar === true && path.at(-1) === '*' && name.endsWith('.*')
     const needed = isStar ? path.slice(0, -1) : path
-    if (!this.#requestedNames.has(name))
-      this.#unseenFields.set(name, new MissingField(isStar ? name.slice(0, -2) : name, needed, use))
-    this.#requestedNames.add(name)
+    const neededName = isStar ? name.slice(0, -2) : name
+    if (!this.#requestedPaths.has(name))
+      this.#unseenFields.set(name, new MissingField(neededName, needed, use))
+    this.#requestedPaths.set(name, path)
+    const ambiguity = describeAmbiguousPath(typedName, { name, offered })
+    if (ambiguity) this.#ambiguities.set(neededName, ambiguity)
     if (!isStar) return column
     const expand = (rows: readonly Row[]): readonly Column<Row>[] => {
       const names = this.#listNames(rows, needed, source)
@@ -104,11 +106,19 @@ export class FieldReader {
     this.#lastRow = undefined
   }
 
+  /** Whether one of the values has been an object or a list. */
+  get hasDocuments(): boolean {
+    return this.#documentCount > 0
+  }
+
   describeUnseenFields(): Finding[] {
     const fields = this.#valueCount === 0 ? [] : [...this.#unseenFields.values()]
-    if (fields.length === 0 || this.#documentCount > 0) return describeMissingFields(fields)
+    const ambiguous = fields.flatMap(({ name }) => this.#ambiguities.get(name) ?? [])
+    if (ambiguous.length > 0) return ambiguous
+    if (fields.length === 0 || this.hasDocuments) return describeMissingFields(fields)
     if (this.#firstUnreadable !== undefined) return []
-    return [{ text: 'no value is a JSON object or array, so none has fields', severity: 'warning' }]
+    const text = 'no value is an object or an array in JSON or YAML, so none has fields'
+    return [{ text, severity: 'warning' }]
   }
 
   /** Returns the message for a missing field, if it names a field or a path to use instead. */
@@ -123,7 +133,7 @@ export class FieldReader {
   }
 
   #createColumn<Row>(name: string, path: FieldPath, source: FieldSource<Row>): Column<Row> {
-    const value = (row: Row): Value => toCellValue(fieldAt(this.#documentOf(row, source), path))
+    const value = (row: Row): Value => toCellValue(fieldAt(this.#read(row, source).document, path))
     return {
       name,
       // Names match exactly, so the title keeps their case.
@@ -136,15 +146,14 @@ export class FieldReader {
         const field = value(row)
         return typeof field === 'string' ? Buffer.from(field) : field
       },
-      describeUnreadable: (row) =>
-        this.#documentOf(row, source) === undefined ? this.#lastProblem : undefined,
+      describeUnreadable: (row) => problemAt(this.#read(row, source), path),
     }
   }
 
   #listNames<Row>(rows: readonly Row[], path: FieldPath, source: FieldSource<Row>): string[] {
     const names = new Set<string>()
     for (const row of rows) {
-      for (const name of childrenOf(fieldAt(this.#documentOf(row, source), path)).keys())
+      for (const name of childrenOf(fieldAt(this.#read(row, source).document, path)).keys())
         names.add(name)
       if (names.size > expandedColumnsMax) {
         const problem = `the values have more than ${expandedColumnsMax} different fields`
@@ -154,41 +163,31 @@ export class FieldReader {
     return [...names]
   }
 
-  #documentOf<Row>(row: Row, source: FieldSource<Row>): Value {
-    if (row !== this.#lastRow) this.#lastDocument = this.#readDocument(source(row))
+  #read<Row>(row: Row, source: FieldSource<Row>): DocumentReading {
+    if (row !== this.#lastRow) this.#lastReading = this.#readValue(source(row))
     this.#lastRow = row
-    return this.#lastDocument
+    return this.#lastReading
   }
 
-  #readDocument(stored: StoredValue | undefined): Value {
-    this.#lastProblem = undefined
-    if (stored === undefined) return undefined
+  #readValue(stored: StoredValue | undefined): DocumentReading {
+    if (stored === undefined) return noDocument
     this.#valueCount++
-    // Each read of a view's key or value creates a buffer, and only decryption needs the key.
-    const { value } = stored
-    const document = this.#decode(value, isEncrypted(value) ? stored.key : noKey)
-    if (typeof document !== 'object') {
-      this.#lastProblem = document ? `is unreadable (${document})` : describeUndecoded(value)
-      if (this.#lastProblem)
-        this.#firstUnreadable ??= `${displayText(stored.key)} ${this.#lastProblem}`
-      return undefined
+    const reading = readDocument(stored, this.#parsers)
+    const { document, problem } = reading
+    if (document === undefined) {
+      const isFirst = problem !== undefined && this.#firstUnreadable === undefined
+      if (isFirst && [...this.#requestedPaths.values()].some((path) => problemAt(reading, path)))
+        this.#firstUnreadable = `${displayText(stored.key)} ${problem}`
+      return reading
     }
     this.#documentCount++
-    if (this.#unseenFields.size === 0) return document
+    if (this.#unseenFields.size === 0) return reading
     for (const [name, field] of this.#unseenFields) {
       if (fieldAt(document, field.path) !== undefined) this.#unseenFields.delete(name)
       else if (this.#documentCount <= this.#searchedMax) field.search(document)
     }
-    return document
+    return reading
   }
-}
-
-/** Plain text has no fields, but a compressed value or a record of another format may have them. */
-function describeUndecoded(value: Uint8Array): string | undefined {
-  const start = bufferView(value).toString('latin1', 0, objectStartBytesMax)
-  if (objectStartPattern.test(start)) return 'is not valid JSON'
-  if (quotedObjectPattern.test(start)) return 'is JSON inside a string'
-  return textOf(value) === undefined ? 'has a value that is binary or not UTF-8' : undefined
 }
 
 /** Returns an object or an array as `JsonText`, because a list would be joined with commas. */

@@ -43,10 +43,14 @@ export function compileGlob(glob: string): Pattern {
  */
 export const compileRegex = (text: string): Pattern => withBoundedTime(toRegExp(text))
 
+/** Like `compileRegex`, but `^` and `$` are the ends of the text, unless `(?m)` is given. */
+export const compileFieldRegex = (text: string): Pattern =>
+  withBoundedTime(toRegExp(text, { isMultiline: false }))
+
 /** Translates the text for `compileRegex`. The result can take exponential time to match. */
-export function toRegExp(text: string): RegExp {
+export function toRegExp(text: string, { isMultiline = true } = {}): RegExp {
   const [, flags = '', source = ''] = /^(?:\(\?([ims]+)\))?(.*)$/s.exec(text) ?? []
-  const allFlags = [...new Set(`${flags}m`)].join('')
+  const allFlags = [...new Set(isMultiline ? `${flags}m` : flags)].join('')
   const tokens: readonly string[] = source.match(/\\.|\[:\^?[a-z]+:\]|./gsu) ?? []
   // JavaScript would take this syntax of Go and POSIX as literal text, and find nothing.
   const foreign = tokens.find((token) => /^(\\[AzZQE]$|\[:)/.test(token))
@@ -68,6 +72,10 @@ export function toRegExp(text: string): RegExp {
     return new RegExp(source, allFlags)
   }
 }
+
+/** Returns the message of a SyntaxError without the compiled expression, which was not typed. */
+export const describePatternError = ({ message }: SyntaxError): string =>
+  message.replace(/: \/.*\/\w*:/s, ':')
 
 /**
  * Returns a matcher whose running time is bounded. An expression without repetitions and with few

@@ -138,10 +138,11 @@ test('every column, JSON type and operator deletes what the manual says', async 
     const { code, stderr } = await tsctl(`del /j/ --prefix --where ${condition}`)
     const isImpossible =
       operator === '!=' && !isOwn && wanted !== 7 && [...counts, 'lease'].includes(column)
+    const hasEqualRow = rows.some((row) => isSelected(row[column], '=', wanted))
     // Quotes and brackets in a text can be mistyped syntax, which a refusal then says.
     const isRefused =
       isImpossible ||
-      (operator === '!=' && textOf(wanted).includes(',')) ||
+      (operator === '!=' && textOf(wanted).includes(',') && !hasEqualRow) ||
       (/["[{]/.test(textOf(wanted)) && /also selects|no row has the text/.test(stderr))
     const kept = rows.filter((row) => isRefused || !isSelected(row[column], operator, wanted))
     const hasUnjudged = operator === '!=' && rows.some((row) => isUnjudged(row[column], wanted))
@@ -214,7 +215,8 @@ test.each([
   ...Object.entries({
     'also selects': ['Running', 'runing', '["running"]', 'queued'],
     'no row has the text': ['"running"', 'run*'],
-    'its own --where': ['running,done', 'running\ndone', 'paused|new', 'paused;new', 'new&n=1'],
+    ' notin ': ['running,done', 'running\ndone', 'paused|new', 'paused;new'],
+    'its own --where': ['new&n=1'],
   }).flatMap(([error, texts]) =>
     texts.map((text) => [`--where value.state!=${text}`, new RegExp(`^4 .*${error}`)]),
   ),

@@ -193,8 +193,9 @@ test.each([...new Set([...reads, ...previews].map(withoutOptionalFlags))])(
       if ((command === 'del' && flags === '') || flags === '--interactive') continue
       const given = flags.replace('BACKUP', 'DIR/backup').replace('SNAPSHOT', 'DIR/now.db')
       const isEffective = command === 'context show' && flags !== ''
+      const names = fields.join().replace('key.N', 'key.1')
       const args = [isEffective ? command : line, given, command === 'auth import' && '--dry-run']
-      await outputOf(args.filter(Boolean).join(' '), '--columns', fields.join())
+      await outputOf(args.filter(Boolean).join(' '), '--columns', names)
     }
   },
 )

@@ -41,8 +41,8 @@ test.each([
   ['endpoint health --local --where health=false --exit-code', '7'],
   ['status --where role= --count-only', '0 | 0'],
   [
-    'status --where role!=boss --count-only',
-    '0 | 1 | role is never "boss"; use one of: leader, follower, learner',
+    'status --where role!=boss --columns role',
+    '0 | leader | role is never "boss"; use one of: leader, follower, learner',
   ],
   ['watch /gone --rev 1 --count 1 --where event=put --columns event', '0 | PUT'],
   ['watch /gone --rev 1 --count 1 --where event!=progress --columns event', '0 | PUT'],

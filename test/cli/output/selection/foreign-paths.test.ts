@@ -95,10 +95,10 @@ test.each([
 })
 
 test.each([
-  ['/app', 'value.tags[]', '1'],
-  ['/app', 'value.pods.image', '1'],
-  ['/app', 'value.labels.a.b.c', '1'],
-  ['/app', 'value.pods.[*].id', '1'],
+  ['/app', 'value.tags[]', '4'],
+  ['/app', 'value.pods.image', '4'],
+  ['/app', 'value.labels.a.b.c', '4'],
+  ['/app', 'value.pods.[*].id', '4'],
   // The field may be missing only today.
   ['/app', 'value.labels.a.b.d', '0'],
   ['/app', 'value.pods.color', '0'],

@@ -98,7 +98,8 @@ describe('a text that a row has in another form', () => {
         `${get} ${none} value.x=${text}`,
         /^4 .*only by its spelling/,
       ]),
-      ...['10', 'Zurich', 'fail', '7.1'].map((text) => [`${get} ${none} value.x=${text}`, '0']),
+      [`${get} ${none} value.x=Zurich`, /^4 .*but one has/],
+      ...['10', 'fail', '7.1'].map((text) => [`${get} ${none} value.x=${text}`, '0']),
     ],
   )
   check(withField([{ phase: 'Failed' }, null]), [
@@ -236,7 +237,7 @@ describe('a comparison that meets another kind', () => {
     [`${del} --where value.x>90 --allow-unjudged`, /^0 \| 2 \| 3 rows cannot/, '1 3 4 5'],
     ['watch /j/ --prefix --initial --count 2 --columns key --where value.x>90', /^0 \| 2 6 \| 3 r/],
   ])
-  check(withField([1767225600]), [[`${get} --where value.x<now-7d`, /^4 .*has a number/]])
+  check(withField([20260101]), [[`${get} --where value.x<now-7d`, /^4 .*has a number/]])
   check(
     [...withField([undefined, null, '', 0, '5s']), 'plain text', '{{ template }}'],
     [
@@ -306,15 +307,15 @@ describe('a text that no other reading finds', () => {
 
 describe('del with != and a space', () => {
   check(withField(['done', 'in progress']), [
-    [`${del} --where value.x!=in_progress`, /^4 .*nothing deleted.*--literal/, '1 2'],
-    [`${del} --where value.x!=in_progress --literal`, '0 | 1', '2'],
+    [`${del} --where value.x!=in_progress`, '0 | 1', '2'],
+    [`${del} --where value.x!=done_or_failed`, /^4 .*nothing deleted.*--literal/, '1 2'],
+    [`${del} --where value.x!=on_hold --literal --dry-run`, '0 | 1 2', '1 2'],
     [`${del} --where value.x=in_progress`, '0 | 1', '1'],
   ])
 })
 
 describe('an operator or a direction in another syntax', () => {
   test.each([
-    `${del} --where value.x!=done_or_failed`,
     `${get} --where value.x=>3`,
     `${get} --where value.x===a`,
     `${get} --where value.x=<now`,
@@ -432,7 +433,10 @@ describe('a field that no row has', () => {
       [`${get} --where value.color=red --expect-count 0 --strict`, warned],
     ],
   )
-  check(['plain text'], [[`${get} --where value.x=a --expect-count 0`, /^0 \| no value is a JSON/]])
+  check(
+    ['plain text'],
+    [[`${get} --where value.x=a --expect-count 0`, /^0 \| no value is an object/]],
+  )
 
   test('a misspelling that only the 1,500th value shows fails a check and a deletion', async () => {
     await store(Array.from({ length: 1499 }, () => ({ id: 1 })))

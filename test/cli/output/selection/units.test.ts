@@ -149,7 +149,7 @@ test('with --count, five events show a mistyped field before a command runs', as
 
 test.each([
   [[1, '5s', '4Gi', '1.5', '1.2.3', 'n/a', null], '<10', 5, 'a duration'],
-  [['2026-01-01', '2026-01-01T12:00:00', 1767225600, 'never'], '<2026-02-01', 3, 'a time without'],
+  [['2026-01-01', '2026-01-01T12:00:00', 20260101, 'never'], '<2026-02-01', 3, 'a time without'],
   [['1s', 7, '1.5', '4Gi', '2026-01-01', -1, 'n/a', ''], '<5s', 6, 'a number'],
 ])('of %j, %s cannot judge %i rows', async (fields, comparison, count, reason) => {
   await storeFields(fields)

@@ -181,11 +181,11 @@ test('other values, and the paths that no value has, each cause one warning', as
   expect((await print(values, 'simple', ['value.a'], 'key=k1')).warnings).toEqual([])
 })
 
-test.each(['key', '=a', '>5', 'value.n >= 5', 'value.a = b', 'key~=a'])(
+test.each(['key', '=a', '>5', 'value.n ~= 5', 'value.a in b', 'key~=a'])(
   'the condition %s is refused with the valid names',
   async (condition) => {
     await expect(print([], 'simple', ['key'], condition)).rejects.toThrow(
-      /^invalid condition .* with one of: key, value, value\.PATH, /,
+      /^invalid condition .* with one of: key, key\.N, value, value\.PATH, /,
     )
   },
 )
@@ -194,8 +194,8 @@ test.each([
   ['value.s!==a', 'k1\n', []],
   ['value.s=x,y=1', 'k1\n', []],
   ['value.s="a"', '', ['a condition compares quotes too']],
-  ['value.s=a,version=1', '', [expect.stringContaining('needs its own flag')]],
-  ['value.s=a*', '', ['a condition has no patterns']],
+  ['value.s=a,version=1', '', ['a text has no alternatives']],
+  ['value.s=a*', '', ['a text has no patterns']],
 ])('the condition %s is understood or explained', async (condition, expected, rules) => {
   const values = ['{"s": "a"}', '{"s": "x,y=1"}']
   const { text, warnings } = await print(values, 'simple', ['key'], condition)
