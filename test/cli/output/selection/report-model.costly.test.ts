@@ -1,5 +1,5 @@
 // Compares the rows and the exit code of a report with a plain model of its flags, on values of
-// mixed and missing types, in every format with rows and from every source.
+// mixed and missing types in JSON and YAML, in every format with rows and from every source.
 import { mkdirSync } from 'node:fs'
 import path from 'node:path'
 import fc from 'fast-check'
@@ -110,12 +110,32 @@ const drawRows = (folder: string, fields: typeof uniform, count: number, others 
     return { key, value: `{${members.join()}}`, ...drawn }
   })
 
-const folders = {
+const jsonFolders = {
   uniform: drawRows('uniform', uniform, 4),
   sparse: drawRows('sparse', sparse, 30, { 3: plainText }),
   broken: drawRows('broken', sparse, 12, { 7: brokenJson }),
   decimal: drawRows('decimal', { ...sparse, load: fc.oneof(number, decimal) }, 12),
   mixed: drawRows('mixed', mixed, 60, { 7: brokenJson, 27: plainText, 47: brokenJson }),
+}
+
+/** Returns the same data as YAML, under another key. Words lose their quotes. */
+function toYamlRow(row: Row): Row {
+  const key = row.key.replace(/\w+(?=\/k)/, '$&Yaml')
+  if (row.value === plainText.value) return { ...row, key }
+  if (row.value === brokenJson.value)
+    return { ...row, key, value: names.map((name) => `${name}: [1\n`).join('') }
+  const lines = names.flatMap((name) => {
+    const yaml = row[name].json?.replace(/^null$/, '~').replace(/^"(\d*[a-z]+)"$/i, '$1')
+    return yaml === undefined ? [] : `${name}: ${yaml}\n`
+  })
+  return { ...row, key, value: `# a job\nkind: job\n${lines.join('')}` }
+}
+
+const folders: Record<string, Row[]> = {
+  ...jsonFolders,
+  ...Object.fromEntries(
+    Object.entries(jsonFolders).map(([name, rows]) => [`${name}Yaml`, rows.map(toYamlRow)]),
+  ),
 }
 
 const operators = {
@@ -148,6 +168,9 @@ const comparisonOf = (name: string, kind: keyof typeof bounds) =>
       ...{ name: `value.${name}`, operator, text },
       judge({ [name]: field }) {
         if (field.kind === 'missing') return false
+        // The large integers have 16 digits, which makes them times in microseconds.
+        if (kind === 'time' && field.kind === 'number' && field.rank > 10n ** 16n)
+          return operators[operator](field.rank / 10_000n, rank)
         const pair = [field, { kind, rank }]
         const isComparable = field.kind === kind || (pair.some(isZero) && pair.some(hasUnit))
         return isComparable ? operators[operator](field.rank, rank) : undefined
@@ -169,6 +192,45 @@ const equality = fc.tuple(fc.constantFrom('=', '!='), fc.constantFrom('a', 'c', 
       team.kind === 'broken' ? undefined : ((team.text ?? '') === text) === (operator === '='),
   }),
 )
+/** The fields that have a text, and the texts that a condition may look for. */
+const texts = {
+  'value.team': { items: ['a', 'b', 'c'], read: ({ team }: Row) => team },
+  'value.zone': { items: ['9%', 'é', 'x, y'], read: ({ zone }: Row) => zone },
+  'key.3': { items: ['k00', 'k03', 'k07'], read: ({ key }: Row) => ({ text: key.slice(-3) }) },
+  'key.-2': {
+    items: ['sparse', 'mixedYaml'],
+    read: ({ key }: Row) => ({ text: key.split('/')[2] }),
+  },
+}
+const textField = fc.constantFrom(...Object.keys(texts))
+
+/** The text of `[1]` is that of its item. */
+const textCondition = (name: string, operator: string, text: string, holds): Condition => ({
+  ...{ name, operator: ` ${operator} `, text },
+  judge(row) {
+    const { kind, text = '' } = texts[name].read(row)
+    return kind === 'broken' ? undefined : holds(text.replace('[1]', '1')) !== /not/.test(operator)
+  },
+})
+const listOf = (items: readonly string[]): string =>
+  `(${items.map((it) => (it.includes(' ') ? `"${it}"` : it)).join(', ')})`
+const itemsOfField = textField.chain((name) =>
+  fc.tuple(fc.constant(name), fc.subarray(texts[name].items, { minLength: 1 })),
+)
+const membership = fc
+  .tuple(itemsOfField, fc.constantFrom('in', 'notin', 'not in'))
+  .map(([[name, items], it]) =>
+    textCondition(name, it, listOf(items), (text) => items.includes(text)),
+  )
+const match = fc
+  .tuple(
+    textField,
+    fc.constantFrom('matches', 'not matches'),
+    fc.constantFrom('a', '^1', '[0-4]$', '^.$', 'b|%'),
+  )
+  .map(([name, it, regex]) =>
+    textCondition(name, it, regex, (text) => new RegExp(regex).test(text)),
+  )
 const notBroken = fc.constant<Condition>({
   ...{ name: 'key', operator: '!=', text: '/r/broken/k07' },
   judge: ({ key }) => key !== '/r/broken/k07',
@@ -177,7 +239,10 @@ const notBroken = fc.constant<Condition>({
 /** Two different `=` on one field would be refused. */
 const conditionList = (minLength: number) =>
   fc
-    .array(fc.oneof(comparison, comparison, equality, notBroken), { minLength, maxLength: 3 })
+    .array(fc.oneof(comparison, comparison, comparison, equality, membership, match, notBroken), {
+      minLength,
+      maxLength: 3,
+    })
     .filter((list) => list.filter(({ operator }) => operator === '=').length < 2)
 
 const limit = fc.constantFrom(0, 1, 2, 7, 200)
@@ -189,7 +254,13 @@ const ending = fc.oneof(
   fc.record({ surplus: fc.constantFrom(0, 0, 1) }),
   fc.record({ requirements: conditionList(1).map((list) => list.slice(0, 2)) }),
 )
-const folderName = fc.constantFrom('uniform', 'sparse', ...Object.keys(folders))
+const folderName = fc.constantFrom(
+  'uniform',
+  'sparse',
+  'uniformYaml',
+  'sparseYaml',
+  ...Object.keys(folders),
+)
 const reportWith = (commands: readonly string[], sortable: readonly string[]) =>
   fc.record({
     command: fc.constantFrom(...commands),
@@ -387,6 +458,48 @@ test.each(Object.entries(sources))('a %s gives the groups of the model', async (
   })
   await fc.assert(property, { numRuns: 150 })
   expectEachCode(codes)
+})
+
+test('`in` selects the union of its equalities, and `notin` the rest', async () => {
+  const property = fc.asyncProperty(folderName, itemsOfField, async (folder, [name, items]) => {
+    const list = async (...conditions: string[]) => {
+      const flags = conditions.map((it) => `--where=${name}${it}`)
+      return keysIn(await outputOf('find', `/r/${folder}/`, '--allow-unjudged', ...flags))
+    }
+    const union = new Set((await Promise.all(items.map((it) => list(`=${it}`)))).flat())
+    expect(await list(` in ${listOf(items)}`)).toEqual([...union].sort())
+    expect(await list(` notin ${listOf(items)}`)).toEqual(
+      await list(...items.map((it) => `!=${it}`)),
+    )
+  })
+  await fc.assert(property, { numRuns: 60 })
+})
+
+test('a report on YAML equals the report on the same data as JSON', async () => {
+  const report = reportWith(['get --prefix', 'find'], names).filter(({ conditions, ending }) =>
+    // These conditions tell the two folders apart.
+    [...conditions, ...(ending.requirements ?? [])].every(({ name }) => !/^key(\.-2)?$/.test(name)),
+  )
+  const folder = fc.constantFrom(...Object.keys(jsonFolders))
+  const columns = `--columns=key.-1,${names.map((it) => `.${it}`)}`
+  const property = fc.asyncProperty(
+    report,
+    folder,
+    fc.constantFrom(...formats),
+    async (request, folder, format) => {
+      const resultIn = async (folder: string) => {
+        const { code, stdout } = await tsctl(
+          ...argsOf({ ...request, folder }, 1),
+          columns,
+          '-w',
+          format,
+        )
+        return { code, stdout: `${stdout}` }
+      }
+      expect(await resultIn(`${folder}Yaml`)).toEqual(await resultIn(folder))
+    },
+  )
+  await fc.assert(property, { numRuns: 150 })
 })
 
 // This property does not use the model's verdicts. A row is judged if it meets the comparison or
