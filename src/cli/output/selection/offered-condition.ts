@@ -10,6 +10,8 @@ import { type Reading, splitItems, toReading, unquote } from './text-readings.js
  */
 export function offerCondition(equality: Equality<never>): string | undefined {
   const { column, bytes, wantsEqual, position } = equality
+  // `a and b` asks for both items, which no list expresses.
+  if (wantsEqual && /&|\sand\s/i.test(`${bytes}`)) return undefined
   const meant = splitReadings(`${bytes}`)
   if (meant.length === 0 || meant.some((it) => !it.isRegex && splitCondition(Buffer.from(it.item))))
     return undefined

@@ -60,7 +60,7 @@ test.each([
   expect(await tsctl(`find /j --columns name --where ${offer}`)).toBe(`0 | ${names}`)
 })
 
-test.each(['value.n=1', '.n > 1', 'key.2=1', 'version=1'])(
+test.each(['value.n=1', '.n > 1', 'key.2=1', 'version=1', 'a and b'])(
   'no list is offered for the item %s',
   async (item) => {
     const refusal = await tsctl(`find /j --where 'value.state=failed,${item}'`)
