@@ -114,6 +114,7 @@ test.each([
   ['text', 'text'],
   ['broken JSON', '{"n":1'],
   ['a list', '[1]'],
+  ['YAML', 'n: 3\n'],
   ['an object without a shared field', '{"name":"b"}'],
   ['a Kubernetes object', '{"apiVersion":"v1","kind":"Pod","metadata":{},"n":3}'],
 ])('a terminal keeps the value if one is %s', async (_name, value) => {
