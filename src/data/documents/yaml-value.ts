@@ -16,7 +16,8 @@ const fieldLinePattern = /^\ufeff?(?:[ \t]|- )*(["']?)([\p{L}\p{M}\p{N}_./$@-]+)
 
 /** Returns undefined for plain text. Most plain text is valid YAML too, so its lines decide. */
 export function readYamlValue(text: string): JsonText | BrokenYaml | undefined {
-  if (!text.includes(':') || text.search(fieldLinePattern) < 0) return undefined
+  // The first test is faster, and rejects most plain text.
+  if (!/:(?:\s|$)/.test(text) || text.search(fieldLinePattern) < 0) return undefined
   try {
     if (text.length <= nestedCharactersMax) {
       const root = parseYaml(normalizeLineEnds(text))

@@ -169,15 +169,19 @@ export class FieldReader {
     return this.#lastReading
   }
 
+  /** Returns undefined if the problem concerns none of the requested paths. */
+  #describeProblem({ key }: StoredValue, reading: DocumentReading): string | undefined {
+    const isRequested = [...this.#requestedPaths.values()].some((path) => problemAt(reading, path))
+    return isRequested ? `${displayText(key)} ${reading.problem}` : undefined
+  }
+
   #readValue(stored: StoredValue | undefined): DocumentReading {
     if (stored === undefined) return noDocument
     this.#valueCount++
     const reading = readDocument(stored, this.#parsers)
     const { document, problem } = reading
     if (document === undefined) {
-      const isFirst = problem !== undefined && this.#firstUnreadable === undefined
-      if (isFirst && [...this.#requestedPaths.values()].some((path) => problemAt(reading, path)))
-        this.#firstUnreadable = `${displayText(stored.key)} ${problem}`
+      if (problem !== undefined) this.#firstUnreadable ??= this.#describeProblem(stored, reading)
       return reading
     }
     this.#documentCount++
