@@ -1,6 +1,7 @@
 // This benchmark compares the processor time of reports with that of the etcdctl pipelines that
 // they replace. The goals are for the executable's `get` and `watch` on small values. `find`,
 // `history` and large values show whether the speed is general, and are held.
+import { stringify as stringifyYaml } from 'yaml'
 import { budgets } from '../budgets.js'
 import type { BenchContext } from '../core-benchmarks.js'
 import { compareSamples, type Goal } from '../harness/comparison.js'
@@ -42,6 +43,12 @@ const nested = {
     JSON.stringify({ spec: { containers }, ...JSON.parse(smallValueOf(index)) }),
 }
 
+const yamlValues = {
+  prefix: 'bench/yaml/',
+  count: 20_000,
+  textOf: (index: number) => stringifyYaml(JSON.parse(smallValueOf(index))),
+}
+
 const readers = [
   { name: 'get', args: ['get', '--prefix'], prefix: small.prefix, hasGoals: true },
   { name: 'find', args: ['find'], prefix: small.prefix },
@@ -62,6 +69,8 @@ interface Report {
 
 const jq = (fields: string): string => `jq -r '[${fields}] | @tsv'`
 
+const whereFlags = '--where value.port>=8990 --columns value.name'
+
 const reports: Readonly<Record<string, Report>> = {
   table: { flags: '-w table', goal: goals.format },
   csv: { flags: '-w csv', goal: goals.format },
@@ -72,7 +81,7 @@ const reports: Readonly<Record<string, Report>> = {
     goal: goals.fieldTable,
   },
   '--where': {
-    flags: '--where value.port>=8990 --columns value.name',
+    flags: whereFlags,
     pipeline: "jq -r 'select(.port >= 8990) | .name'",
     goal: goals.fewRows,
     hasMemoryGoal: true,
@@ -114,7 +123,7 @@ export async function benchReports({ print }: BenchContext): Promise<void> {
   if (!['jq', 'column'].every(isInstalled))
     return print('reports: SKIPPED, jq or column is missing')
   await using server = await startServer(etcd)
-  for (const dataset of [small, nested]) await loadDataset(server.port, dataset)
+  for (const dataset of [small, nested, yamlValues]) await loadDataset(server.port, dataset)
   // The marker is not JSON, so it is outside the prefix that jq reads.
   await loadEndMarker(server.port, watchedPrefix)
   const env = clientEnv(server.port)
@@ -157,4 +166,12 @@ export async function benchReports({ print }: BenchContext): Promise<void> {
       )
     }
   }
+
+  print('processor time for 20,000 YAML values, beside a plain `get`, because jq reads no YAML:')
+  const peer = peerOf({ flags: whereFlags })
+  const { prefix } = yamlValues
+  const ownArgs = ['get', '--prefix', prefix, timeoutFlag, ...whereFlags.split(' ')]
+  await compare('get of YAML: --where', { peer, isNew: true }, (program) =>
+    measureRunExactly(program, program === peer ? [prefix] : ownArgs, { env }),
+  )
 }
