@@ -83,7 +83,7 @@ test.each([
   ['import DIR/none.jsonl', 'has no keys'],
   ["role grant-permission app read '' z", 'the start of the range is empty'],
   ['member add b --peer-urls http://127.0.0.1:1', '--yes accepts that'],
-  ...['stat=done', 'State=done', 'satte=done', 'state[0]=x'].map((it) => [
+  ...['stat=done', 'State=done', 'satte=done', 'state[]=x'].map((it) => [
     `get /job --where value.${it}`,
     'no ',
   ]),
