@@ -8,12 +8,19 @@ interface RowFlags {
   readonly prevKv: boolean
   readonly diff: boolean
   readonly interactive: boolean
+  readonly time: boolean | undefined
 }
 
-export function declareRows({ prevKv, diff, interactive }: RowFlags): DeclaredRows {
+export function declareRows({ prevKv, diff, interactive, time }: RowFlags): DeclaredRows {
+  const withPrevious = prevKv || diff || interactive
+  const columns = watchColumns({ withPrevious, withTime: time && !interactive })
+  // --columns may name the others too, which switches on their flags.
+  const others = watchColumns({ withPrevious: true, withTime: !interactive })
+    .filter(({ name }) => !columns.some((it) => it.name === name))
+    .map((column) => ({ ...column, isNamedOnly: true }))
   return {
-    columns: watchColumns({ withPrevious: true, withTime: !interactive }),
-    comparable: watchColumns({ withPrevious: prevKv || diff || interactive }),
+    columns: [...columns, ...others],
+    comparable: watchColumns({ withPrevious }),
     followsChanges: true,
   }
 }

@@ -53,7 +53,7 @@ $ tsctl get /jobs/ --prefix --keys-only --limit 1 --exit-code
 which prints one object per line.
 * Keys and values are printed as raw bytes. To see unprintable bytes, use -w table or --hex.
 + --raw adds no newline, and ignores ETCDCTL_WRITE_OUT and ETCDCTL_HEX.
-+ With --columns value.PATH, --raw and --default apply to that field of a JSON value.
++ With --columns value.PATH, --raw and --default apply to that field of a JSON or YAML value.
 + --default does not hide a failed request.
 
 # put
