@@ -6,7 +6,7 @@ import type { PutResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { prefixRange } from '../../../protocol/etcd/key-range.js'
 import { withEndpoint } from '../../framework/cluster/endpoints.js'
 import { argToBytes, type CommandContext, goQuote, UsageError } from '../../framework/command.js'
-import { warnOfBackupGap } from '../../framework/sources/backup-gap.js'
+import { warnOfBackupGap } from '../../framework/mistakes/backup-gap.js'
 
 export interface CheckOptions {
   prefix: string

@@ -5,7 +5,7 @@ import type { CallOptions } from '../../../connection/contracts/calls.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import { requireSingleCluster } from '../../framework/cluster/single-cluster.js'
 import { argToBytes, type CommandContext, CommandError } from '../../framework/command.js'
-import { warnOfBackupGap } from '../../framework/sources/backup-gap.js'
+import { warnOfBackupGap } from '../../framework/mistakes/backup-gap.js'
 
 export interface CompactionOptions {
   revision: bigint

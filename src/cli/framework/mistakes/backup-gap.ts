@@ -12,7 +12,7 @@ import { openEnd } from '../../../protocol/etcd/key-order.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
 import type { CommandContext } from '../command.js'
 import { findGuardingContexts } from '../contexts/guards.js'
-import { readContextBackupHealth } from './context-backup.js'
+import { readContextBackupHealth } from '../sources/context-backup.js'
 
 /** The limit for each read, because a full cluster accepts no writes until it is compacted. */
 const readTimeoutMs = 5000
