@@ -48,11 +48,11 @@ export function createComparison<Row>(
   const wantsLess = operator.startsWith('<')
   const acceptsEqual = operator.endsWith('=')
   // A revision may have ten digits too, so a field of tsctl is never a Unix time.
-  const takesUnixTime = bound.kind === 'time' && (column.isStoredValue || column.isKeySegment)
+  const takesUnixTime = bound.kind === 'time' && (column.isStoredValue || column.segmentSeparator)
   const test = (value: Value): Verdict => {
     if (isEmptyField(value)) return false
     const reading = readValue(value, column)
-    const mayBeUnixTime = takesUnixTime && (reading?.kind === 'number' || column.isKeySegment)
+    const mayBeUnixTime = takesUnixTime && (reading?.kind === 'number' || column.segmentSeparator)
     const actual = (mayBeUnixTime && readUnixTime(value)) || reading
     const order =
       actual === undefined || actual.kind === 'text' ? undefined : compare(actual, bound)

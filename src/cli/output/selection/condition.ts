@@ -22,7 +22,7 @@ export interface Equality<Row> {
   /** The text to compare, in the column's own spelling. */
   readonly bytes: Buffer
   readonly wantsEqual: boolean
-  /** It is set if the column has fixed words, and the text is none of them. */
+  /** It is set if the column can never have the text, because it has only fixed words. */
   readonly wordProblem: string | undefined
   /** It is set for an item of a list. */
   readonly position?: { readonly list: readonly ListItem[]; readonly index: number }
@@ -111,12 +111,19 @@ export function createEquality<Row>(
     wantsEqual: !operator.startsWith('!'),
     wordProblem: isUnknownWord
       ? `${column.name} is never ${quoteGoString(typed)}; use one of: ${words.join(', ')}`
-      : undefined,
+      : describeSeparator(column, typed),
     isEqual: (value) =>
       (value === null && text === '') ||
       hasText(value) ||
       (itemsOf(value, column)?.some(hasText) ?? false),
   }
+}
+
+/** `ls` prints a folder with its slash, which is no part of a segment. */
+function describeSeparator({ name, segmentSeparator }: Column<never>, typed: Buffer) {
+  if (segmentSeparator === undefined || typed.indexOf(segmentSeparator) < 0) return undefined
+  const rule = `write a segment without ${quoteGoString(segmentSeparator)}`
+  return `${name} is never ${quoteGoString(typed)}; ${rule}`
 }
 
 /** Returns whether a text is one that no object can equal, unlike JSON, `null` and `true`. */

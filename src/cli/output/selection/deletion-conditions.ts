@@ -81,26 +81,31 @@ export function guardMismatch<Row>(
     word,
     evidence: evidenceOf(index),
   }))
-  const condition = `${column.name} not matches ${expression}`
   const textsOf = (row: Row): string[] => searchedTexts(column.value(row), column)
+  /** The whole text is a word if the expression has another syntax, as `/done/` and `a,b` have. */
+  function isMeant(actual: string, word: string): boolean {
+    const actualWords = wordsOf(fold(actual))
+    if (actualWords.includes(word)) return fold(actual) === word
+    return actualWords.some((it) => isMistyped(it, word))
+  }
   return {
     column,
     isObserving: () => words.some(({ evidence }) => !evidence.hasEqualRow),
     judge(row) {
       if (column.value(row) === undefined) return column.describeUnreadable?.(row) ?? false
-      for (const { word, evidence } of words)
+      const verdict = test.judge(row)
+      // Only a key that the expression keeps shows that a word is written as it was meant.
+      for (const { word, evidence } of verdict === false ? words : [])
         evidence.hasEqualRow ||= textsOf(row).some((it) => fold(it).includes(word))
-      return test.judge(row)
+      return verdict
     },
     onSelected(row) {
       for (const actual of textsOf(row)) {
         for (const { word, evidence } of words) {
           const isSame = fold(actual) !== word && isSameWord(actual, word)
-          const isSimilar = (it: string): boolean => isMistyped(it, word)
-          if (!isSame && (evidence.hasEqualRow || !wordsOf(actual).some(isSimilar))) continue
-          const text = `${condition} also selects ${quoteGoString(actual)}`
+          if (!isSame && (evidence.hasEqualRow || !isMeant(actual, word))) continue
           evidence[isSame ? 'deletionMistake' : 'otherReading'] ??= {
-            text,
+            text: `${column.name} not matches ${expression} also selects ${quoteGoString(actual)}`,
             severity: 'likelyMistake',
           }
         }
@@ -110,7 +115,7 @@ export function guardMismatch<Row>(
 }
 
 interface MismatchDeps<Row> extends Omit<ExclusionDeps<Row>, 'evidence'> {
-  evidenceOf(wordIndex: number): Evidence
+  evidenceOf(index: number): Evidence
 }
 
 /** Matches the flags, the escapes and the classes of an expression, whose letters are no words. */

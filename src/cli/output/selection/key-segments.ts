@@ -35,7 +35,7 @@ export class SegmentReader {
       return segment
     }
     const layout = { title: name, isLeftAligned: true, fit: { narrowing: 'middle' } } as const
-    return { name, ...layout, isKeySegment: true, value }
+    return { name, ...layout, segmentSeparator: this.#separator, value }
   }
 
   describeUnseenSegments(): Finding[] {

@@ -123,7 +123,9 @@ export class MissingField {
     for (const name of names.filter((it) => !compared.has(it))) {
       if (compared.size < comparedNamesMax) compared.add(name)
       // The path may also have a wildcard, or an index in brackets.
-      if (typed === '*' || isMistyped(typed.replace(/\[.*/, ''), name)) this.#spelling ??= name
+      const isSimilar = typed === '*' || isMistyped(typed.replace(/\[.*/, ''), name)
+      // In `state NOT in (a)` and `n + m > 5`, the words before the operator become the name.
+      if (isSimilar || typed.startsWith(`${name} `)) this.#spelling ??= name
     }
     return isAmbiguous
   }

@@ -33,8 +33,9 @@ function splitReadings(text: string): Reading[] {
   const expression = unquote(text.replace(/^~\s*/, ''))
   if (text.startsWith('~') && expression !== '' && !(tryCompile(expression) instanceof SyntaxError))
     return [{ item: expression, pattern: { stem: expression, isAnchored: false }, isRegex: true }]
+  const inner = text.replace(/^[([{](.*)[)\]}]$/s, '$1')
   // In `"a","b"`, the outer quotes belong to two items.
-  const list = /["']\s*,/.test(text) ? text : unquote(text)
+  const list = /["']\s*,/.test(inner) ? inner : unquote(inner)
   return splitItems(list)
     .filter((it) => it !== '')
     .map(toReading)

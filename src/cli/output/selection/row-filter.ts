@@ -49,7 +49,7 @@ function createJudge<Row>(tests: readonly RowTest<Row>[]): (row: Row) => Verdict
     for (const test of ordered) {
       if (verdict === false && test === firstField) break
       // Every key is evidence of the segments that keys have.
-      if (verdict === false && !test.column.isKeySegment && !test.isObserving?.()) continue
+      if (verdict === false && !test.column.segmentSeparator && !test.isObserving?.()) continue
       const result = test.judge(row)
       if (verdict === true || result === false) verdict = result
     }
@@ -65,7 +65,7 @@ export function createFilter<Row>(deps: FilterDeps<Row>): Omit<RowFilter<Row>, '
   function judge(row: Row): Verdict {
     startRow()
     const verdict = judgeConditions(row)
-    if (typeof verdict === 'boolean') getCounts().hasJudgedRow = true
+    if (typeof verdict === 'boolean' && conditions.length > 0) getCounts().hasJudgedRow = true
     return verdict
   }
   const columns = [...conditions, ...requirements].map(({ column }) => column)

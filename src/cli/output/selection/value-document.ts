@@ -58,6 +58,9 @@ export function readDocument(
   return { problem: 'is not a single valid YAML document', names: yaml.names }
 }
 
-/** Returns why the field at a path is unknown, if it is. */
-export const problemAt = ({ problem, names }: DocumentReading, path: readonly string[]) =>
-  names === undefined || names.includes(path[0] ?? '') ? problem : undefined
+/** Returns why the field at a path is unknown, if it is. No line of YAML has an index. */
+export function problemAt({ problem, names }: DocumentReading, path: readonly string[]) {
+  if (names === undefined) return problem
+  const name = path.find((it) => !/^\d+$/.test(it)) ?? '*'
+  return name === '*' || names.includes(name) || names.includes(path[0] ?? '') ? problem : undefined
+}

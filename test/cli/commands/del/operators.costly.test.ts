@@ -21,6 +21,9 @@ test.each([
   // A key that lacks the field stays.
   ['.state notin (running, done)', '', '1 2 4'],
   ['.state not matches ^run', '', '1 4'],
+  ['.state not matches ^(running|lost)$', '', '1 4'],
+  ['key not matches ^/j/none', '--dry-run', '1 2 3 4'],
+  ['.state not matches /running/', '--literal', '4'],
   ['.error not matches timeout', '', '1 3 4'],
   ['.error not matches ^timeout', '', '3 4'],
   ['.state not matches (?i)RUNNING', '', '1 4'],
@@ -53,6 +56,27 @@ test.each([
   ['.state notin (done, runing)', /^4 .*also selects "running"/],
   ['.state notin ("runing now")', /^4 .*also selects "running"/],
   ['.state not matches ^(done|runing)$', /^4 .*also selects "running"/],
+  ...[
+    '/running/',
+    '`running`',
+    'running ',
+    'running | done',
+    'done|/running/',
+    '(running, done)',
+  ].map((it) => [`.state not matches ${it}`, /^4 .*also selects "running"/]),
+  ...['(running,done)', '[running, done]', '["running","done"]'].map((it) => [
+    `.state!=${it}`,
+    /^4 .*write 'value.state notin \(running, done\)'/,
+  ]),
+  ['.state not matches ^(done|runnin)$', /^4 .*also selects "running"/],
+  ...['key.1!=/j', 'key.1!=j/', 'key.-1 notin (/1, /2)', 'key.1=j/'].map((it) => [
+    it,
+    /^4 .*write a segment without "\/"/,
+  ]),
+  ...['NOT in (done)', 'is in (done)', 'not = done', '+ .n > 5'].map((it) => [
+    `.state ${it}`,
+    /^4 .*no value has the field/,
+  ]),
   ['.error not matches timout', /^4 .*also selects "read timeout"/],
   ['.mode notin (fast)', /^4 .*also selects "Fast"/],
   ['.mode not matches fast', /^4 .*also selects "Fast"/],

@@ -96,18 +96,18 @@ const withValue = expect.stringMatching(/^KEY,VALUE,.*REV/)
 test('a terminal gets the fields in place of the value and the revisions', async () => {
   await store(records)
   const table = await tsctl(`${get} -w table`, onTerminal)
-  expect(await titlesOf()).toBe('KEY,value.name,value.n,value.tags')
+  expect(await titlesOf()).toBe('KEY,.name,.n,.tags')
   expect(table.lines[4]).toMatch(/^\| \/j\/2 +\| +\| +2 +\| \["x"\] +\|$/)
   expect(table.stderr).toBe('')
   await tsctl('put /j/3 {"n":3} --ttl 1h')
-  expect(await titlesOf()).toBe('KEY,value.name,value.n,value.tags,LEASE')
+  expect(await titlesOf()).toBe('KEY,.name,.n,.tags,LEASE')
 })
 
 test('a terminal gets up to 12 fields, of the rows that it shows', async () => {
   await store([objectWith(12), '{"f0":1,"other":2}'])
   expect(await titlesOf()).toEqual(withValue)
   expect((await titlesOf(' --limit 1')).split(',')).toHaveLength(13)
-  expect(await titlesOf(' --where value.other=2')).toBe('KEY,value.f0,value.other')
+  expect(await titlesOf(' --where value.other=2')).toBe('KEY,.f0,.other')
 })
 
 test.each([
@@ -115,10 +115,11 @@ test.each([
   ['broken JSON', '{"n":1'],
   ['a list', '[1]'],
   ['YAML', 'n: 3\n'],
-  ['an object without a shared field', '{"name":"b"}'],
   ['a Kubernetes object', '{"apiVersion":"v1","kind":"Pod","metadata":{},"n":3}'],
-])('a terminal keeps the value if one is %s', async (_name, value) => {
+])('a terminal shows %s as a value, beside the fields of a majority', async (_name, value) => {
   await store([...records, value])
+  expect(await titlesOf()).toBe('KEY,.name,.n,.tags,VALUE')
+  await etcd.put('/j/4', value)
   expect(await titlesOf()).toEqual(withValue)
 })
 
@@ -127,7 +128,7 @@ test('a pipe, the name etcdctl and flags that choose the columns keep them', asy
   expect(await titlesOf('', {})).toEqual(withValue)
   expect(await titlesOf(' --width 300', {})).toEqual(withValue)
   const asEtcdctl = { ...onTerminal, program: 'etcdctl' } as const
-  expect(`${(await tsctl(`${get} -w table`, asEtcdctl)).stdout}`).not.toContain('value.n')
+  expect(`${(await tsctl(`${get} -w table`, asEtcdctl)).stdout}`).not.toContain('.name')
   expect(await titlesOf(' --hex')).toEqual(withValue)
   expect(await titlesOf(' --columns key,value')).toBe('KEY,VALUE')
   expect(await titlesOf(' --keys-only')).not.toMatch(/value/i)

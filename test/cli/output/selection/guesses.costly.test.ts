@@ -72,6 +72,8 @@ test.each(['value.n=1', '.n > 1', 'key.2=1', 'version=1', 'a and b'])(
 test.each([
   [`find /j --where 'value.state>3'`, false],
   [`find /j --where 'value.n>3'`, true],
+  [`get /j/ --prefix --count-only --where 'value.state>3'`, false],
+  [`get /j/ --prefix --count-only --where 'value.n>3'`, true],
   ['find /bad --count-by value.n', false],
   ['find /bad --where version=1 --count-by value.n', false],
   ['find / --count-by value.n', true],

@@ -52,6 +52,8 @@ check([
   [`find /api --where 'value.replica<3' --expect-count 0`, /^4 .*but one has "replicas"/],
   [`find /broken --where 'value.n<3'`, /^4 \| Error: 6 rows cannot be judged: .*valid YAML/],
   ['find /broken/0 --columns value.n', /^0 \| \/broken\/0 is not a single valid YAML document/],
+  ['find /broken/4 --where .[0].n=1 --expect-count 0', /^4 .*valid YAML/],
+  ['find /broken/0 --columns value.*', /^0 \| \/broken\/0 is not a single valid YAML document/],
   ['find /broken/2 --where value.other=', /^0 \| \/broken\/2 \| no value is an object or an/],
   ['find /plain --where value.n=1', /^0 \| no value is an object or an array/],
   // As YAML, this text would have the field.
