@@ -178,6 +178,7 @@ export function planOutput(request: OutputRequest, declared?: DeclaredColumns): 
     requested,
     hasRows,
     isSimpleText,
+    isList: request.sorting !== undefined,
     rowFlag,
     lacksSortField: lacksSortField(request),
   }
@@ -219,6 +220,8 @@ interface Facts extends Omit<OutputPlan, 'refusal'> {
   readonly requested: OutputFormat
   readonly hasRows: boolean
   readonly isSimpleText: boolean
+  /** Whether the command prints a list that ends. */
+  readonly isList: boolean
   /** The result of `findRowFlag()`. */
   readonly rowFlag: string | undefined
   readonly lacksSortField: boolean
@@ -274,11 +277,12 @@ const refusalRules: readonly RefusalRule[] = [
   },
 ]
 
-function unselectableError({ format, columns, isGrouped, rowFlag }: Facts): Error {
+function unselectableError({ format, columns, isGrouped, rowFlag, isList }: Facts): Error {
   const flag = columns.length > 0 && !isGrouped ? '--columns' : rowFlag
   const problem = `${flag} does not work with the format`
   const names = formatsWith('isSelectable').toSorted().join(', ')
-  return new UnsupportedFormatError(`${problem} ${format.name}; use one of: ${names}`)
+  const advice = `${format.hasArrayForm && isList ? 'add --columns, or ' : ''}use one of: ${names}`
+  return new UnsupportedFormatError(`${problem} ${format.name}; ${advice}`)
 }
 
 export function throwIfRefused({ refusal }: OutputPlan, moment: RefusalMoment): void {

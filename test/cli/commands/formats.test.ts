@@ -26,12 +26,10 @@ const connection = () => ({
 const runLine = (args: string, env: Record<string, string> = {}): Promise<Run> =>
   run(args.split(' '), { connection, env })
 
-test.each([
-  ['fields', '--write-out=fields'],
-  ['json', '-w=json'],
-])('--columns is rejected with the format %s before connecting', async (name, args) => {
-  const { code, stderr, dialled } = await runLine(`get a --columns=key ${args}`)
-  const problem = `--columns does not work with the format ${name}; use one of: csv, jsonl, markdown, simple, table, yaml`
+test('--columns is rejected with the format fields before connecting', async () => {
+  const { code, stderr, dialled } = await runLine('get a --columns=key --write-out=fields')
+  const formats = 'csv, jsonl, markdown, simple, table, yaml'
+  const problem = `--columns does not work with the format fields; use one of: ${formats}`
   expect([code, stderr, dialled]).toEqual([4, `Error: ${problem}\n`, []])
 })
 

@@ -7,13 +7,13 @@ import type { CommandContext } from '../../framework/command.js'
 import {
   type Column,
   cellValue,
-  columnTitle,
   defaultColumns,
   requestedColumn,
 } from '../../output/columns/column.js'
 import type { KeyValueRow } from '../../output/columns/key-value-columns.js'
 import { readValue } from '../../output/selection/ordered-value.js'
 import { FieldReader } from '../../output/selection/value-fields.js'
+import { displayText } from '../../output/text/display-text.js'
 import type { Request } from './read.js'
 
 type KeyColumn = Column<KeyValueRow>
@@ -75,7 +75,7 @@ function withFieldsOfObjects(
       return requestedColumn({ ...column, fit: { ...column.fit, fieldUse } })
     }
     const fieldColumns = (fields?.expand?.([...records]) ?? []).map((column, index) => {
-      const title = columnTitle(column).slice('value'.length)
+      const title = displayText(Buffer.from(column.name.slice('value'.length)))
       return withUse({ ...onlyFor(column, (row) => records.has(row)), title }, fieldCounts[index])
     })
     const leaseCount = rows.filter(({ lease }) => lease !== 0n).length

@@ -30,8 +30,8 @@ export interface Column<Row> {
   readonly onlyFrom?: 'BACKUP' | 'SNAPSHOT'
   /** Whether the column's bytes are stored values, which are displayed less strictly than keys. */
   readonly isStoredValue?: boolean
-  /** Whether the column is one of the fields `key.N`. */
-  readonly isKeySegment?: boolean
+  /** For one of the fields `key.N`: the separator of the segments. */
+  readonly segmentSeparator?: Uint8Array
   readonly fit?: ColumnFit
   /** What the column can hold, if that is not any single text. --where follows it. */
   readonly kind?: ColumnKind

@@ -189,13 +189,15 @@ function drawFitted(
   const space = spaceInBox(terminal.width)
   const options = { ...space, isSelection, isOnScreen }
   const [key, ...fields] = columns
+  const hasChosenFields = fields.some(({ fit }) => fit.fieldUse)
   // A single row is better shown whole, as a record.
   const fitted =
-    key !== undefined && key.cells.length > 1 && fields.some(({ fit }) => fit.fieldUse)
+    key !== undefined && key.cells.length > 1 && hasChosenFields
       ? terminal.fitFieldTable([key, ...fields], options)
       : terminal.fitTable(columns, options)
   if (fitted === undefined) return drawRecords(columns, appearance, terminal)
-  const advice = { isOnScreen, suggestsColumns: !isSelection }
+  const format = hasChosenFields ? 'yaml --decode' : 'yaml'
+  const advice = { isOnScreen, format, suggestsColumns: !isSelection } as const
   const notice = terminal.describeOmissions(fitted.omissions, advice)
   if (notice !== undefined) settings.onNotice?.(notice)
   return drawTable(toTableText(fitted.columns), appearance)

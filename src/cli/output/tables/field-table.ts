@@ -1,6 +1,6 @@
-// This module fits a table whose columns tsctl has taken from the fields of the values. The user has
-// requested none of them, so any may be hidden, and the result is always a table. It gives way in
-// this order:
+// This module fits a table whose columns tsctl has taken from the fields of the values. The user
+// has requested none of them, so any may be hidden, and the result is always a table. It is
+// narrowed in this order:
 //
 //  1. The keys lose their shared folder.
 //  2. Text is cut to `minTextWidth`, and the key to half of the width.
@@ -20,6 +20,8 @@ import {
 
 /** A longer cell is mostly an ID, a time or a sentence, which says little at a glance. */
 const shortCellWidthMax = 15
+
+const idPattern = /^[\da-f-]*$/i
 
 interface FieldDemand extends ColumnDemand {
   readonly column: TextColumn
@@ -70,11 +72,11 @@ function toDemand(column: TextColumn, cutWidth: number): FieldDemand {
 }
 
 function importanceOf({ fit, cells }: TextColumn, cellWidth: number): number {
-  if (fit.fieldUse === 'compared') return 4
+  if (fit.fieldUse === 'compared') return 5
   if (fit.fieldUse === 'sparse') return 0
-  if (cellWidth > shortCellWidthMax) return 1
+  if (cellWidth > shortCellWidthMax) return cells.every((cell) => idPattern.test(cell)) ? 1 : 2
   // A field that is the same in every row does not tell the rows apart.
-  return cells.every((cell) => cell === cells[0]) ? 2 : 3
+  return cells.every((cell) => cell === cells[0]) ? 3 : 4
 }
 
 /** Replaces the folder of all keys with an ellipsis, and keeps its final slash. */

@@ -233,7 +233,7 @@ interface HintOptions {
   /** See `Terminal.isOnScreen`. */
   readonly isOnScreen: boolean
   /** The format that prints everything. */
-  readonly format?: 'yaml' | 'jsonl'
+  readonly format?: 'yaml' | 'yaml --decode' | 'jsonl'
   readonly suggestsColumns?: boolean
 }
 

@@ -1,4 +1,4 @@
-// These tests check the table in which `get -w table` shows the fields of JSON values on a terminal.
+// These tests check how `get -w table` shows the fields of JSON values on a terminal.
 // UPDATE_GOLDEN=1 rewrites the golden files fixtures/golden/screens/fields-WIDTH.txt.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { textWidth } from '../../../../src/cli/output/text/text-width.js'
@@ -144,6 +144,17 @@ test.each([
 ])('with %s, a narrow table keeps %s', async (flag, title) => {
   expect(titlesOf(await screenOf('/flags/', 50))).not.toContain(title)
   expect(titlesOf(await screenOf(`/flags/ ${flag}`, 50))).toContain(title)
+})
+
+test('an ID is hidden before other long text', async () => {
+  const names = ['Александра Константинова', '山田太郎']
+  await store(Object.fromEntries(names.map((name, at) => [`/u/${at}`, { id: uuid(at), name }])))
+  expect(titlesOf(await screenOf('/u/', 40))).toBe('KEY .name')
+})
+
+test('a title with a control character is quoted', async () => {
+  await store({ '/tab/1': { 'a\tb': 1 }, '/tab/2': { 'a\tb': 2 } })
+  expect(titlesOf(await screenOf('/tab/', 80))).toBe('KEY ".a\\tb"')
 })
 
 test('a title can be pasted into --where', async () => {
