@@ -84,7 +84,7 @@ function followPath(text: string, change: FieldChange) {
     const child = field.children[names.indexOf(name)]
     if (child === undefined) return { parent, field, missing: path.slice(depth) }
     if (names.indexOf(name) !== names.lastIndexOf(name))
-      throw refusal(change, `the field ${goQuote(name)} occurs twice; use \`tsctl edit\``)
+      throw refusal(change, `the field ${goQuote(name)} occurs twice; use \`edit\``)
     parent = field
     field = openField(text, child)
   }
@@ -111,14 +111,20 @@ function handleMissingField(owner: Container, missing: FieldPath, change: FieldC
   // Only `pathText` shows the escapes, but its names that exist may have any character.
   const rule =
     parseForeignPath(pathText).brokenRule && parseForeignPath(missing.join('.')).brokenRule
-  if (rule) throw refusal(change, `there is no such field; ${rule}; \`tsctl edit\` adds any name`)
+  if (rule) throw refusal(change, `there is no such field; ${rule}; \`edit\` adds any name`)
   const indexRule = 'an index must exist, and []:= appends'
   if (type === 'a list')
     throw refusal(change, `the list has no item ${goQuote(name)}; ${indexRule}`)
+  if (type === 'an object' && /^\d+$/.test(name) && typedPath.includes(`[${name}]`))
+    throw refusal(change, `an index must exist, and this is an object; its field is .${name}`)
+  if (owner.text.startsWith('"{', owner.span.start))
+    throw refusal(change, 'a path does not enter a string that holds JSON; use `edit`')
   if (type === 'an object' && missing.length === 1 && (kind === 'json' || kind === 'append'))
     return appendChild(owner, { name, json: kind === 'append' ? `[${operand}]` : operand })
   // The shell removes the backslash of an unquoted `\.`, which splits one name into several.
   const meant = missing.map((_, index) => missing.slice(0, index + 1).join('.'))
+  // Commas separate nothing, so `a,b` is one name.
+  meant.push(...name.split(','))
   const similar = namesOf(owner).find((it) => meant.some((typed) => isMistyped(typed, it)))
   const dotAdvice = similar?.includes('.') ? ' (\\. is a dot in a name)' : ''
   const found = similar === undefined ? '' : `, but there is ${goQuote(similar)}${dotAdvice}`

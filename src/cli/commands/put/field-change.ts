@@ -60,7 +60,7 @@ function findPathProblem(typedPath: string, path: FieldPath): string | undefined
   if (typedPath.startsWith('-'))
     return 'the path begins with a hyphen, like a flag; if a name does, write a dot before it'
   if (typedPath.trim() === typedPath) return undefined
-  return 'the path begins or ends with a space; remove it, or use `tsctl edit` for such a name'
+  return 'the path begins or ends with a space; remove it, or use `edit` for such a name'
 }
 
 function findTextProblem(typedPath: string, text: string): string | undefined {

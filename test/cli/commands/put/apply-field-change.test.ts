@@ -48,6 +48,7 @@ test.each([
   ['{"t":[[1]]}', 't[0][]:=2', '{"t":[[1,2]]}'],
   ['{"t":[1]}', 't\\[]:=2', '{"t":[1],"t[]":2}'],
   ['{"\\"":{}}', '".a:=2', '{"\\"":{"a":2}}'],
+  ['{"t":{}}', 't.0:=2', '{"t":{"0":2}}'],
   ['{}', 't[]:=2', '{"t":[2]}'],
   ['[1]', '[0]=2', '[2]'],
   ['[1]', '.[0]=2', '[2]'],
@@ -79,7 +80,7 @@ test.each([
 })
 
 const flag = `{"rollout":5,"on":true,"owner":"hunter2","none":null,"tags":["a"],
-  "db":{"host":"h","port":1},"log.level":"x","twice":{"a":1},"tw\\u0069ce":{}}`
+  "db":{"host":"h","port":1},"log.level":"x","json":"{}","twice":{"a":1},"tw\\u0069ce":{}}`
 
 test.each([
   ['rollout=hunter2', 'is a number, but the text is not; --set rollout:=JSON sets any JSON'],
@@ -99,6 +100,10 @@ test.each([
   ['DB.user:="hunter2"', 'but there is "db"; := adds only the last name'],
   ['owner.name:="hunter2"', 'its parent is a string; := replaces'],
   ['tags[1]:="hunter2"', 'an index must exist, and []:= appends'],
+  ['db[0]:="hunter2"', 'an index must exist, and this is an object'],
+  ['[2][]:="hunter2"', 'an index must exist, and this is an object'],
+  ['on,owner', 'no field "on,owner", but there is "on"'],
+  ['json.password', 'does not enter a string that holds JSON'],
   ['tags.name=hunter2', 'an index must exist'],
   ['db[]:="hunter2"', 'but this is an object; := replaces'],
   ['tags[-1]:="hunter2"', 'an index counts from the first item'],
