@@ -47,6 +47,8 @@ export class WatchTimeout implements Disposable {
   #revision: bigint | undefined
   /** The cluster's revision when the time had ended. */
   #endRevision = 0n
+  /** The member that has sent the watch's last response. */
+  #memberId: string | undefined
   #onProgress: (() => void) | undefined
 
   constructor(ctx: TimeoutContext, connection: Connection, request: WatchCreate) {
@@ -96,7 +98,9 @@ export class WatchTimeout implements Disposable {
   readonly onResume = (revision: bigint): void => this.#advance(revision)
 
   /** Call it before an update is handled, which may take long. */
-  recordArrival({ kind }: RangeUpdate<unknown>): void {
+  recordArrival(update: RangeUpdate<unknown>): void {
+    const { kind } = update
+    if (kind === 'response') this.#memberId = update.response.header?.member_id ?? this.#memberId
     const isLate = this.#ctx.clock.now() - this.#startMs > slowResponseMs
     if (!this.#hasResponse) this.#isInterrupted ||= isLate || this.#state !== 'running'
     this.#isInterrupted ||= kind === 'lost'
@@ -136,9 +140,12 @@ export class WatchTimeout implements Disposable {
   async #confirm(): Promise<boolean> {
     const { clock, globals } = this.#ctx
     const startMs = clock.now()
-    const revision = await this.#readRevision()
+    const { revision, memberId = this.#memberId } = await this.#readRevision()
     this.#endRevision = revision ?? 0n
+    // A read leaves a frozen member long before a watch does.
+    const hasMoved = this.#memberId !== undefined && memberId !== this.#memberId
     const hadOutage =
+      hasMoved ||
       !this.#hasResponse ||
       this.#isInterrupted ||
       startMs - this.#recoveredAtMs < globals.commandTimeoutMs ||
@@ -151,14 +158,16 @@ export class WatchTimeout implements Disposable {
     return revision !== undefined
   }
 
-  /** Returns the cluster's revision, or undefined if the cluster rejects the read. */
-  async #readRevision(): Promise<bigint | undefined> {
+  /** Returns the cluster's revision and who has sent it, or neither if the read is rejected. */
+  async #readRevision(): Promise<{ revision?: bigint; memberId?: string | undefined }> {
     const call = { signal: this.signal }
     for (;;) {
       try {
         const read = this.#connection.kv.range({ key: this.#request.key, count_only: true }, call)
         const response = await unlessRejected(read)
-        return response && BigInt(response.header?.revision ?? 0)
+        if (response === undefined) return {}
+        const { revision = 0, member_id: memberId } = response.header ?? {}
+        return { revision: BigInt(revision), memberId }
       } catch {
         await pause(this.#ctx, retryDelayMs, call)
       }

@@ -5,6 +5,7 @@ import { systemClock } from '../../../../src/platform/time/clock.js'
 import { AdvancingClock } from '../../../../src/sdk/test-server/clock.js'
 import { liveRun } from '../../../support/cli/live-run.js'
 import { liveTsctl } from '../../../support/cli/live-tsctl.js'
+import { connected } from '../../../support/clients/connecting.js'
 import { startCuttingProxy } from '../../../support/network/cutting-proxy.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
@@ -12,7 +13,7 @@ import { describeWithEtcd, startRealEtcd } from '../../../support/servers/real-e
 const limitMs = 600_000
 
 /** Starts a command behind a proxy, and returns once the server has accepted its watch. */
-async function start(server: { endpoint: string }, line: string) {
+async function start(server: { endpoint: string }, line: string, overrides = {}) {
   const port = Number(server.endpoint.split(':').at(-1))
   const proxy = await startCuttingProxy({ target: { host: '127.0.0.1', port } })
   onTestFinished(() => proxy[Symbol.asyncDispose]())
@@ -29,7 +30,8 @@ async function start(server: { endpoint: string }, line: string) {
         onCreated()
       }
     }
-    return Object.assign(connection, { watch: observe })
+    const replaced = Object.getOwnPropertyDescriptors({ watch: observe, ...overrides })
+    return Object.defineProperties(connection, replaced)
   }
   const clock = new AdvancingClock(systemClock)
   const limits = [`--timeout=${limitMs}ms`, `--command-timeout=${limitMs}ms`]
@@ -71,6 +73,42 @@ describe.each(['refuse', 'discardResponses'] as const)('after %s() of the proxy'
     expect(command.stderr()).toContain('timed out during an outage')
   })
 })
+
+test.each([
+  ['watch k', 2],
+  ['wait k', 2],
+  ['watch idle', 0],
+  ['wait idle', 7],
+])(
+  '`%s` exits with %i if its member is frozen, and another one serves reads',
+  async (line, code) => {
+    await using server = await startBundled()
+    await using direct = await connected(server.endpoint)
+    let onChecked = (): void => {}
+    const checked = new Promise<void>((resolve) => {
+      onChecked = resolve
+    })
+    const otherMember = {
+      kv: {
+        async range(...args) {
+          const response = await direct.kv.range(...args)
+          return { ...response, header: { ...response.header, member_id: '1' } }
+        },
+      },
+      async *pastEvents(...args) {
+        yield* direct.pastEvents(...args)
+        onChecked()
+      },
+    }
+    const { proxy, command, expire } = await start(server, line, otherMember)
+    proxy.discardResponses()
+    await direct.kv.put({ key: Buffer.from('k') })
+    expire()
+    await Promise.race([checked, command.code])
+    if (code === 2) expire()
+    expect(await command.code).toBe(code)
+  },
+)
 
 const afterOutage: [string, number, string][] = [
   ['watch k', 0, 'PUT\nk\n1\nDELETE\nk\n\n'],
