@@ -223,7 +223,7 @@ function lockTests(
 
   test('passes the lock key and revision to the command, and releases the lock when it exits', async () => {
     const outputFile = path.join(dir, name)
-    const script = `echo "$ETCD_LOCK_KEY $ETCD_LOCK_REV" > ${outputFile}; cat >> ${outputFile}`
+    const script = `echo "$ETCD_LOCK_KEY $ETCD_LOCK_REV" > ${outputFile}`
     expect(await tsctl('lock', name, ...sh(script))).toMatchObject({ code: 0, stderr: '' })
     const [, revision] =
       /^lock\d+\/[0-9a-f]+ (\d+)\n$/.exec(await readFile(outputFile, 'utf8')) ?? []

@@ -82,12 +82,16 @@ function readLine(stdin: PromptDeps['stdin'], interrupted: AbortSignal): Promise
   const line = [...(utf16Marks.get(stdin) ?? [])]
   return new Promise((resolve, reject) => {
     const settle = (complete: () => void): void => {
-      stdin.pause()
       stdin.off('readable', onReadable)
       stdin.off('end', onEnd)
       stdin.off('error', onError)
       interrupted.removeEventListener('abort', onInterrupt)
-      complete()
+      // Only a pause after the listener has gone stops the reads, which would otherwise take the
+      // input of a child command. The stream notices the removal in the next tick.
+      process.nextTick(() => {
+        stdin.pause()
+        complete()
+      })
     }
     const finishLine = (): void =>
       settle(() => resolve(bytesToArg(convertMarkedText(Buffer.from(line)))))

@@ -53,6 +53,21 @@ describe('in a terminal', needsScript, () => {
     },
   )
 
+  test('after a typed password, the command of `lock` gets every line that is typed', async () => {
+    const job = 'echo started; cat $DIR/gate; read line; echo "got $line"'
+    const line = `mkfifo $DIR/gate; $T lock m --user ann -- sh -c '${job}'`
+    const { child, ended, shown } = runInTerminal(line)
+    const typeAfter = async (prompt: string, text: string): Promise<void> => {
+      await eventually(prompt, async () => shown().includes(prompt) || undefined)
+      child.stdin.write(text)
+    }
+    await typeAfter('Password:', 'secret\n')
+    await typeAfter('started', 'one\n')
+    await typeAfter('one', 'two\nthree\n')
+    await writeFile(path.join(dir, 'gate'), '')
+    expect(await ended).toMatchObject({ code: 0, shown: expect.stringContaining('got one') })
+  })
+
   /** Runs a `get` that cannot connect in place of COMMAND. */
   async function runUnreachable(line: string, timeout: string) {
     const [port] = await freePorts(1)
