@@ -26,8 +26,10 @@ test('http and https can share a port', async () => {
   })
   expect(server.server.endpoints).toEqual(urls)
   for (const url of urls) {
-    const args = ['get', 'k', `--endpoints=${url}`, `--cacert=${tlsFixture('ca.crt')}`]
-    expect((await run(args, { connection: 'real' })).code).toBe(0)
+    const env = { ETCDCTL_CACERT: tlsFixture('ca.crt') }
+    expect((await run(['get', 'k', `--endpoints=${url}`], { connection: 'real', env })).code).toBe(
+      0,
+    )
   }
   expect((await fetch(`${urls[0]}/health`)).status).toBe(200)
 })

@@ -53,13 +53,14 @@ async function readWith(files: Files, otherUrl = '') {
   const secure = await serve(handlers, { at: { host: '127.0.0.1', port: 0, tls: server } })
   const plain = await serve(handlers)
   const own = mkdtempSync(path.join(folder, 'case-'))
-  const flags = Object.entries({ cacert: root, ...client, ...files }).map(([name, text]) => {
+  // A flag would be refused beside the http endpoint.
+  const variables = Object.entries({ cacert: root, ...client, ...files }).map(([name, text]) => {
     writeFileSync(path.join(own, name), text)
-    return `--${name}='${path.join(own, name)}'`
+    return `ETCDCTL_${name.toUpperCase()}='${path.join(own, name)}'`
   })
   const script = `
     for url in https://127.0.0.1:${secure.port} http://127.0.0.1:${plain.port} ${otherUrl}; do
-      tsctl get k --prefix --endpoints=$url ${flags.join(' ')} 2>error
+      ${variables.join(' ')} tsctl get k --prefix --endpoints=$url 2>error
       echo "$? $(tail -1 error)"
     done`
   return onEachRuntime(async (runtime) => {

@@ -352,10 +352,8 @@ export const endpointScenarios: readonly Scenario[] = [
     async setUp(resources) {
       const tls = { cert: await pem('server.crt'), key: await pem('server.key') }
       const proxy = await resources.listening(https.createServer(tls))
-      return withCorrectEndpoint(resources, [
-        ...endpointFlags(`https://${proxy}`),
-        `--cacert=${tlsFixture('ca.crt')}`,
-      ])
+      const setup = await withCorrectEndpoint(resources, endpointFlags(`https://${proxy}`))
+      return { ...setup, env: { ETCDCTL_CACERT: tlsFixture('ca.crt') } }
     },
   },
   {
@@ -385,7 +383,8 @@ export const endpointScenarios: readonly Scenario[] = [
       const tls = { cert: await pem('server.crt'), key: await pem('server.key') }
       const { port } = resources.own(await startServer({ tls }))
       return {
-        flags: [...endpointFlags(`http://127.0.0.1:${port}`), `--cacert=${tlsFixture('ca.crt')}`],
+        flags: endpointFlags(`http://127.0.0.1:${port}`),
+        env: { ETCDCTL_CACERT: tlsFixture('ca.crt') },
       }
     },
   },
