@@ -1,5 +1,5 @@
 // These tests replay the recordings of etcdctl under the name tsctl. Only the cases in
-// `ownNameExitCodes` may differ from those under the name etcdctl.
+// `ownNameExitCodes` and `ownNameFailures` may differ from those under the name etcdctl.
 
 import { ignoreStalls } from '../support/clocks/stalls.js'
 import { tsctl } from './golden/clients.js'

@@ -102,7 +102,13 @@ export const copyCommand = defineCommand({
     const options = { ...plan, ...prefixes, from, to, onlyNew, prune, move }
     if (move) checkMoveOptions(options)
     const typed = { prefix: typedPrefix, separator }
-    if (prune && !plan.force) checkPrunedDestination({ ...plan, typed, name: 'the new prefix' })
+    if (prune && !plan.force)
+      checkPrunedDestination({
+        typed,
+        name: 'the new prefix',
+        yes: plan.yes,
+        isSource: args.length === 1,
+      })
     return options
   },
   formats: planFormats,

@@ -96,7 +96,12 @@ export const rollbackCommand = defineCommand({
     if (from === undefined || changes !== undefined) throw new UsageError(needsMomentMessage)
     if (args.length === 0) throw new UsageError(needsPrefixMessage('--from'))
     if (prune && !flags.force)
-      checkPrunedDestination({ typed: directory, name: 'the prefix', yes: flags.yes })
+      checkPrunedDestination({
+        typed: directory,
+        name: 'the prefix',
+        yes: flags.yes,
+        isSource: true,
+      })
     return { ...planFlags, directory, to: { from, prune } }
   },
   formats: (options) => (options.to === undefined ? 'any' : planFormats(options)),

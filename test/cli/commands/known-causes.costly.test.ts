@@ -35,7 +35,7 @@ describe.concurrent('the end of a lease', () => {
   })
 
   test('if a server confirms it, the error has no doubt', async () => {
-    const stderr = 'Error: the lease has ended, and its keys are deleted\n'
+    const stderr = 'Error: the lease has ended, or has never existed\n'
     expect(await tsctl('lease keep-alive 1 --strict=all')).toMatchObject({ code: 1, stderr })
   })
 

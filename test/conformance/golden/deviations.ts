@@ -28,7 +28,15 @@ export const ownNameErrors: Readonly<Record<string, string>> = {
   'put/client-too-large': '--max-request-bytes',
 }
 
-/** The cases that differ only under the name tsctl, with their exit code under that name. */
+/** The cases that run as recorded under the name tsctl, and then exit with 1 and this error. */
+export const ownNameFailures: Table = Object.fromEntries(
+  ['missing/json', 'missing/simple', 'revoked/simple'].map((name) => [
+    `lease/keep-alive-${name}`,
+    'Error: the lease has ended, or has never existed',
+  ]),
+)
+
+/** The other cases that differ only under the name tsctl, with their exit code under that name. */
 export const ownNameExitCodes: Readonly<Record<string, number>> = {
   // A write prints a table, which etcdctl refuses after the write.
   'member/remove/table': 0,

@@ -12,7 +12,13 @@ import { needsEtcdBefore } from '../../support/servers/etcd-version.js'
 import { needsEtcdIf } from '../../support/servers/real-etcd.js'
 import { type GoldenClient, needsTerminal, tsctlAsEtcdctl } from './clients.js'
 import { type Comparable, expectedComparable, toComparable } from './comparison.js'
-import { type ClientServerPair, deviations, ownNameErrors, ownNameExitCodes } from './deviations.js'
+import {
+  type ClientServerPair,
+  deviations,
+  ownNameErrors,
+  ownNameExitCodes,
+  ownNameFailures,
+} from './deviations.js'
 import { isCommand } from './difference-rule.js'
 import { type GroupHooks, groupHooks } from './group-hooks.js'
 import { type CaseWithSetup, casesWithSetup, type GoldenCase, groups } from './recording.js'
@@ -153,7 +159,9 @@ async function runScene(
   const outcome = await runCase(expecting, stage)
   await hooks.after(expecting)
   const actual = toComparable(outcome, expecting, stage)
-  return { actual, wanted: expectedComparable(expecting, stage) }
+  const wanted = expectedComparable(expecting, stage)
+  const error = stage.client.programName === 'tsctl' && ownNameFailures[expecting.name]
+  return { actual, wanted: error ? { ...wanted, exit: 1, stderr: [error] } : wanted }
 }
 
 /** Compares only the exit code. A refused case is repeated as etcdctl, for the later cases. */

@@ -53,6 +53,6 @@ export async function renewUntilEnd(ctx: CommandContext, leaseId: string): Promi
   // etcdctl exits with 0.
   if (ctx.isDropIn) return
   throw isEndConfirmed
-    ? new CommandError('the lease has ended, and its keys are deleted')
+    ? new CommandError('the lease has ended, or has never existed')
     : new CommandError('the lease may still exist', { code: 'noConnection', cause })
 }

@@ -33,7 +33,7 @@ export async function chooseHealthyEndpoint(
   if (chosen === undefined) {
     for (const { result } of views) refuseKine(result?.status)
     const problems = views.map(describeProblem).join('; ')
-    const flagAdvice = isRotating ? 'replace --keep with --consistency s' : 'add --consistency s'
+    const flagAdvice = isRotating ? 'save to a file with --consistency s' : 'add --consistency s'
     const advice = `to use a member anyway, pass only its endpoint and ${flagAdvice}`
     throw new CommandError(`no member is healthy (${problems}); ${advice}`, notSaved)
   }

@@ -13,12 +13,14 @@ interface PrunedDestination {
   readonly name: string
   /** Without --yes, the user sees the deletions before any of them is made. */
   readonly yes: boolean
+  /** Whether the argument also names the source, and so without its separator one more key. */
+  readonly isSource?: boolean
   /** Whether --force already accepts suspicious input, and so cannot accept the destination too. */
   readonly isForceUsed?: boolean | undefined
 }
 
 export function checkPrunedDestination(destination: PrunedDestination): void {
-  const { typed, name, yes, isForceUsed } = destination
+  const { typed, name, yes, isSource, isForceUsed } = destination
   const { prefix, separator } = typed
   const question = 'is a shell variable unset?'
   if (prefix.length === 0 || prefix.equals(separator)) {
@@ -32,8 +34,10 @@ export function checkPrunedDestination(destination: PrunedDestination): void {
     )
   }
   if (!yes || !childPrefix(typed).equals(prefix)) return
+  const ownKey = displayText(prefix.subarray(0, -separator.length))
   throw new UsageError(
     `${name} ends with ${displayText(separator)}, so --prune could delete every folder below ` +
-      `${displayText(prefix)}; ${question} If not, write the folder without its final separator`,
+      `${displayText(prefix)}; ${question} If not, write the folder without its final separator` +
+      (isSource ? `, which also selects the key ${ownKey}, or add --force` : ''),
   )
 }

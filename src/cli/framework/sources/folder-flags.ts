@@ -38,6 +38,6 @@ export function parseFolder(
   throw new UsageError(`${problem}, but this command works on a folder; write ${meant || "''"}`)
 }
 
-/** Returns the directory of all keys that begin with the prefix, which is then its own separator. */
+/** Returns the directory of all keys with the prefix, which is then its own separator. */
 export const toKeysWithPrefix = (folder: KeyDirectory): KeyDirectory =>
   childPrefix(folder).equals(folder.prefix) ? folder : { ...folder, separator: folder.prefix }

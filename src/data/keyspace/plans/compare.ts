@@ -3,8 +3,8 @@
 //
 // By default, only values count: a key that was rewritten with the same value is not a difference.
 // If both sources belong to the same history (they have the same `timeline`), keys with equal mod
-// revisions are skipped without reading their values. A cluster or a backup may also be able to list
-// the keys that changed (`Source.findChangedKeys`), and then only those are read.
+// revisions are skipped without reading their values. A cluster or a backup may also be able to
+// list the keys that changed (`Source.findChangedKeys`), and then only those are read.
 
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'

@@ -48,7 +48,7 @@ test('writes the whole snapshot to standard output before it exits with 7', asyn
 
 test.each([
   [['--endpoints=a:1,b:1'], 'pass only its endpoint and add --consistency s'],
-  [['--endpoints=a:1', '--keep=1'], 'replace --keep with --consistency s'],
+  [['--endpoints=a:1', '--keep=1'], 'save to a file with --consistency s'],
 ])('the refusal of %j names --consistency s', async (flags, advice) => {
   const target = flags.includes('--keep=1') ? testDir() : path.join(testDir(), 'snap.db')
   const result = await run(['snapshot', 'save', target, ...flags], leaderless)

@@ -18,7 +18,7 @@ const caFile = path.join(import.meta.dirname, '../../../../fixtures/tls/ca.crt')
 let server: EmbeddedServer
 let contexts: ContextsFixture
 
-/** DIR is a temporary folder, URL the server, CA a certificate, and JOB a script that does nothing. */
+/** DIR is a temporary folder, URL the server, CA a certificate, and JOB an empty script. */
 function argsOf(line: string): string[] {
   const names = {
     NODE: process.execPath,
@@ -363,6 +363,13 @@ test('--prune with an unset name deletes no other application, with or without -
     '/prod/billing/key',
     '/prod/shop/new',
   ])
+})
+
+test('the advice for --prune names the key that a rollback would then select too', async () => {
+  const note = 'which also selects the key /prod/shop, or add --force'
+  expect(await refusalOf('rollback /prod/shop/ --from 2 --prune -y')).toContain(note)
+  expect(await refusalOf('copy /prod/shop/ --to URL --prune -y')).toContain(note)
+  expect(await refusalOf('copy /staging/shop/ /prod/shop/ --prune -y')).not.toContain('--force')
 })
 
 test('the name etcdctl accepts a CA beside plain endpoints', async () => {

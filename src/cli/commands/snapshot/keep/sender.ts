@@ -23,7 +23,7 @@ export async function openSender(ctx: CommandContext): Promise<SnapshotSender> {
   refuseKine(status)
   const problem = findStatusProblem(status)
   if (problem !== undefined) {
-    const advice = 'to use it anyway, replace --keep with --consistency s'
+    const advice = 'to use it anyway, save to a file with --consistency s'
     throw new SnapshotError(`the member is not healthy (${problem}); ${advice}`)
   }
   // The read is linearizable, because the revision of a member that lags would look like a restore.
