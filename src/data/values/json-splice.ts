@@ -18,7 +18,7 @@ const splice = (text: string, start: number, end: number, inserted = ''): string
 export const replaceChild = ({ text }: Container, { start, end }: ChildSpan, json: string) =>
   splice(text, start, end, json)
 
-/** Of two separators, the longer one stays, because it may be the end of a line. */
+/** Removes a child and the shorter of its two separators, because the longer may end a line. */
 export function removeChild({ text, span, children }: Container, child: ChildSpan): string {
   const index = children.indexOf(child)
   const [previous, next] = [children[index - 1], children[index + 1]]
