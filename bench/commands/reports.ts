@@ -107,7 +107,6 @@ const reports: Readonly<Record<string, Report>> = {
     pipeline: 'jq -r .name | sort | uniq -c',
     goal: goals.fewRows,
     hasMemoryGoal: true,
-    isNew: true,
   },
 }
 
