@@ -13,13 +13,16 @@ const simpleRanges: readonly string[] = [
   // Latin, Greek and Cyrillic letters, punctuation and symbols.
   String.raw` -~\xa0-\xac\xae-\u02ff\u0370-\u0482\u048a-\u052f\u1e00-\u1fff`,
   String.raw`\u2010-\u2027\u2030-\u205f\u20a0-\u20bf\u2100-\u2bff`,
+  // Hebrew and Arabic letters, digits and punctuation, without the vowel marks.
+  String.raw`\u05d0-\u05ea\u0606-\u060f\u061d-\u064a\u0660-\u066f\u0671-\u06d5\u06ee-\u06ff`,
   // Chinese, Japanese and Korean.
   String.raw`\u3000-\u3029\u3041-\u3096\u309b-\u312f\u3200-\u9fff\uac00-\ud7a3\uff01-\uff9d`,
   // Emoji, without the skin tones and the halves of flags.
   String.raw`\u{1f300}-\u{1f3fa}\u{1f400}-\u{1faff}`,
 ]
 
-const complexPattern = new RegExp(`[^${simpleRanges.join('')}]`, 'u')
+const simple = simpleRanges.join('')
+const complexPattern = new RegExp(`[^${simple}]`, 'u')
 
 /** Returns whether the text can be measured and divided without the library and the segmenter. */
 export const isSimpleText = (text: string): boolean => !complexPattern.test(text)
@@ -41,20 +44,51 @@ const firstWideCode = 0x1100
 /** Matches all but the simple characters below `firstWideCode`. */
 const notNarrowPattern = /[^ -~\xa0-\xac\xae-\u02ff\u0370-\u0482\u048a-\u052f]/
 
+/**
+ * Matches a run of complex characters with the simple ones next to them. A cluster never spans two
+ * simple characters in a row, and a space begins one, so each cluster lies within such a run.
+ */
+const complexRunPattern = new RegExp(`[${simple}]?(?:[^${simple}](?:(?! )[${simple}])?)+`, 'gu')
+
 /** Returns the number of terminal columns that the text occupies. */
 export function textWidth(text: string): number {
   if (!notNarrowPattern.test(text)) return text.length
+  if (isSimpleText(text)) return simpleWidth(text)
+  // A color sequence takes no columns, although most of its characters are simple.
+  if (text.includes('\x1b') || text.includes('\x9b')) return stringWidth(replaceVowelAm(text))
   let width = 0
-  if (isSimpleText(text)) {
-    for (let index = 0; index < text.length; index++) {
-      const code = text.codePointAt(index) ?? 0
-      width += code < firstWideCode ? 1 : eastAsianWidth(code)
-      if (code > 0xffff) index++
-    }
-  } else {
-    const parts = text.length > chunkLength ? graphemes(text) : [text]
-    for (const part of parts) width += stringWidth(replaceVowelAm(part))
+  const rest = text.replace(complexRunPattern, (run) => {
+    width += complexWidth(run)
+    return ''
+  })
+  return width + simpleWidth(rest)
+}
+
+function simpleWidth(text: string): number {
+  if (!notNarrowPattern.test(text)) return text.length
+  let width = 0
+  for (let index = 0; index < text.length; index++) {
+    const code = text.codePointAt(index) ?? 0
+    width += code < firstWideCode ? 1 : eastAsianWidth(code)
+    if (code > 0xffff) index++
   }
+  return width
+}
+
+/** Words and clusters recur, and the segmenter and string-width take microseconds for each. */
+const cachedWidths = new Map<string, number>()
+const maxCachedCount = 10_000
+const maxCachedLength = 32
+
+/** Returns the width of whole clusters. */
+function complexWidth(text: string): number {
+  let width = cachedWidths.get(text)
+  if (width !== undefined) return width
+  width = 0
+  for (const cluster of graphemes(text))
+    width += cluster === text ? stringWidth(replaceVowelAm(text)) : complexWidth(cluster)
+  if (cachedWidths.size === maxCachedCount) cachedWidths.clear()
+  if (text.length <= maxCachedLength) cachedWidths.set(text, width)
   return width
 }
 

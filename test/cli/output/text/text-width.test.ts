@@ -8,8 +8,8 @@ import { referenceWidth } from './reference-width.js'
 
 /** There is a character for each rule by which Unicode joins grapheme clusters. */
 const unit = fc.constantFrom(
-  ...'a1 éя©あم一漢鿿⚠👍🇺🇸ｶﾞ😀👨🏽❤🇩🇪가각कषนำ',
-  ...'\u0301\u093c\u093f\u094d\u0e31\u0e49\u0600\u1100\u1161\u11a8\u200d\u20e3\ufe0f',
+  ...'a1 éя©あم一漢鿿⚠👍🇺🇸ｶﾞ😀👨🏽❤🇩🇪가각कषนำאبی',
+  ...'\u0301\u05b4\u064e\u200c\u093c\u093f\u094d\u0e31\u0e49\u0600\u1100\u1161\u11a8\u200d\u20e3\ufe0f',
   '\ud800',
   '\x1b[1m',
 )
