@@ -45,6 +45,7 @@ import { type EventRow, eventColumns } from '../output/columns/key-value-columns
 import { eventRetention } from '../output/selection/key-retention.js'
 import { loadTerminal } from '../output/terminal.js'
 import { displayText } from '../output/text/display-text.js'
+import { withLimitedGarbage } from './history/garbage.js'
 import {
   type PreviousValues,
   rememberAllValues,
@@ -117,7 +118,7 @@ export const historyCommand = defineCommand({
       let isEmpty = true
       let isPeriodEmpty = true
       async function* rows(): AsyncGenerator<Iterable<HistoryRow>> {
-        for await (const changes of source.changes(range)) {
+        for await (const changes of withLimitedGarbage(source.changes(range))) {
           isEmpty &&= changes.length === 0
           isPeriodEmpty &&= !changes.some(({ revision }) => revision > afterRevision)
           const eventRows = toEventRows(changes, previousValues, afterRevision)
@@ -196,15 +197,9 @@ function* toEventRows(
 
 function toEventRow(change: Change, previousValues: PreviousValues | undefined): EventRow {
   const { revision, isDeletion, pair, time } = change
-  const { key } = pair
-  const rowKv = isDeletion ? { ...tombstoneFields, key, modRevision: revision } : pair
-  const previous = previousValues?.exchange(key, isDeletion ? undefined : pair)
-  return {
-    event: isDeletion ? 'DELETE' : 'PUT',
-    kv: rowKv,
-    previousKv: previous,
-    ...(time && { time }),
-  }
+  const kv = isDeletion ? { ...tombstoneFields, key: pair.key, modRevision: revision } : pair
+  const previousKv = previousValues?.exchange(change)
+  return { event: isDeletion ? 'DELETE' : 'PUT', kv, previousKv, time }
 }
 
 /** The field values of a deleted key. */

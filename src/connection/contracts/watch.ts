@@ -72,6 +72,8 @@ export interface PastSpan {
    * revision.
    */
   onIndivisible?: () => void
+  /** Called before events are yielded if more of them have already been received. */
+  onPartialResponse?: () => void
 }
 
 export interface PastOptions {

@@ -41,6 +41,7 @@ class EventChange implements Change {
   readonly isDeletion: boolean
   readonly pair: KeyValueView
   readonly previous: KeyValueView | undefined
+  #revision = 0
 
   constructor(isDeletion: boolean, kv: KeyValueView, previous: KeyValueView | undefined) {
     this.isDeletion = isDeletion
@@ -48,8 +49,9 @@ class EventChange implements Change {
     this.previous = previous
   }
 
-  /** The revision of the change. Like all numeric fields of `pair`, it is decoded on access. */
+  /** The revision is decoded at its first use. Each layer of a reader of changes tests it. */
   get revision(): number {
-    return this.pair.modRevision
+    this.#revision ||= this.pair.modRevision
+    return this.#revision
   }
 }

@@ -24,9 +24,40 @@ export function parseWatchResponse(message: Buffer): ParsedWatchResponse {
   return { rest, changes: events }
 }
 
+/**
+ * A response can have a hundred thousand events. If they were parsed at once, they would take as
+ * much memory as the response, and would outlive several garbage collections.
+ */
+const changesPerBatch = 2000
+
+export interface BatchedWatchResponse extends ParsedWatchResponse {
+  /** Returns the same response with its next changes. It is undefined for the last of them. */
+  readonly next: (() => BatchedWatchResponse) | undefined
+}
+
+/** Like `parseWatchResponse()`, but parses one batch of whole revisions at a time. */
+export function parseWatchResponseInBatches(message: Buffer): BatchedWatchResponse {
+  const { rest } = splitEvents(message)
+  const field: FieldSpan = { tag: 0, from: 0, to: 0 }
+  function parseBatch(from: number): BatchedWatchResponse {
+    const changes: Change[] = []
+    for (let offset = from; offset < message.length; offset = field.to) {
+      locateField(message, offset, message.length, field)
+      if (field.tag !== eventsTag) continue
+      const change = parseChange(message, field.from, field.to)
+      if (changes.length >= changesPerBatch && change.revision !== changes.at(-1)?.revision)
+        return { rest: { ...rest, fragment: false }, changes, next: () => parseBatch(offset) }
+      changes.push(change)
+    }
+    return { rest, changes, next: undefined }
+  }
+  return parseBatch(0)
+}
+
+/** Without `parseEvent`, it skips the events. */
 function splitEvents<T>(
   message: Buffer,
-  parseEvent: (message: Buffer, from: number, to: number) => T,
+  parseEvent?: (message: Buffer, from: number, to: number) => T,
 ) {
   const field: FieldSpan = { tag: 0, from: 0, to: 0 }
   const events: T[] = []
@@ -36,9 +67,9 @@ function splitEvents<T>(
   for (let offset = 0; offset < message.length; offset = field.to) {
     locateField(message, offset, message.length, field)
     if (field.tag === eventsTag) {
-      if (events.length === 0) eventsFrom = offset
-      events.push(parseEvent(message, field.from, field.to))
-    } else if (events.length > 0) laterFields.push(message.subarray(offset, field.to))
+      if (offset < eventsFrom) eventsFrom = offset
+      if (parseEvent) events.push(parseEvent(message, field.from, field.to))
+    } else if (offset > eventsFrom) laterFields.push(message.subarray(offset, field.to))
   }
   const rest =
     laterFields.length === 0

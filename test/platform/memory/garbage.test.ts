@@ -8,3 +8,10 @@ test('garbage is collected once for every 8 MiB', () => {
   for (let count = 0; count < 23; count++) noteGarbage(2 ** 20)
   expect(collect).toHaveBeenCalledTimes(2)
 })
+
+test('a large heap is collected once for every quarter of its size', () => {
+  const collect = vi.fn(() => 400 * 2 ** 20)
+  const noteGarbage = createGarbageLimiter(collect)
+  for (let count = 0; count < 300; count++) noteGarbage(2 ** 20)
+  expect(collect).toHaveBeenCalledTimes(3)
+})

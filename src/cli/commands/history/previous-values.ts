@@ -1,15 +1,12 @@
 // This module remembers the latest value of each key, so that its next change can be compared with
 // it.
 import { KeyValue } from '../../../protocol/etcd/gen/kv.js'
-import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
+import type { Change, KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { CommandError } from '../../framework/command.js'
 
 export interface PreviousValues {
-  /**
-   * Stores `kv` as the latest state of `key`, or forgets the key if `kv` is undefined. Returns the
-   * key's previous KeyValue.
-   */
-  exchange(key: Buffer, kv: KeyValueView | undefined): KeyValue | undefined
+  /** Stores the state of a key after a change, and returns its previous KeyValue. */
+  exchange(change: Pick<Change, 'isDeletion' | 'pair'>): KeyValue | undefined
 }
 
 /** Holds each KeyValue as a latin1 string. Decoded messages would take three times the memory. */
@@ -36,6 +33,8 @@ class EncodedValues {
   }
 }
 
+const nameOf = (kv: KeyValueView): string => kv.bytes.toString('latin1', kv.keyFrom, kv.keyTo)
+
 const decode = (encoded: string | undefined): KeyValue | undefined =>
   encoded === undefined ? undefined : KeyValue.decode(Buffer.from(encoded, 'latin1'))
 
@@ -47,8 +46,9 @@ export function rememberAllValues(): PreviousValues {
   const values = new EncodedValues()
   let valueBytes = 0
   return {
-    exchange(key, kv) {
-      const previous = decode(values.replace(key.toString('latin1'), kv))
+    exchange({ isDeletion, pair }) {
+      const kv = isDeletion ? undefined : pair
+      const previous = decode(values.replace(nameOf(pair), kv))
       valueBytes += (kv?.valueSize ?? 0) - (previous?.value.length ?? 0)
       if (valueBytes <= allValuesBytesMax) return previous
       throw new CommandError(
@@ -74,13 +74,14 @@ export function rememberRecentValues(minBytes: number): PreviousValues {
   let newer = new EncodedValues()
   let older = new EncodedValues()
   return {
-    exchange(key, kv) {
+    exchange({ isDeletion, pair }) {
+      const kv = isDeletion ? undefined : pair
       if (newer.sizeBytes + newer.count * entryBytes > recentValuesBytes) {
         older = newer
         newer = new EncodedValues()
       }
       const isExact = kv !== undefined && kv.valueSize <= minBytes && kv.value.every(isVisibleAscii)
-      const name = key.toString('latin1')
+      const name = nameOf(pair)
       const previous =
         newer.replace(name, isExact ? undefined : kv) ?? older.replace(name, undefined)
       // The row of a deletion has no value to compare.

@@ -11,8 +11,8 @@ import { pause, waitAtMost } from '../../../platform/time/pause.js'
 import type { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import type { Change } from '../../../protocol/etcd/key-value-view.js'
 import {
-  type ParsedWatchResponse,
-  parseWatchResponse,
+  type BatchedWatchResponse,
+  parseWatchResponseInBatches,
 } from '../../../protocol/etcd/watch-response.js'
 import type { CallStream, Calls } from '../../contracts/calls.js'
 import type { PastOptions, PastSpan, ServerBugs } from '../../contracts/watch.js'
@@ -132,8 +132,7 @@ class SpanReader {
       await this.#throwIfProxyCompacted(rest, messages)
       const from = tracker.completeRevision + 1
       const hasEvents = tracker.hasEvents(response)
-      const changes = await this.#accept(response)
-      if (changes.length > 0) yield changes
+      yield* this.#accept(response)
       // The time spent in the consumer does not count against the server.
       this.#resetSilence()
       const batch = {
@@ -146,11 +145,11 @@ class SpanReader {
   }
 
   /** Returns the next response, or undefined if a new stream is needed. */
-  async #receive(messages: Messages): Promise<ParsedWatchResponse | undefined> {
+  async #receive(messages: Messages): Promise<BatchedWatchResponse | undefined> {
     const pending = messages.next()
     for (;;) {
       const received = await waitAtMost(pending, { clock: this.#calls.clock, ms: idleMs })
-      if (received) return received.done ? undefined : parseWatchResponse(received.value)
+      if (received) return received.done ? undefined : parseWatchResponseInBatches(received.value)
       this.#throwIfEnded()
       const step = decideWhenIdle(this.#state, this.#silentMs)
       if (step.action === 'checkForEnd') this.#tracker.checkForEnd(step)
@@ -163,8 +162,8 @@ class SpanReader {
     }
   }
 
-  /** Advances the position, and returns the new changes of a response. */
-  async #accept(response: ParsedWatchResponse): Promise<readonly Change[]> {
+  /** Advances the position, and yields the new changes of a response. */
+  async *#accept(response: BatchedWatchResponse): AsyncGenerator<readonly Change[], void> {
     const tracker = this.#tracker
     const { canceled, header } = response.rest
     if (!canceled)
@@ -172,12 +171,19 @@ class SpanReader {
     const { completeRevision } = tracker
     const hasEvents = tracker.hasEvents(response)
     if (hasEvents) await this.#checkCompaction(completeRevision)
-    const changes = tracker.handleResponse(response)
+    let changes = tracker.handleResponse(response)
     if (tracker.probeTarget !== undefined) probeTargets.set(this.#calls, tracker.probeTarget)
     if (tracker.isDone && !hasEvents) await this.#checkCompaction(completeRevision)
     if (this.#bugs?.isGrpcProxy || this.#mode.name === 'fragments') this.#span.onIndivisible?.()
-    this.#eventCount += changes.length
-    return changes
+    for (let batch = response; ; changes = tracker.handleResponse(batch)) {
+      this.#eventCount += changes.length
+      // The first batch of a probe is all that the tracker needs.
+      const next = hasEvents && !tracker.isDone ? batch.next : undefined
+      if (next !== undefined) this.#span.onPartialResponse?.()
+      if (changes.length > 0) yield changes
+      if (next === undefined) return
+      batch = next()
+    }
   }
 
   /** Returns when to open the next stream, or throws if the failure is final. */

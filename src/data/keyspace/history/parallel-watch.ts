@@ -52,7 +52,11 @@ export async function* readChangesAdaptively(
   const onIndivisible = (): void => {
     allowsParallel = false
   }
-  const firstWatch = readChanges({ ...span, onIndivisible })
+  let isResponsePartial = false
+  const onPartialResponse = (): void => {
+    isResponsePartial = true
+  }
+  const firstWatch = readChanges({ ...span, onIndivisible, onPartialResponse })
   let revisionCount = 0
   let bytes = 0
   let first: number | undefined
@@ -60,7 +64,9 @@ export async function* readChangesAdaptively(
   let watches = 1
   try {
     // Replacing the watch by a single other one would only make the server send a batch twice.
-    while (watches < 2 || !allowsParallel) {
+    // So would replacing it before the end of a response.
+    while (watches < 2 || !allowsParallel || isResponsePartial) {
+      isResponsePartial = false
       const startMs = clock.now()
       const { value: changes, done } = await firstWatch.next()
       if (done) return
@@ -69,7 +75,7 @@ export async function* readChangesAdaptively(
         if (revision !== last || first === undefined) revisionCount++
         first ??= revision
         last = revision
-        bytes += pair.value.length
+        bytes += pair.valueSize
       }
       if (roundMs > pauseMs) {
         watches = Math.min(

@@ -102,6 +102,21 @@ describeWithEtcd('a real etcd', () => {
   })
 })
 
+test('a large response is delivered in batches, up to the last revision', async () => {
+  await using server = await startEmbedded({ storage: 'memory' })
+  await using connection = await open(server.endpoint)
+  const success = Array.from({ length: 100 }, (_, at) => ({
+    request_put: { key: Buffer.from(`k${at}`) },
+  }))
+  for (let count = 0; count < 60; count++) await connection.kv.txn({ success })
+  const log: (number | string)[] = []
+  const onPartialResponse = () => log.push('partial')
+  const span = { range: allKeys, from: 2, to: 46, onPartialResponse }
+  for await (const changes of connection.pastEvents(span, { deadlineMs: 60_000 }))
+    log.push(changes.length, changes.at(-1).revision)
+  expect(log).toEqual(['partial', 2000, 21, 'partial', 2000, 41, 500, 46])
+})
+
 test('reads a long history completely from the bundled server', async () => {
   await using server = await startEmbedded({ storage: 'memory' })
   const connection = await open(server.endpoint)

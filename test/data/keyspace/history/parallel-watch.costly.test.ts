@@ -69,6 +69,19 @@ describe('with a server that pauses between batches', () => {
     expect(server.watchStarts).toEqual([1])
   })
 
+  test('the first watch is not replaced in the middle of a response', async () => {
+    const server = slowServer(everyThird)
+    const past: ReadChanges = async function* (span) {
+      for await (const changes of server.past(span)) {
+        span.onPartialResponse?.()
+        yield changes.slice(0, 400)
+        yield changes.slice(400)
+      }
+    }
+    expect(await readRevisions({ ...server, past }, everyThird)).toEqual(everyThird)
+    expect(server.watchStarts.slice(0, 2)).toEqual([1, everyThird[1999] + 1])
+  })
+
   test('all changes arrive in order, however they are distributed', async () => {
     const gaps = fc.array(fc.nat({ max: 3 }), { minLength: 1, maxLength: 5 })
     await fc.assert(
