@@ -7,6 +7,7 @@
 // command has to remember it. etcdctl's own commands print keys and values unchanged, as etcdctl
 // does.
 import { KeyValueView } from '../../protocol/etcd/key-value-view.js'
+import { bufferView } from '../../protocol/etcd/quote.js'
 import { chunkBytes, lineFeed } from './chunk.js'
 import { noPaint, type Paint, renderSpans, type StyledText, type TextStyle } from './text/colors.js'
 import { displayText, escapeForTerminal } from './text/display-text.js'
@@ -14,9 +15,12 @@ import { writeHex } from './text/hex.js'
 
 const space = 0x20
 const quote = 0x22
+const backslash = 0x5c
 const initialBytes = 512
 /** Up to this size, copying with a loop is faster than a native copy. */
 const maxLoopCopyBytes = 128
+/** Up to this size, escaping with a loop is faster than `JSON.stringify()`. */
+const maxLoopEscapeBytes = 512
 
 /**
  * The busiest loops first check the types of their inputs, which cannot fail. Only then does the
@@ -137,19 +141,16 @@ export class OutputBuffer {
   }
 
   /** Appends bytes between double quotes, and doubles each quote in them, as CSV requires. */
-  quoted(bytes: Uint8Array): this {
-    const { length } = bytes
-    const buffer = this.#reserve(2 * length + 2)
-    if (!(bytes instanceof Uint8Array && buffer instanceof Uint8Array)) throw typeError()
-    let end = this.#sizeBytes
-    buffer[end++] = quote
-    for (let i = 0; i < length; i++) {
-      const byte = bytes[i] ?? 0
-      if (byte === quote) buffer[end++] = quote
-      buffer[end++] = byte
-    }
-    buffer[end++] = quote
-    this.#sizeBytes = end
+  csvString(bytes: Uint8Array): this {
+    return this.#quoted(bytes, quote)
+  }
+
+  /** Appends UTF-8 as a JSON string. It must need no escapes but those of `"` and `\`. */
+  jsonString(bytes: Uint8Array): this {
+    if (bytes.length <= maxLoopEscapeBytes) return this.#quoted(bytes, backslash)
+    // Each byte becomes one character, and `stringify()` leaves those above ASCII as they are.
+    const json = JSON.stringify(bufferView(bytes).toString('latin1'))
+    this.#sizeBytes += this.#reserve(json.length).write(json, this.#sizeBytes, 'latin1')
     return this
   }
 
@@ -214,6 +215,23 @@ export class OutputBuffer {
       } else if (this.rendered(part).hasChunk && part.endsWith('\n')) yield this.take()
     }
     if (this.#sizeBytes > 0) yield this.take()
+  }
+
+  /** Appends bytes in double quotes, with `escapeByte` before each quote and before itself. */
+  #quoted(bytes: Uint8Array, escapeByte: number): this {
+    const { length } = bytes
+    const buffer = this.#reserve(2 * length + 2)
+    if (!(bytes instanceof Uint8Array && buffer instanceof Uint8Array)) throw typeError()
+    let end = this.#sizeBytes
+    buffer[end++] = quote
+    for (let i = 0; i < length; i++) {
+      const byte = bytes[i] ?? 0
+      if (byte === quote || byte === escapeByte) buffer[end++] = escapeByte
+      buffer[end++] = byte
+    }
+    buffer[end++] = quote
+    this.#sizeBytes = end
+    return this
   }
 
   #lineFromRange(bytes: Buffer, from: number, to: number): this {

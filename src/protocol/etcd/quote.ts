@@ -80,7 +80,7 @@ function formatCodePoint(code: number): string {
 const hexEscape = (byte: number): string => `\\x${byte.toString(16).padStart(2, '0')}`
 
 /** Returns the length of the UTF-8 sequence at `offset`, or 0 if the sequence is invalid. */
-function sequenceLength(bytes: Uint8Array, offset: number): number {
+export function sequenceLength(bytes: Uint8Array, offset: number): number {
   const first = bytes[offset] ?? 0
   if (first < 0x80) return 1
   if (first < 0xc2 || first > 0xf4) return 0

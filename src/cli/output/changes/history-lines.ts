@@ -5,12 +5,13 @@
 //              7 PUT       80 B  /app/db  poolSize 17 → 42
 
 import { type EventRow, modRevisionOf, toValueChange } from '../columns/key-value-columns.js'
+import type { OutputBuffer } from '../output-buffer.js'
 import type { SimpleRowWriter } from '../row-list.js'
 import type { Terminal } from '../terminal.js'
 import type { ValueDecoder } from '../text/decode.js'
 import { displayText } from '../text/display-text.js'
 import { humanSize } from '../text/numbers.js'
-import { displayValue, previewValue } from '../text/value-text.js'
+import { characterStart, displayValue, isPlainValue, previewValue } from '../text/value-text.js'
 import { writeDiff } from './change-rows.js'
 import { looksEqual } from './lookalikes.js'
 import { previewBytes, type ValueComparer } from './value-change.js'
@@ -40,6 +41,12 @@ export const valueWidthMin = 8
 
 const timeWidth = 'by 2026-12-23 14:05:01'.length
 
+const revisionWidth = 10
+const eventAndSizeWidth = 'EVENT     SIZE'.length
+
+const alignRight = (out: OutputBuffer, ascii: string, width: number): OutputBuffer =>
+  out.spaces(Math.max(0, width - ascii.length)).ascii(ascii)
+
 export function formatHistoryHeader({ withDiff, withKey, timeOf, decoder }: HistoryLayout): string {
   const timeTitle = timeOf ? ` ${'TIME'.padStart(timeWidth)}` : ''
   const titles = [
@@ -57,23 +64,39 @@ export function createHistoryWriter(layout: HistoryLayout): SimpleRowWriter<Hist
     if (kv === undefined) return
     const { key, value } = kv
     const isPut = event === 'PUT'
-    const size = isPut ? humanSize(value.length) : ''
-    const time = timeOf ? ` ${timeOf(row).padStart(timeWidth)}` : ''
-    const revision = String(modRevisionOf(kv)).padStart(10)
-    const start = `${revision}${time} ${event.padEnd(6)} ${size.padStart(7)}`
+    const lineStart = out.sizeBytes
+    alignRight(out, String(modRevisionOf(kv)), revisionWidth)
+    if (timeOf) out.text(` ${timeOf(row).padStart(timeWidth)}`)
+    out.ascii(' ').ascii(event)
+    if (isPut || withKey)
+      alignRight(out, isPut ? humanSize(value.length) : '', eventAndSizeWidth - event.length)
+    const startWidth = out.sizeBytes - lineStart
+    if (withKey) out.spaces(columnGap).keyOrValue(key)
     const showsValue = isPut && !withDiff
-    let end = author === undefined ? '' : `  by ${author}`
+    const end = author === undefined ? '' : `  by ${author}`
     if (showsValue && decoder === undefined) {
       const usedWidth = terminal?.textWidth(`${withKey ? `  ${displayText(key)}` : ''}${end}`) ?? 0
-      const width = terminal && terminal.width - start.length - usedWidth - columnGap
-      end = `  ${describeValue(row, value, layout, Math.max(valueWidthMin, width ?? 0))}${end}`
+      const width = terminal && terminal.width - startWidth - usedWidth - columnGap
+      out.spaces(columnGap)
+      if (terminal === undefined && row.previousKv === undefined) writePreview(out, value)
+      else out.text(describeValue(row, value, layout, Math.max(valueWidthMin, width ?? 0)))
     }
-    // Writing one string is faster than writing its parts.
-    if (withKey) out.text(`${start}  `).keyOrValue(key).text(`${end}\n`)
-    else out.text(`${isPut ? start : start.trimEnd()}${end}\n`)
+    if (end !== '') out.text(end)
+    out.ascii('\n')
     if (showsValue && decoder) out.text(decoder.renderText(value, key).replace(/^(?=.)/gm, '    '))
     if (withDiff) writeDiff(out, comparer.lines(toValueChange(row)))
   }
+}
+
+const ellipsis = Buffer.from('…')
+
+/** Writes `previewValue()`, without creating a string if the text is plain. */
+function writePreview(out: OutputBuffer, value: Uint8Array): void {
+  const isCut = value.length > previewBytes
+  const start = isCut ? value.subarray(0, characterStart(value, previewBytes)) : value
+  if (!isPlainValue(start)) out.text(previewValue(value, previewBytes))
+  else if (isCut) out.bytes(start).bytes(ellipsis)
+  else out.bytes(start)
 }
 
 /**

@@ -15,7 +15,10 @@ import { mapPair, type Pair } from './pair.js'
 export function appearanceOf(text: string): string {
   if (/^[ -~]*$/.test(text)) return text.trimEnd()
   const visible = text.replace(/\p{Default_Ignorable_Code_Point}/gu, '')
-  return visible.normalize().replace(/\s/g, ' ').trimEnd()
+  return visible
+    .normalize()
+    .replace(/[^\S ]/g, ' ')
+    .trimEnd()
 }
 
 export const looksEqual = ([before, after]: Pair<string>): boolean =>

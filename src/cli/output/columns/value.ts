@@ -110,24 +110,6 @@ const escapeUnsafe = (json: string): string =>
 const unicodeEscape = (character: string): string =>
   `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`
 
-/**
- * Returns whether the bytes can be put between quotes without escaping: printable ASCII without
- * quotes or backslashes.
- */
-export function needsNoEscaping(bytes: Uint8Array): boolean {
-  for (let i = 0; i < bytes.length; i++) {
-    const byte = bytes[i] ?? 0
-    if (byte < 0x20 || byte > 0x7e || byte === 0x22 || byte === 0x5c) return false
-  }
-  return true
-}
-
-/** Returns whether a value is bytes, all of which are printable ASCII. */
-export function isPrintableAscii(value: Value): boolean {
-  if (!(value instanceof Uint8Array)) return false
-  for (let i = 0; i < value.length; i++) {
-    const byte = value[i] ?? 0
-    if (byte < 0x20 || byte > 0x7e) return false
-  }
-  return true
-}
+/** Returns whether a JSON string has this character without an escape. */
+export const isPlainInJson = (character: string): boolean =>
+  jsonString(character) === `"${character}"`

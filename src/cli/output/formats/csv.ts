@@ -11,12 +11,13 @@
 // apostrophe, which by convention marks it as literal text. A negative number is no formula, and a
 // sum would omit it if it had the apostrophe.
 import { isUtf8 } from 'node:buffer'
-import { bufferView, quoteGoString } from '../../../protocol/etcd/quote.js'
+import { bufferView, quoteGoString, sequenceLength } from '../../../protocol/etcd/quote.js'
 import { type CellRenderer, type Column, renderValue } from '../columns/column.js'
-import { formatJson, isList, isNumber, isPrintableAscii, type Value } from '../columns/value.js'
+import { formatJson, isList, isNumber, type Value } from '../columns/value.js'
 import type { OutputBuffer } from '../output-buffer.js'
 import type { FormatSettings, RowFormat } from '../result.js'
 import { hasControlCharacters, hexText } from '../text/display-text.js'
+import { TextScanner } from '../text/text-scanner.js'
 
 export const createCsvFormat = ({ hex }: FormatSettings): RowFormat => {
   const renderer: CellRenderer = { bytes: hex ? hexText : renderBytes, text: renderText }
@@ -35,7 +36,8 @@ export const createCsvFormat = ({ hex }: FormatSettings): RowFormat => {
           out.ascii(separator)
           separator = ','
           if (typeof value === 'number') out.ascii(String(value))
-          else if (!hex && value instanceof Uint8Array && needsOnlyQuotes(value)) out.quoted(value)
+          else if (!hex && value instanceof Uint8Array && needsOnlyQuotes(value))
+            out.csvString(value)
           else if (value !== undefined) out.text(formatField(value, renderer))
         }
         out.ascii('\n')
@@ -69,11 +71,15 @@ function formatField(value: Value, renderer: CellRenderer): string {
 
 const quoteText = (text: string): string => `"${escapeFormula(text).replaceAll('"', '""')}"`
 
+const scanner = new TextScanner({ isPlain: (character) => !hasControlCharacters(character) })
+
 /** Such bytes are copied, which takes a fraction of the time of `quoteText()`. */
 const needsOnlyQuotes = (bytes: Uint8Array): boolean =>
-  isSafeFirstByte(bytes[0]) &&
-  (isPrintableAscii(bytes) ||
-    (isUtf8(bytes) && !hasControlCharacters(bufferView(bytes).toString())))
+  (isSafeFirstByte(bytes[0]) || isSafeFirstCharacter(bytes)) && scanner.isPlain(bytes)
+
+/** Returns whether no formula starts with the first character, whatever follows it. */
+const isSafeFirstCharacter = (bytes: Uint8Array): boolean =>
+  !formulaPattern.test(`${bufferView(bytes).toString('utf8', 0, sequenceLength(bytes, 0))}=`)
 
 /** Returns whether the byte is a digit, a letter, a slash or a bracket. None starts a formula. */
 const isSafeFirstByte = (byte = 0): boolean =>

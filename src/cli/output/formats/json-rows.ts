@@ -1,9 +1,12 @@
 // This module writes rows as JSON objects, either one per line (jsonl) or all in one array (json).
 
 import type { Column } from '../columns/column.js'
-import { encodeField, formatJson, needsNoEscaping } from '../columns/value.js'
+import { encodeField, formatJson, isPlainInJson } from '../columns/value.js'
 import type { OutputBuffer } from '../output-buffer.js'
 import type { RowFormat } from '../result.js'
+import { TextScanner } from '../text/text-scanner.js'
+
+const scanner = new TextScanner({ isPlain: isPlainInJson })
 
 /** Returns the row format that writes one JSON object per line. */
 export const createJsonLinesFormat = (): RowFormat => (columns) => {
@@ -39,16 +42,13 @@ function createObjectWriter<Row>(
       if (value === undefined) continue
       out.ascii(separator)
       separator = ','
-      if (value instanceof Uint8Array && needsNoEscaping(value)) {
-        // Most keys and values need no escaping and are copied directly. Converting them to strings
-        // would take twice as long.
-        out.ascii(label).ascii('"').bytes(value).ascii('"')
-      } else {
+      if (value instanceof Uint8Array && scanner.isPlain(value)) out.ascii(label).jsonString(value)
+      else if (Number.isFinite(value)) out.ascii(label).ascii(String(value))
+      else {
         const [encodedName, encoded] = encodeField(name, value)
         if (encodedName === name) out.ascii(label)
         else out.text(`${formatJson(encodedName)}:`)
-        if (typeof encoded === 'number') out.ascii(String(encoded))
-        else out.text(formatJson(encoded))
+        out.text(formatJson(encoded))
       }
     }
     return out.ascii(separator === '{' ? '{}' : '}')

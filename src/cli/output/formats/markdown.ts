@@ -9,7 +9,13 @@
 // mention, markup or HTML, and only the vertical bar needs escaping.
 import { isUtf8 } from 'node:buffer'
 import { bufferView, quoteGoString } from '../../../protocol/etcd/quote.js'
-import { type CellRenderer, type Column, cellText, columnTitle } from '../columns/column.js'
+import {
+  type CellRenderer,
+  type Column,
+  cellValue,
+  columnTitle,
+  renderCell,
+} from '../columns/column.js'
 import { isNumber } from '../columns/value.js'
 import type { OutputBuffer } from '../output-buffer.js'
 import type { FormatSettings, RowFormat, RowWriter } from '../result.js'
@@ -17,9 +23,10 @@ import {
   escapeControlCharacters,
   hasControlCharacters,
   hexText,
+  maxCellLength,
   truncateCell,
 } from '../text/display-text.js'
-import { displayValue } from '../text/value-text.js'
+import { displayValue, isPlainValue } from '../text/value-text.js'
 
 export const createMarkdownFormat = ({ hex }: FormatSettings): RowFormat => {
   const renderer: CellRenderer = {
@@ -28,13 +35,21 @@ export const createMarkdownFormat = ({ hex }: FormatSettings): RowFormat => {
     isHex: hex,
     text: formatText,
   }
+  function writeCell<Row>(out: OutputBuffer, column: Column<Row>, row: Row): OutputBuffer {
+    let text = column.comparedCell?.(row, renderer)
+    if (text === undefined) {
+      const value = cellValue(column, row)
+      if (typeof value === 'number') return out.ascii(String(value))
+      if (!hex && value instanceof Uint8Array && needsOnlyBackticks(value))
+        return out.ascii('`').bytes(value).ascii('`')
+      text = renderCell(column, value, renderer)
+    }
+    return out.text(withLineBreaks(text))
+  }
   return <Row>(columns: readonly Column<Row>[]): RowWriter<Row> => {
     let hasWrittenHeader = false
-    /**
-     * Writes the header once. A column is right-aligned if its value in the first row is a number.
-     */
+    /** A column is right-aligned if its value in the first row is a number. */
     const writeHeader = (out: OutputBuffer, rows: readonly Row[]): void => {
-      if (hasWrittenHeader) return
       hasWrittenHeader = true
       const hasNumber = ({ value }: Column<Row>): boolean => rows.map(value).some(isNumber)
       out.text(formatRow(columns.map(formatTitle)))
@@ -42,12 +57,13 @@ export const createMarkdownFormat = ({ hex }: FormatSettings): RowFormat => {
     }
     return {
       writeRow(out, row) {
-        writeHeader(out, [row])
-        out.text(formatRow(columns.map((column) => cellText(column, row, renderer))))
+        if (!hasWrittenHeader) writeHeader(out, [row])
+        for (const column of columns) writeCell(out.ascii('| '), column, row).ascii(' ')
+        out.ascii('|\n')
       },
       end(out, { emptyReport }) {
-        if (hasWrittenHeader || emptyReport === undefined) writeHeader(out, [])
-        else out.text(`${emptyReport}\n`)
+        if (!hasWrittenHeader && emptyReport === undefined) writeHeader(out, [])
+        if (!hasWrittenHeader) out.text(`${emptyReport}\n`)
         // Without a blank line, whatever is appended to the report would continue the table.
         out.ascii('\n')
       },
@@ -64,9 +80,20 @@ function formatTitle(column: Column<never>): string {
   return column.name.includes('.') ? formatCode(columnTitle(column)) : columnTitle(column)
 }
 
-/** Formats a table row. Any line feed that remains in a cell separates the items of a list. */
-const formatRow = (cells: readonly string[]): string =>
-  `| ${cells.join(' | ').replaceAll('\n', lineBreak)} |\n`
+const formatRow = (cells: readonly string[]): string => `| ${withLineBreaks(cells.join(' | '))} |\n`
+
+/** Any line feed that remains in a cell separates the items of a list. */
+const withLineBreaks = (text: string): string => text.replaceAll('\n', lineBreak)
+
+const backtick = 0x60
+const bar = 0x7c
+
+const needsOnlyBackticks = (bytes: Uint8Array): boolean =>
+  bytes.length > 0 &&
+  bytes.length <= maxCellLength &&
+  isPlainValue(bytes) &&
+  !bytes.includes(backtick) &&
+  !bytes.includes(bar)
 
 const lineBreak = '<br>'
 

@@ -2,11 +2,12 @@
 // the fields, and no header or quotes. A script can put the line into a variable or split it.
 import { isUtf8 } from 'node:buffer'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
-import { formatJson, isList, needsNoEscaping, type Value } from '../columns/value.js'
+import { formatJson, isList, type Value } from '../columns/value.js'
 import type { OutputBuffer } from '../output-buffer.js'
 import type { FormatSettings, RowFormat } from '../result.js'
 import { isJsonField } from '../selection/field-text.js'
 import { escapeControlCharacters, hexText } from '../text/display-text.js'
+import { TextScanner } from '../text/text-scanner.js'
 
 export function createTabSeparatedFormat({ hex }: FormatSettings): RowFormat {
   function writeField(out: OutputBuffer, value: Value): void {
@@ -23,7 +24,7 @@ export function createTabSeparatedFormat({ hex }: FormatSettings): RowFormat {
 
   function writeBytes(out: OutputBuffer, bytes: Uint8Array): void {
     if (hex) out.ascii(hexText(bytes))
-    else if (needsNoEscaping(bytes)) out.bytes(bytes)
+    else if (scanner.isPlain(bytes) && !bytes.includes(backslash)) out.bytes(bytes)
     else out.rendered(isUtf8(bytes) ? escapeText(Buffer.from(bytes).toString()) : escapeData(bytes))
   }
 
@@ -49,6 +50,10 @@ const writeText = (out: OutputBuffer, text: string): OutputBuffer =>
 /** Escapes backslashes and control characters, in the forms that `printf %b` reverses. */
 const escapeText = (text: string): string =>
   escapeControlCharacters(text.replaceAll('\\', '\\\\')).replaceAll('\n', '\\n')
+
+const scanner = new TextScanner({ isPlain: (character) => escapeText(character) === character })
+
+const backslash = 0x5c
 
 /** Like `escapeText`, for bytes that are not UTF-8. */
 const escapeData = (bytes: Uint8Array): string =>

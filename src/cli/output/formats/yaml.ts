@@ -12,8 +12,10 @@
 import { isUtf8 } from 'node:buffer'
 import { JsonText } from '../../../data/values/json-text.js'
 import { bufferView } from '../../../protocol/etcd/quote.js'
-import { encodeField, formatJson, isList, type Value } from '../columns/value.js'
+import { encodeField, formatJson, isList, isPlainInJson, type Value } from '../columns/value.js'
+import type { OutputBuffer } from '../output-buffer.js'
 import type { RowFormat } from '../result.js'
+import { TextScanner } from '../text/text-scanner.js'
 
 /** Formats one value as a YAML document. */
 export const formatYaml = (value: Value): string => formatItem(value, '')
@@ -34,6 +36,10 @@ export const createYamlFormat = (): RowFormat => (columns) => {
         if (value === undefined) continue
         out.ascii(start)
         start = indentStep
+        if (value instanceof Uint8Array && scanner.isPlain(value)) {
+          writeLine(out.ascii(label), value).ascii('\n')
+          continue
+        }
         const field =
           value instanceof Uint8Array && isUtf8(value) ? bufferView(value).toString() : value
         if (Number.isSafeInteger(field)) out.ascii(label).ascii(String(field)).ascii('\n')
@@ -46,6 +52,13 @@ export const createYamlFormat = (): RowFormat => (columns) => {
     end: (out) => isEmpty && out.ascii('[]\n'),
   }
 }
+
+/** A string in double quotes is written as in JSON. */
+const scanner = new TextScanner({ isPlain: isPlainInJson })
+
+/** Like `formatString()`, for plain text. Text with a byte outside ASCII always needs quotes. */
+const writeLine = (out: OutputBuffer, bytes: Uint8Array): OutputBuffer =>
+  needsQuotes(bufferView(bytes).toString('latin1')) ? out.jsonString(bytes) : out.bytes(bytes)
 
 const indentStep = '  '
 
@@ -117,8 +130,10 @@ const plainScalarPattern = /^[A-Za-z_/](?:[\w./@%+=~,-]|[: ](?=[\w/]))*$/
 const reservedWordPattern = /^(?:y|n|yes|no|on|off|true|false|null)$/i
 
 /** Formats text on one line, with quotes unless every YAML parser reads it as a string. */
-export const formatString = (text: string): string =>
-  plainScalarPattern.test(text) && !reservedWordPattern.test(text) ? text : formatJson(text)
+export const formatString = (text: string): string => (needsQuotes(text) ? formatJson(text) : text)
+
+const needsQuotes = (text: string): boolean =>
+  !plainScalarPattern.test(text) || reservedWordPattern.test(text)
 
 /** Returns whether the text has several lines and can be written as a literal block scalar. */
 const canUseBlockScalar = (text: string): boolean =>

@@ -37,10 +37,15 @@ export class EncodedCells {
   }
 
   /** Adds a cell of printable ASCII. */
-  addAscii(cell: string | Uint8Array): void {
-    if (typeof cell === 'string') this.#openBytes.ascii(cell)
-    else this.#openBytes.bytes(cell)
+  addAscii(cell: string): void {
+    this.#openBytes.ascii(cell)
     this.#endCell(cell.length)
+  }
+
+  /** Adds a cell of one line, whose width is known. */
+  addBytes(cell: Uint8Array, width: number): void {
+    this.#openBytes.bytes(cell)
+    this.#endCell(width)
   }
 
   addText(text: string): void {

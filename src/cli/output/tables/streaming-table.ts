@@ -48,10 +48,11 @@ export function createStreamingTable(
 ): StreamingTable {
   const { hex } = options
   const renderer = createTableCellRenderer({ hex, isNarrow: true })
+  const cellsByColumn = columns.map((column) => new ColumnCells(column, renderer))
   let drawRows: RowDrawer | undefined
   return {
     add(rows) {
-      const cellsByColumn = columns.map((column) => new ColumnCells(column, renderer))
+      for (const cells of cellsByColumn) cells.clear()
       for (const row of rows) for (const cells of cellsByColumn) cells.add(row)
       const textColumns = cellsByColumn.map((cells) => cells.toTextColumn())
       if (drawRows === undefined) {

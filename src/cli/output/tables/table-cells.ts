@@ -8,7 +8,7 @@ import {
   type TextColumn,
   toTextColumn,
 } from '../columns/column.js'
-import { isPrintableAscii, type Value } from '../columns/value.js'
+import type { Value } from '../columns/value.js'
 import {
   displayText,
   escapeControlCharacters,
@@ -16,8 +16,9 @@ import {
   maxCellLength,
   truncateCell,
 } from '../text/display-text.js'
-import { textWidth } from '../text/text-width.js'
-import { displayCellValue, displayValue } from '../text/value-text.js'
+import { notPlain, TextScanner } from '../text/text-scanner.js'
+import { isSimpleText, textWidth } from '../text/text-width.js'
+import { displayCellValue, displayValue, hasQuotedEdge } from '../text/value-text.js'
 import { EncodedCells } from './encoded-cells.js'
 
 /** Returns the `CellRenderer` for tables. */
@@ -53,33 +54,63 @@ export function withDurationCells<Row>(column: Column<Row>): Column<Row> {
 export class ColumnCells<Row> {
   readonly #column: Column<Row>
   readonly #renderer: CellRenderer
-  readonly #comparedIndexes = new Set<number>()
-  readonly encoded: EncodedCells
+  readonly #widthOf: (line: string) => number
+  readonly #scanner: TextScanner
+  #comparedIndexes = new Set<number>()
+  #encoded: EncodedCells
 
   constructor(column: Column<Row>, renderer: CellRenderer, widthOf = textWidth) {
     this.#column = column
     this.#renderer = renderer
-    this.encoded = new EncodedCells(widthOf)
+    this.#widthOf = widthOf
+    this.#encoded = new EncodedCells(widthOf)
+    const isPlain = (character: string): boolean =>
+      isSimpleText(character) && renderCell(column, Buffer.from(character), renderer) === character
+    this.#scanner = new TextScanner({ isPlain, widthOf })
   }
 
-  /** Adds the cell of a row, and returns the length of its text. */
+  get encoded(): EncodedCells {
+    return this.#encoded
+  }
+
+  /** Adds the cell of a row, and returns the length of its text, or an estimate below that. */
   add(row: Row): number {
     const column = this.#column
     const renderer = this.#renderer
+    const encoded = this.#encoded
     let text = column.comparedCell?.(row, renderer)
-    if (text !== undefined) this.#comparedIndexes.add(this.encoded.count)
+    if (text !== undefined) this.#comparedIndexes.add(encoded.count)
     else {
       const value = cellValue(column, row)
-      const ascii = toPlainAscii(value, renderer)
-      if (ascii !== undefined) {
-        this.encoded.addAscii(ascii)
-        return ascii.length
-      }
+      const length = this.#addPlain(value)
+      if (length !== notPlain) return length
       text = renderCell(column, value, renderer)
     }
     const cell = trimLines(truncateCell(text))
-    this.encoded.addText(cell)
+    encoded.addText(cell)
     return cell.length
+  }
+
+  /** Adds a cell that needs no rendering, as most do, and returns its length or `notPlain`. */
+  #addPlain(value: Value): number {
+    if (value === undefined || typeof value === 'number') {
+      const text = String(value ?? '')
+      this.#encoded.addAscii(text)
+      return text.length
+    }
+    if (this.#renderer.isHex || !(value instanceof Uint8Array)) return notPlain
+    if (value.length > maxCellLength || hasQuotedEdge(value)) return notPlain
+    const width = this.#scanner.measure(value)
+    if (width === notPlain) return notPlain
+    this.#encoded.addBytes(value, width)
+    // A wide character has a byte more than it has columns, and counts once.
+    return Math.max(width >> 1, 2 * width - value.length)
+  }
+
+  /** Removes all cells. */
+  clear(): void {
+    this.#comparedIndexes = new Set()
+    this.#encoded = new EncodedCells(this.#widthOf)
   }
 
   toTextColumn(cells = this.encoded.texts()): TextColumn {
@@ -92,20 +123,6 @@ export class ColumnCells<Row> {
     const title = truncateCell(displayValue(Buffer.from(customTitle)))
     return { ...column, title, defaultTitle: column.title }
   }
-}
-
-const space = 0x20
-const quote = 0x22
-
-/** Returns a cell that needs no rendering, as most do, and otherwise undefined. */
-function toPlainAscii(value: Value, { isHex }: CellRenderer): string | Uint8Array | undefined {
-  if (value === undefined) return ''
-  if (typeof value === 'number') return String(value)
-  if (isHex || !(value instanceof Uint8Array)) return undefined
-  const { length } = value
-  if (length > maxCellLength || value[0] === quote) return undefined
-  if (value[0] === space || value[length - 1] === space) return undefined
-  return isPrintableAscii(value) ? value : undefined
 }
 
 const trimLines = (cell: string): string =>

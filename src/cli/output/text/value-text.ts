@@ -4,6 +4,7 @@ import { isUtf8 } from 'node:buffer'
 import { invisibleCharacter } from '../../../data/values/invisible.js'
 import { startsLikeJson } from '../../../data/values/json-syntax.js'
 import { bufferView, quoteGoString } from '../../../protocol/etcd/quote.js'
+import { TextScanner } from './text-scanner.js'
 
 const invisiblePattern = new RegExp(`[\\t\\n]|${invisibleCharacter}`, 'g')
 
@@ -33,6 +34,19 @@ function displayValueText(text: string): string {
   const isPlain = isVisible && text === text.trim() && !text.startsWith('"')
   return isPlain ? text : `"${escapeLine(text.replace(/["\\]/g, '\\$&'))}"`
 }
+
+const space = 0x20
+const quote = 0x22
+
+/** Returns whether a key or value is quoted because of its first or last byte. */
+export const hasQuotedEdge = (bytes: Uint8Array): boolean =>
+  bytes[0] === quote || bytes[0] === space || bytes[bytes.length - 1] === space
+
+const scanner = new TextScanner({ isPlain: (it) => displayValueText(it) === it })
+
+/** If this returns true, `displayValue()` would leave the value unchanged. */
+export const isPlainValue = (value: Uint8Array): boolean =>
+  !hasQuotedEdge(value) && scanner.isPlain(value)
 
 /** Returns the start of a value on one line. Only the first `maxBytes` bytes are examined. */
 export function previewValue(value: Uint8Array, maxBytes: number): string {
