@@ -5,7 +5,6 @@
 
 import {
   exportVersion,
-  type StoredExportEnd,
   type StoredExportHeader,
   type StoredExportRow,
 } from '../../data/keyspace/export/export-file.js'
@@ -24,12 +23,10 @@ import { checkDeletedFlags, type Since, sinceFlag } from '../framework/sources/d
 import { folderPrefixFlag, parseFolder } from '../framework/sources/folder-flags.js'
 import { resolveLocation } from '../framework/sources/location.js'
 import { fromFlag, withSource } from '../framework/sources/sources.js'
-import { besideOutput, startProgressBar } from '../framework/terminal/progress-line.js'
-import { formatJson, type Value } from '../output/columns/value.js'
 import { displayText, escapeForTerminal } from '../output/text/display-text.js'
+import { writeExport } from './export/single-file.js'
 
 const formats = ['jsonl', 'yaml', 'env'] as const
-type ExportFormat = (typeof formats)[number]
 
 export const exportCommand = defineCommand({
   printsData: true,
@@ -226,24 +223,7 @@ export const exportCommand = defineCommand({
           rows,
         })
       }
-      const encoder = await encoders[format ?? 'jsonl']()
-      await ctx.out.write(encoder.header(header))
-      let writtenCount = 0
-      const progress = await startProgressBar(await besideOutput(ctx), {
-        title: 'Exporting',
-        total: count,
-        unit: 'keys',
-      })
-      try {
-        for await (const batch of rows) {
-          await ctx.out.write(batch.map((row) => encoder.row(row)).join(''))
-          writtenCount += batch.length
-          progress.advance(batch.length)
-        }
-      } finally {
-        progress.stop()
-      }
-      await ctx.out.write(encoder.end(writtenCount))
+      await writeExport(ctx, { format: format ?? 'jsonl', header, rows })
     })
   },
 })
@@ -279,12 +259,6 @@ function parseManifestFlags(flags: ManifestFlags, prefix: string) {
   return { namespace, definition, deleted, keepsAll: flags.all, output } as const
 }
 
-interface ExportEncoder {
-  header(header: StoredExportHeader): string
-  row(row: StoredExportRow): string
-  end(count: number): string
-}
-
 async function* toExportRows(
   source: Source,
   batches: AsyncIterable<readonly KeyValueView[]>,
@@ -299,22 +273,4 @@ async function* toExportRows(
       return { key, value, lease, ttl: ttls.get(id) }
     })
   }
-}
-
-const toJsonLine = (value: Value): string => `${formatJson(value)}\n`
-
-const encoders: Readonly<Record<Exclude<ExportFormat, 'env'>, () => Promise<ExportEncoder>>> = {
-  jsonl: async () => ({
-    header: (header) => toJsonLine({ ...header }),
-    row: (row) => toJsonLine({ ...row }),
-    end: (end) => toJsonLine({ end } satisfies StoredExportEnd),
-  }),
-  async yaml() {
-    const { formatYaml } = await import('../output/formats/yaml.js')
-    return {
-      header: (header) => `${formatYaml({ ...header })}keys:\n`,
-      row: (row) => formatYaml([{ ...row }]),
-      end: (end) => formatYaml({ end } satisfies StoredExportEnd),
-    }
-  },
 }

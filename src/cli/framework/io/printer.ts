@@ -13,7 +13,7 @@ import {
   UnsupportedFormatError,
 } from '../../output/result.js'
 import type { Batches, RowList, SimpleRowWriter } from '../../output/row-list.js'
-import { loadPickRows, writeChunks } from '../../output/stages.js'
+import { loadPickRows, type WriteChunk, writeChunks } from '../../output/stages.js'
 import { noPaint, renderSpans, type StyledText } from '../../output/text/colors.js'
 import { escapeForTerminal } from '../../output/text/display-text.js'
 import { CommandError } from '../errors.js'
@@ -86,13 +86,15 @@ export class Printer extends PlannedOutput {
   async printRange(messages: AsyncIterable<Buffer> | Iterable<Buffer>, options: RangeOptions) {
     const printer = await (await this.#loadFormat()).createRangePrinter?.(options)
     if (printer === undefined) throw UnsupportedFormatError.unsupportedResult(this.format.name)
-    const write = this.deps.output.writer.writeThrough
-    for await (const message of messages) await writeChunks(printer.add(message), write)
-    await writeChunks(printer.end(), write)
+    for await (const message of messages) await writeChunks(printer.add(message), this.writeChunk)
+    await writeChunks(printer.end(), this.writeChunk)
   }
 
   /** Writes raw data. Resolves when standard output can accept more. */
   readonly write = (data: string | Uint8Array): Promise<void> => this.deps.output.writer.write(data)
+
+  /** Writes raw data. Resolves when the chunk's memory can be reused. */
+  readonly writeChunk: WriteChunk = (chunk) => this.deps.output.writer.writeThrough(chunk)
 
   /**
    * If the command `endsWithReader`, calls `listener` once its pipe has no reader. `closeOutput`
