@@ -35,13 +35,23 @@ export const budgets = {
   },
   /** The executable's processor time, relative to etcdctl alone or with jq, sort and the like. */
   reports: {
-    format: { atMost: 0.8 },
+    table: { atMost: 0.9 },
+    yaml: { atMost: 0.8 },
+    /** CSV, JSON lines and an export. */
+    lines: { atMost: 0.6 },
+    largeValues: { atMost: 0.9 },
+    /** Tables of 2,000 values, of which loading string-width takes a large part. */
+    rightToLeftTable: { atMost: 1.2 },
+    markedTextTable: { atMost: 2.5 },
+    emojiTable: { atMost: 1.6 },
+    history: { atMost: 1 },
+    historyTable: { atMost: 1.4 },
     watchTable: { atMost: 1 },
     fieldTable: { atMost: 0.33 },
     sort: { atMost: 0.5 },
     /** --where, a top ten and --count-by, which read many rows and print few. */
     fewRows: { atMost: 0.25 },
-    fewRowsPeakMib: 100,
+    fewRowsPeakMib: { get: 100, history: 120 },
   },
   /** A sort of text relative to the last release, which did not read the numbers in it. */
   textSortTime: { atMost: 1.7 },
