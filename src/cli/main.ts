@@ -122,7 +122,8 @@ async function runCommandLine(
     const { formatHelp } = await import('./framework/manual/help.js')
     return output.writer.write(await formatHelp(resolved, registry, terminalWidth(io)))
   }
-  const invocation = { argv, resolved, parsed, command: action.command, io, output }
+  const typed = { argv, resolved, parsed, command: action.command }
+  const invocation = { ...typed, ...decideStrictness(typed, io), io, output }
   const prepared = await prepareCommand(invocation)
   await prepareStreams(invocation, prepared)
   await runCommand(invocation, prepared)
@@ -149,17 +150,27 @@ function chooseAction(resolved: ResolvedCommand, parsed: ParsedArgs, env: Enviro
   throw new UnknownCommandError(subcommand, resolved)
 }
 
-/** A command line that names a command, and the streams that it runs with. */
-interface Invocation {
+/** A command line that names a command. */
+interface TypedLine {
   readonly argv: readonly string[]
   readonly resolved: ResolvedCommand
   readonly parsed: ParsedArgs
   readonly command: DefinedCommand
+}
+
+function decideStrictness(line: TypedLine, { env, program = 'tsctl' }: ProcessIo) {
+  const { resolved, parsed, command } = line
+  const strictOrigin = command.isServer ? undefined : findStrictOrigin(resolved, parsed, env)
+  return { strictOrigin, isDropIn: !strictOrigin && isLineOfOriginal(declaredLine(line), program) }
+}
+
+/** A command line, how strictly it is checked, and the streams that it runs with. */
+interface Invocation extends TypedLine, Readonly<ReturnType<typeof decideStrictness>> {
   readonly io: ProcessIo
   readonly output: OutputState
 }
 
-const declaredLine = ({ argv, resolved, command, parsed }: Invocation): DeclaredLine => ({
+const declaredLine = ({ argv, resolved, command, parsed }: TypedLine): DeclaredLine => ({
   ...resolved,
   ...command,
   ...parsed,
@@ -181,6 +192,7 @@ async function prepareCommand(invocation: Invocation): Promise<PreparedCommand> 
     positionalsBeforeSeparator,
     env,
     program,
+    isDropIn: invocation.isDropIn,
   }
   checkConflicts(resolved.declaredFlags, values)
   // The server follows etcd, where an empty value switches a setting off.
@@ -215,13 +227,12 @@ async function openCommandRun(
   invocation: Invocation,
   { printsData, startsChildren }: PreparedCommand,
 ) {
-  const { resolved, parsed, command, io, output } = invocation
+  const { resolved, parsed, command, strictOrigin, isDropIn, io, output } = invocation
   const { env, program = 'tsctl' } = io
   const { isServer, countFlags, filtersRows, sorting } = command
   const getCurrentContext = isServer
     ? () => undefined
     : await loadCurrentContext({ parsed, env, program })
-  const strictOrigin = isServer ? undefined : findStrictOrigin(resolved, parsed, env)
   return createCommandRun(parsed, io, {
     output,
     getCurrentContext,
@@ -229,7 +240,7 @@ async function openCommandRun(
     // What a child prints is unknown.
     printsData: printsData || startsChildren || endsWithChildCommand(resolved, parsed),
     strictOrigin,
-    isDropIn: !strictOrigin && isLineOfOriginal(declaredLine(invocation), program),
+    isDropIn,
     flags: { ...parsed, countFlags, filtersRows, sorting },
     loadRows: () => command.loadRows(localFlags(resolved, parsed.values)),
   })

@@ -175,7 +175,7 @@ async function getRows(ctx: CommandContext, options: GetOptions, inspect: Inspec
 
 /** etcdctl refuses --count-only in these formats. With --columns or --where, a count is a row. */
 const printsBareCount = (ctx: CommandContext, { countOnly, hasRowFlags }: GetOptions): boolean =>
-  countOnly && !hasRowFlags && ctx.program === 'tsctl' && ctx.out.format.isForTerminal
+  countOnly && !hasRowFlags && !ctx.isDropIn && ctx.out.format.isForTerminal
 
 /** With --exit-code, the caller expects that the key may be missing, so there is no message. */
 function noMatchError({ exitCode, request }: GetOptions): CommandError {
@@ -185,8 +185,8 @@ function noMatchError({ exitCode, request }: GetOptions): CommandError {
 
 function parseCommandOptions(flags: GetFlags, args: readonly string[], line: CommandLine) {
   const isGrouped = line.explicitFlags.has('count-by')
-  const isOwnOrder = line.program === 'tsctl' || isGrouped
-  const options = parseGetOptions(isOwnOrder ? withTsctlOrder(flags, { isGrouped }) : flags, args)
+  const sortedFlags = line.isDropIn ? flags : withTsctlOrder(flags, { isGrouped })
+  const options = parseGetOptions(sortedFlags, args)
   const { decode, exitCode, expectCount: expectedCount } = flags
   const defaultValue = flags.default === undefined ? undefined : argToBytes(flags.default)
   const raw = flags.raw || defaultValue !== undefined

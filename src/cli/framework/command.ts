@@ -161,6 +161,8 @@ export interface CommandLine {
   readonly env: Environment
   /** The name under which the CLI was invoked. */
   readonly program: ProgramName
+  /** See `CommandContext.isDropIn`. */
+  readonly isDropIn: boolean
 }
 
 /**

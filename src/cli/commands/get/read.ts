@@ -104,7 +104,7 @@ async function* readFromServer(
     return yield* (await import('./batches.js')).readInBatches(ctx, connection, request)
   if (!stream)
     return yield await connection.rangeRaw(request, budget()).catch(suggestStream(request))
-  const isChecked = ctx.program === 'tsctl' && isSortedStream(request)
+  const isChecked = !ctx.isDropIn && isSortedStream(request)
   const sorted = isChecked ? await import('./sorted-stream.js') : undefined
   const readChunks: RangeReader['read'] = (sent) =>
     sorted?.readSorted({ connection, budget, maxRecvBytes: ctx.globals.maxRecvBytes }, sent) ??

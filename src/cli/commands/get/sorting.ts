@@ -41,7 +41,7 @@ export function parseSortFields(flags: SortFlags): Request {
   return { sort_target: target, sort_order: isDefault ? SortOrder.NONE : order }
 }
 
-/** Returns the flags as the server gets them under the name `tsctl`. */
+/** Returns the flags as the server gets them, unless the line must behave as in etcdctl. */
 export function withTsctlOrder<Flags extends SortFlags>(
   typed: Flags,
   { isGrouped }: { isGrouped: boolean },

@@ -102,6 +102,11 @@ test('under the name etcdctl, get sends what etcdctl sends', async () => {
   expect(lastLine(await etcdctl('--sort-by=size'))).toBe('Error: bad sort target size')
   const { stdout } = await etcdctl('--sort-by=CREATE', '--limit=2')
   expect(`${stdout}`).toBe('/s/b/2\n\n/s/b/1\n\n')
+  // A line that is checked as under the name tsctl also gets the result of that name.
+  for (const flag of ['--strict', '--exit-code']) {
+    const checked = await etcdctl('--sort-by=CREATE', '--limit=2', flag)
+    expect(`${checked.stdout}`).toBe('/s/d\n\n/s/c\n\n')
+  }
 })
 
 test.each([
