@@ -15,7 +15,8 @@ import {
   WrittenProblem,
 } from './document.js'
 
-const assignmentPattern = /^\s*(?:export\s+)?([A-Za-z_][\w.-]*)\s*=(.*)$/
+/** Unlike a dot, `[^\r]` also matches the line and paragraph separators of Unicode. */
+const assignmentPattern = /^\s*(?:export\s+)?([A-Za-z_][\w.-]*)\s*=([^\r]*)$/
 
 /** Returns whether the first line that is not blank or a comment is NAME=VALUE. */
 export function looksLikeEnv(text: string): boolean {
@@ -65,7 +66,7 @@ interface ParsedValue {
 
 function parseUnquoted(text: string, { nextLine }: { nextLine: string }): ParsedValue {
   // `#` starts a comment only after whitespace, so that a color such as #fff is preserved.
-  const value = text.replace(/\s#.*$/, '').trim()
+  const value = text.replace(/\s#.*$/s, '').trim()
   if (/^\s+#+[^\s#]/.test(text)) return { value, lineCount: 1, mistake: onlyCommentMistake }
   const isContinued = text.endsWith('\\') && /^\s+[^\s#]/.test(nextLine)
   return { value, lineCount: 1, mistake: isContinued ? multiLineMistake : findMistake(value) }
@@ -105,7 +106,7 @@ function parseQuoted(
     if (/['"]/.test(nextLine)) match = quotedPattern.exec(text)
   }
   const [quotedText, singleQuoted, doubleQuoted = ''] = match
-  if (!/^\s*(#.*)?$/.test(text.slice(quotedText.length))) {
+  if (!/^\s*(#.*)?$/s.test(text.slice(quotedText.length))) {
     // Text after the closing quote is rejected because it is ambiguous: a shell concatenates the
     // two parts, while other programs keep the quotes as part of the value.
     throw new WrittenProblem(

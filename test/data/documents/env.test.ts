@@ -4,6 +4,7 @@ import { spawnSync } from 'node:child_process'
 import { parse as parseWithDotenv } from 'dotenv'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { parseEnv } from '../../../src/data/documents/env.js'
 import { repetitions } from '../../support/runner/repetitions.js'
 import { joined, slightlyBroken } from '../../support/values/generated-text.js'
 import { readSettings } from './read-settings.js'
@@ -119,4 +120,9 @@ test.each([
     values: expect.anything(),
     problems: [expect.stringContaining(cause)],
   })
+})
+
+test.each(['\u2028', '\u2029'])('a value and a comment may contain the separator %j', (it) => {
+  const entries = parseEnv(`A='a${it}b' # c${it}d\nB=a${it}b # c${it}d\n`)
+  expect(entries.map(({ value }) => `${value}`)).toEqual([`a${it}b`, `a${it}b`])
 })
