@@ -28,12 +28,6 @@ const complexPattern = new RegExp(`[^${simple}]`, 'u')
 export const isSimpleText = (text: string): boolean => !complexPattern.test(text)
 
 /**
- * A terminal gives the Thai and Lao vowel AM a column, as it does the vowel AA. string-width gives
- * AM none, because it continues a cluster but is no mark.
- */
-const replaceVowelAm = (text: string): string => text.replace(/[\u0e33\u0eb3]/g, '\u0e32')
-
-/**
  * The segmenter takes time quadratic in the length of its input, so text is segmented in chunks of
  * this length.
  */
@@ -46,18 +40,21 @@ const notNarrowPattern = /[^ -~\xa0-\xac\xae-\u02ff\u0370-\u0482\u048a-\u052f]/
 
 /**
  * Matches a run of complex characters with the simple ones next to them. A cluster never spans two
- * simple characters in a row, and a space begins one, so each cluster lies within such a run.
+ * simple characters in a row, so it lies within such a run. A space ends a run, so that it has only
+ * one word.
  */
 const complexRunPattern = new RegExp(`[${simple}]?(?:[^${simple}](?:(?! )[${simple}])?)+`, 'gu')
+
+/** A color sequence takes no columns, although most of its characters are simple. */
+// biome-ignore lint/suspicious/noControlCharactersInRegex: this must match the escape character.
+const colorPattern = /\x1b\[[\d;]*m/g
 
 /** Returns the number of terminal columns that the text occupies. */
 export function textWidth(text: string): number {
   if (!notNarrowPattern.test(text)) return text.length
   if (isSimpleText(text)) return simpleWidth(text)
-  // A color sequence takes no columns, although most of its characters are simple.
-  if (text.includes('\x1b') || text.includes('\x9b')) return stringWidth(replaceVowelAm(text))
   let width = 0
-  const rest = text.replace(complexRunPattern, (run) => {
+  const rest = text.replace(colorPattern, '').replace(complexRunPattern, (run) => {
     width += complexWidth(run)
     return ''
   })
@@ -86,11 +83,21 @@ function complexWidth(text: string): number {
   if (width !== undefined) return width
   width = 0
   for (const cluster of graphemes(text))
-    width += cluster === text ? stringWidth(replaceVowelAm(text)) : complexWidth(cluster)
+    width += cluster === text ? clusterWidth(cluster) : complexWidth(cluster)
   if (cachedWidths.size === maxCachedCount) cachedWidths.clear()
   if (text.length <= maxCachedLength) cachedWidths.set(text, width)
   return width
 }
+
+/**
+ * A terminal gives each letter of a cluster a column, and string-width only the first. That matters
+ * for the conjunct consonants of Indian scripts, and for the vowel AM of Thai and Lao. Only the
+ * letters of Hangul combine into one syllable.
+ */
+const clusterWidth = (cluster: string): number =>
+  cluster
+    .split(/(?=[^\P{Lo}\p{Script=Hangul}])/u)
+    .reduce((width, part) => width + stringWidth(part), 0)
 
 let segmenter: Intl.Segmenter | undefined
 

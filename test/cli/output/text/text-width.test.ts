@@ -36,11 +36,18 @@ test('the segmenter, which takes quadratic time, never gets a long text at once'
   expect(Math.max(...segment.mock.calls.map(([text]) => text.length))).toBeLessThan(1000)
 })
 
+test('a color sequence takes no columns, however long the text is', () => {
+  expect(textWidth('\x1b[31mกิ漢\x1b[39m '.repeat(200))).toBe(800)
+})
+
 // The widths are those of glibc's `wcswidth()`.
 test.each([
   ['ทำงาน', 5],
   ['น้ำดำ', 4],
   ['ນ້ຳ', 2],
-])('the vowel AM in %s takes a column', (text, width) => {
+  ['नमस्ते', 4],
+  ['राष्ट्र परीक्षण हिन्दी', 18],
+  ['ক্ষমা', 4],
+])('each letter in %s takes a column', (text, width) => {
   expect(textWidth(text)).toBe(width)
 })
