@@ -73,6 +73,12 @@ export function firstDifference([before, after]: Pair<Uint8Array>): number {
 /** Between differences that are further apart, comparing the words would take seconds. */
 const comparedBytesMax = 64 * 1024
 
+/**
+ * Matches a word or another character. The range has the alphabets from Latin to Sinhala, whose
+ * words have spaces between them.
+ */
+const wordPattern = /[\w\u0100-\u0dff]+|./gsu
+
 /** Returns where the values begin to differ, at offsets that are at least `distance` apart. */
 function findDifferences(values: Pair<Uint8Array>, distance: number): Pair<number>[] {
   const [before, after] = values
@@ -90,7 +96,7 @@ function findDifferences(values: Pair<Uint8Array>, distance: number): Pair<numbe
     return [...differences, ends]
   }
   const encoding = middles.every((middle) => isUtf8(middle)) ? 'utf8' : 'latin1'
-  const words = mapPair(middles, (middle) => middle.toString(encoding).match(/\w+|./gsu) ?? [])
+  const words = mapPair(middles, (middle) => middle.toString(encoding).match(wordPattern) ?? [])
   const wordOffsets = mapPair(words, (list) => {
     const offsets = [first]
     for (const word of list) offsets.push((offsets.at(-1) ?? 0) + Buffer.byteLength(word, encoding))
@@ -113,16 +119,26 @@ function contextStart(value: Uint8Array, offset: number, maxWidth: number): numb
   let start = offset
   for (let earlier = offset; earlier > 0; ) {
     earlier = characterStart(value, earlier - 1)
-    const bytes = value.subarray(earlier, offset)
-    if (roughWidth(displayUnquoted(bytes)) > maxWidth) break
-    if (earlier === 0 || !continuesCharacter(bufferView(bytes).toString())) start = earlier
+    if (roughWidth(displayUnquoted(value.subarray(earlier, offset))) > maxWidth) break
+    if (earlier === 0 || !continuesCharacter(bufferView(value), earlier)) start = earlier
   }
   return start
 }
 
-/** Returns whether text begins with an accent or a joiner, which needs the letter before it. */
-const continuesCharacter = (text: string): boolean =>
-  text > '\x7f' && /^(?:\p{M}|\u200c|\u200d)/u.test(text)
+/** This is enough for more flags in a row than there are countries. */
+const precedingBytesMax = 2048
+
+/** Returns whether an accent, a joiner or a later part of an emoji begins at `offset`. */
+function continuesCharacter(value: Buffer, offset: number): boolean {
+  if ((value[offset] ?? 0) < 0x80) return false
+  const text = value.toString('utf8', offset, offset + characterBytesMax)
+  if (/^(?:\p{M}|\u200c|\u200d|\p{Emoji_Modifier})/u.test(text)) return true
+  if (!/^\p{Emoji}/u.test(text)) return false
+  const before = value.toString('utf8', Math.max(0, offset - precedingBytesMax), offset)
+  // A flag is a pair of regional indicators, each of which is two code units long.
+  const indicators = /(?<!\p{RI})\p{RI}*$/u.exec(before)?.[0] ?? ''
+  return before.endsWith('\u200d') || (/^\p{RI}/u.test(text) && indicators.length % 4 === 2)
+}
 
 /** Counts each character that may be wide as two columns, without loading a table of widths. */
 export const roughWidth = (text: string): number =>
