@@ -50,8 +50,9 @@ export async function writeExport(
 ): Promise<void> {
   const { formatObject, rowsStart, rowFormat } = await loadSyntax(format)
   const output = { writer: rowFormat(columns), out: new OutputBuffer({ hex: false }) }
-  await ctx.out.write(formatObject({ ...header }) + rowsStart)
-  let end = 0
+  // A write that failed later would only cancel the read, whose error does not name the cause.
+  await ctx.out.writeChunk(Buffer.from(formatObject({ ...header }) + rowsStart))
+  let writtenCount = 0
   const progress = await startProgressBar(await besideOutput(ctx), {
     title: 'Exporting',
     total: header.count,
@@ -60,11 +61,11 @@ export async function writeExport(
   try {
     for await (const batch of rows) {
       await writeChunks(formatRows(batch, output), ctx.out.writeChunk)
-      end += batch.length
+      writtenCount += batch.length
       progress.advance(batch.length)
     }
   } finally {
     progress.stop()
   }
-  await ctx.out.write(formatObject({ end } satisfies StoredExportEnd))
+  await ctx.out.write(formatObject({ end: writtenCount } satisfies StoredExportEnd))
 }

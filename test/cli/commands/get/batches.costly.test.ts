@@ -70,6 +70,14 @@ test('a full disk ends the batches with its own error', async () => {
   expect([code, stderr]).toEqual([6, expect.stringContaining('write to standard output')])
 })
 
+test('an export names the cause if its header cannot be written', async () => {
+  const error = Object.assign(new Error('no space left on device'), { code: 'ENOSPC' })
+  const stdout = new Writable({ write: (_chunk, _encoding, done) => setImmediate(done, error) })
+  const args = ['export', '/j/', '--endpoints', server.endpoint]
+  const { code, stderr } = await run(args, { connection: 'real', stdout })
+  expect([code, stderr]).toEqual([6, expect.stringContaining('write to standard output')])
+})
+
 async function compact(): Promise<void> {
   await etcd.put('/other', '')
   const args = ['compaction', `${server.server.service.store.revision}`]
