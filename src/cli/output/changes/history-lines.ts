@@ -70,6 +70,7 @@ export function createHistoryWriter(layout: HistoryLayout): SimpleRowWriter<Hist
     out.ascii(' ').ascii(event)
     if (isPut || withKey)
       alignRight(out, isPut ? humanSize(value.length) : '', eventAndSizeWidth - event.length)
+    // The line has only ASCII so far, so each byte takes a column.
     const startWidth = out.sizeBytes - lineStart
     if (withKey) out.spaces(columnGap).keyOrValue(key)
     const showsValue = isPut && !withDiff

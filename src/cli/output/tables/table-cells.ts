@@ -73,7 +73,7 @@ export class ColumnCells<Row> {
     return this.#encoded
   }
 
-  /** Adds the cell of a row, and returns the length of its text, or an estimate below that. */
+  /** Adds the cell of a row, and returns the length of its text. */
   add(row: Row): number {
     const column = this.#column
     const renderer = this.#renderer
@@ -103,8 +103,7 @@ export class ColumnCells<Row> {
     const width = this.#scanner.measure(value)
     if (width === notPlain) return notPlain
     this.#encoded.addBytes(value, width)
-    // A wide character has a byte more than it has columns, and counts once.
-    return Math.max(width >> 1, 2 * width - value.length)
+    return this.#scanner.lastLength
   }
 
   /** Removes all cells. */

@@ -13,7 +13,10 @@ export const notPlain = -1
 const minWordScanBytes = 256
 
 export interface PlainTextRule {
-  /** The result must not depend on the characters next to this one. */
+  /**
+   * The result must not depend on the characters next to this one. It is not called for printable
+   * ASCII, so a format must look for its own special characters, such as a backslash.
+   */
   isPlain(character: string): boolean
   /** Returns the columns that a plain character takes, at least one. The default is one. */
   readonly widthOf?: (character: string) => number
@@ -23,9 +26,15 @@ export class TextScanner {
   readonly #rule: PlainTextRule
   /** For each code point: its width, `notPlain`, or 0 if it has not been judged yet. */
   #widths = new Int8Array(0)
+  #lastLength = 0
 
   constructor(rule: PlainTextRule) {
     this.#rule = rule
+  }
+
+  /** The length that the last plain text has as a string. */
+  get lastLength(): number {
+    return this.#lastLength
   }
 
   isPlain(bytes: Uint8Array): boolean {
@@ -41,6 +50,7 @@ export class TextScanner {
         ? undefined
         : new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
     let width = bytes.length
+    let length = bytes.length
     let offset = skipPrintableAscii(bytes, words, 0)
     if (offset < bytes.length && !isUtf8(bytes)) return notPlain
     while (offset < bytes.length) {
@@ -51,9 +61,11 @@ export class TextScanner {
       const characterWidth = this.#widths[code] || this.#judge(code)
       if (characterWidth === notPlain) return notPlain
       width += characterWidth - size
+      length += (size === 4 ? 2 : 1) - size
       offset += size
       if ((bytes[offset] ?? 0) < 0x80) offset = skipPrintableAscii(bytes, words, offset)
     }
+    this.#lastLength = length
     return width
   }
 

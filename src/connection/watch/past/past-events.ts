@@ -175,15 +175,20 @@ class SpanReader {
     if (tracker.probeTarget !== undefined) probeTargets.set(this.#calls, tracker.probeTarget)
     if (tracker.isDone && !hasEvents) await this.#checkCompaction(completeRevision)
     if (this.#bugs?.isGrpcProxy || this.#mode.name === 'fragments') this.#span.onIndivisible?.()
-    for (let batch = response; ; changes = tracker.handleResponse(batch)) {
-      this.#eventCount += changes.length
-      // The first batch of a probe is all that the tracker needs.
-      const next = hasEvents && !tracker.isDone ? batch.next : undefined
-      if (next !== undefined) this.#span.onPartialResponse?.()
-      if (changes.length > 0) yield changes
-      if (next === undefined) return
-      batch = next()
+    let batch = response
+    // The first batch of a probe is all that the tracker needs.
+    while (hasEvents && !tracker.isDone && batch.next !== undefined) {
+      this.#span.onPartialResponse?.()
+      yield* this.#deliver(changes)
+      batch = batch.next()
+      changes = tracker.handleResponse(batch)
     }
+    yield* this.#deliver(changes)
+  }
+
+  *#deliver(changes: readonly Change[]): Generator<readonly Change[]> {
+    this.#eventCount += changes.length
+    if (changes.length > 0) yield changes
   }
 
   /** Returns when to open the next stream, or throws if the failure is final. */

@@ -84,8 +84,8 @@ test.each([
 test('under the name etcdctl, the stream is printed as it arrives', async () => {
   await using server = await startServer([[1], [3]])
   const options = { program: 'etcdctl' } as const
-  const line = 'get k --prefix --sort-by CREATE --stream --keys-only'
-  expect((await tsctl(server.endpoint, line, options)).stdout).toBe('k1\n\nk3\n\n')
+  const line = 'get k --prefix --sort-by CREATE --stream'
+  expect((await tsctl(server.endpoint, line, options)).stdout).toBe('k1\n\0\nk3\n\0\n')
   // etcdctl lacks --columns, so that line is checked.
   expect((await tsctl(server.endpoint, sorted, options)).stdout).toBe('k1\nk2\nk3\n')
 })

@@ -90,4 +90,6 @@ test('each character is judged once, and the widths are added', () => {
   const widths = ['é漢😀 é漢😀', 'a\né', 'a\n', ''].map((it) => scanner.measure(Buffer.from(it)))
   expect(widths).toEqual([11, notPlain, notPlain, 0])
   expect(judged).toEqual([...'é漢😀\n'])
+  scanner.measure(Buffer.from('aя漢😀'))
+  expect(scanner.lastLength).toBe('aя漢😀'.length)
 })
