@@ -17,11 +17,11 @@ const commonModules = [
   'src/connection/connect.ts',
   'src/cli/output/formats/simple.ts',
   // Many commands load these small modules, and each separate file takes as long as 10 kB of code.
-  'src/cli/framework/flags/decode-flags.ts',
-  'src/cli/framework/flags/range-flags.ts',
-  'src/cli/framework/cluster/single-cluster.ts',
-  'src/cli/framework/flags/source-flag.ts',
-  'src/cli/framework/terminal/may-ask.ts',
+  'src/cli/command-line/flags/decode-flags.ts',
+  'src/cli/command-line/flags/range-flags.ts',
+  'src/cli/runtime/cluster/single-cluster.ts',
+  'src/cli/command-line/flags/source-flag.ts',
+  'src/cli/runtime/terminal/may-ask.ts',
   'src/cli/output/changes/load-comparer.ts',
   'src/cli/output/selection/select-rows.ts',
   'src/cli/output/terminal.ts',
@@ -57,7 +57,7 @@ export function cliGroups(moreModules = []) {
       'src/connection/watch/restore/watch-history.ts',
       'src/connection/watch/live/watch-position.ts',
     ]),
-    chunkGroup('location', ['src/cli/framework/sources/location.ts']),
+    chunkGroup('location', ['src/cli/runtime/sources/location.ts']),
   ]
 }
 
@@ -66,7 +66,7 @@ export const fastPathGroups = (entryPoint) => [
   chunkGroup('start', [entryPoint]),
   chunkGroup('single-call', ['src/cli/fast-path/run.ts']),
   chunkGroup('context-flags', [
-    'src/cli/framework/contexts/file.ts',
+    'src/cli/runtime/contexts/file.ts',
     'src/cli/fast-path/context-flags.ts',
   ]),
 ]

@@ -19,7 +19,7 @@ const bunVariants = [
   replacedImport({
     name: 'unused-events',
     filter: /^node:events$/,
-    importer: /(commander.lib.command\.js|framework.command-run\.ts)$/,
+    importer: /(commander.lib.command\.js|runtime.command-run\.ts)$/,
     source: `export class EventEmitter { on() { return this } }
       export function setMaxListeners() {}`,
   }),

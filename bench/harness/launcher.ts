@@ -4,7 +4,7 @@ import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, copyFileSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
 import path from 'node:path'
-import { shellQuote } from '../../src/cli/framework/suggested/shell-quote.js'
+import { shellQuote } from '../../src/cli/command-line/arguments/shell-quote.js'
 import { runTimeoutMs } from './processes.js'
 
 /** A round runs each command once, because a shared machine changes speed within a second. */

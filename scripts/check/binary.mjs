@@ -100,12 +100,12 @@ export function checkBinary() {
     'server/failed-starts',
     'server/full-memory',
     'cli/fast-path/trust',
-    'cli/framework/contexts/program',
+    'cli/runtime/contexts/program',
     'cli/lazy-modules',
     'cli/process',
     'cli/commands/lock/chaos',
-    'cli/framework/process/long-running',
-    'cli/framework/process/supervisor',
+    'cli/runtime/process/long-running',
+    'cli/runtime/process/supervisor',
     'data/s3/credential-sources',
   ]
   // A filter without the extension selects the files of that name in every tier.

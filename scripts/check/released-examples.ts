@@ -4,12 +4,13 @@
 import '../../test/support/s3/aws-isolation.mjs'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { existsSync } from 'node:fs'
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { findLastRelease } from '../../bench/harness/last-release.js'
-import type { ManualPage } from '../../src/cli/framework/manual/page.js'
+import type { ManualPage } from '../../src/cli/help/page.js'
 import { findExamples, grantExampleLease, joinCommandLines } from '../../test/docs/examples.js'
 import { isolatedEnvironment } from '../../test/support/runner/isolated-environment.mjs'
 import { startEmbedded } from '../../test/support/servers/embedded.js'
@@ -38,7 +39,9 @@ async function readUpgradeRows(): Promise<string[]> {
 
 /** Returns the commands of each page. */
 async function readExamples(checkout: string): Promise<string[][]> {
-  const help = pathToFileURL(path.join(checkout, 'src/cli/framework/manual/pages.ts'))
+  // The pages of 6727a91b are in the second folder.
+  const files = ['help', 'framework/manual'].map((it) => `${checkout}/src/cli/${it}/pages.ts`)
+  const help = pathToFileURL(files.find((it) => existsSync(it)) ?? '')
   const pages: Record<string, ManualPage> = (await import(help.href)).pages
   // A group's examples are not meant to be run: some never end, and some write to absolute paths.
   const isGroup = (name: string) => Object.keys(pages).some((it) => it.startsWith(`${name} `))

@@ -1,7 +1,8 @@
 // This module runs the full CLI in the single executable, which is built with Bun. It only tunes
 // the runtime. What differs from Node is in the files of platform/ and protocol/ that end in -bun.
-import type { Io } from './framework/io/io.js'
+
 import { runProcess } from './main.js'
+import type { Io } from './runtime/streams/io.js'
 
 declare const Bun: { readonly unsafe: { setJITPolicy(scale: number): void } }
 

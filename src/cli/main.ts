@@ -7,55 +7,59 @@ import { ExitCode } from '../platform/process/exit-codes.js'
 import { originalError } from '../platform/system-error.js'
 import { setLocalZone } from '../platform/time/local-time.js'
 import { loadTimeZone } from '../platform/time/time-zone.js'
-import { registry } from './commands/registry.js'
-import {
-  checkConflicts,
-  checkEmptyArgs,
-  checkEmptyValues,
-} from './framework/arguments/declaration.js'
-import { type ParsedArgs, parseCommandLine, parseServerArgs } from './framework/arguments/parse.js'
-import type { ProgramName } from './framework/arguments/program.js'
-import { hideSecretArguments } from './framework/arguments/secret-arguments.js'
 import {
   type CommandContext,
   type CommandLine,
   type DefinedCommand,
   type Environment,
   UsageError,
-} from './framework/command.js'
-import { createCommandRun } from './framework/command-run.js'
-import { loadCurrentContext } from './framework/contexts/current.js'
-import { exitCodeOf } from './framework/errors.js'
-import { terminalWidth } from './framework/io/appearance.js'
-import type { OutputState } from './framework/io/io.js'
-import { createOutputWriter, OutputClosed, OutputError } from './framework/io/output-writer.js'
-import type { DeclaredLine } from './framework/mistakes/declared-line.js'
-import { isLineOfOriginal } from './framework/mistakes/etcdctl-lines.js'
-import { findExtraArgs } from './framework/mistakes/extra-arguments.js'
-import { checkLine, findFlagAfterChild } from './framework/mistakes/line-checks.js'
-import { findStrictOrigin } from './framework/mistakes/strict-mode.js'
+} from './command.js'
+import {
+  checkConflicts,
+  checkEmptyArgs,
+  checkEmptyValues,
+} from './command-line/arguments/declaration.js'
+import {
+  type ParsedArgs,
+  parseCommandLine,
+  parseServerArgs,
+} from './command-line/arguments/parse.js'
+import type { ProgramName } from './command-line/arguments/program.js'
+import { hideSecretArguments } from './command-line/arguments/secret-arguments.js'
+import type { DeclaredLine } from './command-line/checks/declared-line.js'
+import { isLineOfOriginal } from './command-line/checks/etcdctl-lines.js'
+import { findExtraArgs } from './command-line/checks/extra-arguments.js'
+import { checkLine, findFlagAfterChild } from './command-line/checks/line-checks.js'
 import {
   endsWithChildCommand,
   type Program,
   type ResolvedCommand,
   resolveCommand,
   UnknownCommandError,
-} from './framework/resolve-command.js'
-import { createOutput, flushOutput, pageOutput } from './host/output.js'
+} from './command-line/resolve-command.js'
+import { registry } from './commands/registry.js'
+import { exitCodeOf } from './errors.js'
+import { planAudience } from './output/audience.js'
+import { hasCheckFlag } from './output/plan.js'
+import { findStrictOrigin } from './runtime/command-run/strict-mode.js'
+import { createCommandRun } from './runtime/command-run.js'
+import { loadCurrentContext } from './runtime/contexts/current.js'
+import { createOutput, flushOutput, pageOutput } from './runtime/host/output.js'
 import {
   type EntryPointIo,
   endProcess,
   type ProcessIo,
   processArgs,
   processIo,
-} from './host/process-io.js'
-import { interruptSignal } from './host/signals.js'
-import { planAudience } from './output/audience.js'
-import { hasCheckFlag } from './output/plan.js'
+} from './runtime/host/process-io.js'
+import { interruptSignal } from './runtime/host/signals.js'
+import { terminalWidth } from './runtime/streams/appearance.js'
+import type { OutputState } from './runtime/streams/io.js'
+import { createOutputWriter, OutputClosed, OutputError } from './runtime/streams/output-writer.js'
 
-export type { Io } from './framework/io/io.js'
 // The golden tests of the formats also run on the build, where only this module's names are kept.
 export { loadFormat } from './output/format.js'
+export type { Io } from './runtime/streams/io.js'
 // The build runs commands with these to fill the code cache.
 export { processArgs, processIo }
 
@@ -83,7 +87,7 @@ export async function main(argv: readonly string[], io: ProcessIo): Promise<numb
       notify({ kind: 'warning', text: `${output.outcome}, but the result could not be printed` })
     const variables = Object.entries(io.env).filter(([name]) => /^(ETCD|TSCTL)/.test(name))
     const given = [...argv, ...variables.map(([, it]) => it ?? '')]
-    const report = await import('./host/error-report.js').catch(() => undefined)
+    const report = await import('./error-report.js').catch(() => undefined)
     // Loading fails if no file descriptors are left, or if tsctl was upgraded meanwhile.
     if (report === undefined)
       output.writeStderr(hideSecretArguments(`Error: ${errorMessage(error)}\n`, given))
@@ -119,7 +123,7 @@ async function runCommandLine(
   const isLong = action.kind === 'help' || action.command.isPaged
   if (isLong && name === 'tsctl' && parsed.values.noPager !== true) await pageOutput(io, output)
   if (action.kind === 'help') {
-    const { formatHelp } = await import('./framework/manual/help.js')
+    const { formatHelp } = await import('./help/help.js')
     return output.writer.write(await formatHelp(resolved, registry, terminalWidth(io)))
   }
   const typed = { argv, resolved, parsed, command: action.command }
@@ -275,7 +279,7 @@ async function explainError(
 ): Promise<void> {
   if (!(error instanceof Error) || error instanceof UsageError || output.strictError) return
   if (output.writer.isReaderGone() || interruptSignal !== undefined) return
-  const { explainFailure, printRemedy } = await import('./framework/hints/explain-error.js')
+  const { explainFailure, printRemedy } = await import('./advice/explain-error.js')
   output.explanation = await explainFailure(error, ctx, argv)
   const failed = { name: resolved.path.join(' '), args: parsed.positionals, values: parsed.values }
   if (output.explanation === '') await printRemedy(error, ctx, failed)

@@ -2,9 +2,9 @@
 // and output handling. No server runs; a stub replaces the connection.
 import { Writable } from 'node:stream'
 import { describe, expect, test } from 'vitest'
+import { bytesToArg } from '../../src/cli/command.js'
+import { helpSections } from '../../src/cli/command-line/resolve-command.js'
 import { registry } from '../../src/cli/commands/registry.js'
-import { bytesToArg } from '../../src/cli/framework/command.js'
-import { helpSections } from '../../src/cli/framework/resolve-command.js'
 import { ConnectionError } from '../../src/connection/errors.js'
 import { ContextError } from '../../src/platform/abort/context-error.js'
 import { PutResponse, RangeResponse, WatchResponse } from '../../src/protocol/etcd/gen/rpc.js'

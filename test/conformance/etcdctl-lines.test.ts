@@ -2,12 +2,12 @@
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
-import { registry } from '../../src/cli/commands/registry.js'
 import {
   etcdctlCommands,
   etcdctlGlobalFlags,
-} from '../../src/cli/framework/mistakes/etcdctl-lines.js'
-import { resolveCommand } from '../../src/cli/framework/resolve-command.js'
+} from '../../src/cli/command-line/checks/etcdctl-lines.js'
+import { resolveCommand } from '../../src/cli/command-line/resolve-command.js'
+import { registry } from '../../src/cli/commands/registry.js'
 import { skipWhen } from '../support/runner/skipping.js'
 import { isEtcdSince } from '../support/servers/etcd-version.js'
 import { needsEtcd } from '../support/servers/real-etcd.js'

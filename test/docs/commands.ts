@@ -1,11 +1,11 @@
 // Generates docs/reference/commands.md from the command declarations, their manual pages, and the
 // output of their examples.
 import { Command, type Option } from 'commander'
+import type { CommandNode } from '../../src/cli/command.js'
+import { type CommandEntry, helpSections } from '../../src/cli/command-line/resolve-command.js'
 import { registry } from '../../src/cli/commands/registry.js'
-import type { CommandNode } from '../../src/cli/framework/command.js'
-import type { Example, ManualPage } from '../../src/cli/framework/manual/page.js'
-import { pages } from '../../src/cli/framework/manual/pages.js'
-import { type CommandEntry, helpSections } from '../../src/cli/framework/resolve-command.js'
+import type { Example, ManualPage } from '../../src/cli/help/page.js'
+import { pages } from '../../src/cli/help/pages.js'
 import {
   describeFlags,
   findSharedRows,

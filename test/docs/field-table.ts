@@ -1,11 +1,8 @@
 // Generates the table of fields in docs/reference/output-formats.md from the declarations.
+
+import { resolveCommand } from '../../src/cli/command-line/resolve-command.js'
 import { registry } from '../../src/cli/commands/registry.js'
-import {
-  type FieldList,
-  formatFieldList,
-  listFields,
-} from '../../src/cli/framework/manual/fields.js'
-import { resolveCommand } from '../../src/cli/framework/resolve-command.js'
+import { type FieldList, formatFieldList, listFields } from '../../src/cli/help/fields.js'
 import { listCommandNames } from '../support/command-names.js'
 
 export const formatsPage = new URL('../../docs/reference/output-formats.md', import.meta.url)

@@ -1,9 +1,9 @@
 // Formats the flag tables of docs/reference/commands.md. A flag that several commands declare in
 // the same way is described once, and the settings of the server are left to their own page.
 import type { Option } from 'commander'
+import { envVariableName, globalFlags } from '../../src/cli/command-line/flags/global-flags.js'
 import { allSettings } from '../../src/cli/commands/server/setting.js'
-import { envVariableName, globalFlags } from '../../src/cli/framework/flags/global-flags.js'
-import { describeOption } from '../../src/cli/framework/manual/help.js'
+import { describeOption } from '../../src/cli/help/help.js'
 
 export function globalFlagsSection(): string {
   const rows = globalFlags.map(({ name, short, defaultText, description }) => {

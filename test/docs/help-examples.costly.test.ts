@@ -1,7 +1,7 @@
 // Tests that the examples whose output the help shows do print that output.
 import { describe, expect, test } from 'vitest'
-import { formattingHelp } from '../../src/cli/framework/manual/formatting.js'
-import { pages } from '../../src/cli/framework/manual/pages.js'
+import { pages } from '../../src/cli/help/pages.js'
+import { formattingHelp } from '../../src/cli/help/topics/formatting.js'
 import { needsBash } from '../support/programs/system-programs.js'
 import { findExamples } from './examples.js'
 import { recordTranscripts } from './transcript.js'

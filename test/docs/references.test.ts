@@ -3,9 +3,9 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { resolveCommand } from '../../src/cli/command-line/resolve-command.js'
 import { registry } from '../../src/cli/commands/registry.js'
-import { pages as helpPages } from '../../src/cli/framework/manual/pages.js'
-import { resolveCommand } from '../../src/cli/framework/resolve-command.js'
+import { pages as helpPages } from '../../src/cli/help/pages.js'
 import { pages } from './pages.js'
 
 const root = path.join(import.meta.dirname, '../..')

@@ -7,7 +7,7 @@ const pages = topicPages.map((page) => readFileSync(page, 'utf8'))
 
 test('the tables of the help topics are up to date (npm run manual)', () => {
   const remedy =
-    'edit the topic in src/cli/framework/manual/ instead of the page, ' +
+    'edit the topic in src/cli/help/topics/ instead of the page, ' +
     'and run `npm run manual -- help`'
   for (const page of pages) expect(page, remedy).toBe(withTopicTables(page))
 })

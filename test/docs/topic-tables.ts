@@ -4,9 +4,9 @@ import {
   flagVariables,
   type VariableGroup,
   variableGroups,
-} from '../../src/cli/framework/manual/environment.js'
-import { exitCodeDescriptions } from '../../src/cli/framework/manual/exit-codes.js'
-import { formatDescriptions } from '../../src/cli/framework/manual/formatting.js'
+} from '../../src/cli/help/topics/environment.js'
+import { exitCodeDescriptions } from '../../src/cli/help/topics/exit-codes.js'
+import { formatDescriptions } from '../../src/cli/help/topics/formatting.js'
 
 export const topicPages: readonly URL[] = [
   'guides/scripting.md',

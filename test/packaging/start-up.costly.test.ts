@@ -35,7 +35,7 @@ const lazyModules = [
   ...['src/data/keyspace/plans/', 'src/data/keyspace/import/', 'src/data/keyspace/export/'],
   ...['src/connection/diagnosis/', 'src/connection/concurrency/'],
   ...['src/cli/commands/put/', 'src/data/values/json-splice.ts'],
-  ...['src/cli/ui/', 'src/cli/framework/manual/', 'src/cli/framework/completion/'],
+  ...['src/cli/ui/', 'src/cli/help/'],
   ...['node_modules/@aws-sdk/', 'node_modules/@smithy/', 'node_modules/@noble/'],
   ...['node_modules/yaml/', 'node_modules/diff/', 'node_modules/yauzl/'],
   ...['node_modules/chalk/', 'node_modules/ora/', 'node_modules/cross-spawn/'],

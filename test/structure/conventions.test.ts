@@ -15,7 +15,7 @@ const isSource = ({ name }: SourceFile): boolean => name.startsWith('src/')
 
 /** These files may use the process, the clock and randomness directly. */
 const isAtProcessBoundary = ({ name }: SourceFile): boolean =>
-  /^src\/cli\/(main|host\/(process-io|signals)|executable(-cli)?|fast-path\/start)\.ts$|^src\/(platform|cli\/ui\/web)\//.test(
+  /^src\/cli\/(main|runtime\/host\/(process-io|signals)|executable(-cli)?|fast-path\/start)\.ts$|^src\/(platform|cli\/ui\/web)\//.test(
     name,
   )
 
@@ -34,7 +34,7 @@ const bans: readonly Ban[] = [
     advice: 'it drops unwritten output, so only an entry point may call it',
     appliesTo: (file) =>
       isSource(file) &&
-      !/^src\/cli\/(host\/(process-io|signals)|fast-path\/start)\.ts$/.test(file.name),
+      !/^src\/cli\/(runtime\/host\/(process-io|signals)|fast-path\/start)\.ts$/.test(file.name),
   },
   {
     pattern:
@@ -99,7 +99,7 @@ const bans: readonly Ban[] = [
     pattern: /\bload(Screen)?Paint\(|\.rendered\(/,
     advice: 'pass spans to writeStyled() or styled(), because painted text must not be escaped',
     appliesTo: (file) =>
-      isSource(file) && !/^src\/cli\/(output\/|framework\/io\/|ui\/terminal\/)/.test(file.name),
+      isSource(file) && !/^src\/cli\/(output\/|runtime\/streams\/|ui\/terminal\/)/.test(file.name),
   },
   {
     pattern: /\bclass \w+ extends Error\b/,

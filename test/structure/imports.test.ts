@@ -33,7 +33,7 @@ const finerRules: readonly FinerRule[] = [
   },
   {
     from: /^cli\/output\//,
-    forbidden: /^(health|connection|server|sdk|protocol\/grpc|cli\/(commands|framework|ui))\//,
+    forbidden: /^((health|connection|server|sdk|protocol\/grpc)\/|cli\/(?!output\/|errors\.ts))/,
     reason: 'an output format is a pure function',
   },
   {
@@ -52,7 +52,7 @@ const finerRules: readonly FinerRule[] = [
     reason: 'only an entry point imports the fast path',
   },
   {
-    from: /^cli\/(framework|fast-path)\//,
+    from: /^cli\/(command-line|runtime|advice|help|fast-path)\//,
     forbidden: /^cli\/(commands|ui)\//,
     reason: 'shared code depends on no command',
   },
@@ -69,7 +69,7 @@ const finerRules: readonly FinerRule[] = [
   {
     from: /^cli\/ui\/web\/(?!assets\.ts)/,
     forbidden:
-      /^(?!cli\/ui\/(web|model)\/|cli\/framework\/suggested\/shell-quote|cli\/output\/(tables\/fitting|text\/numbers)|data\/values\/(json-|invisible)|platform\/(plural|time\/durations|operating-error))/,
+      /^(?!cli\/ui\/(web|model)\/|cli\/command-line\/arguments\/shell-quote|cli\/output\/(tables\/fitting|text\/numbers)|data\/values\/(json-|invisible)|platform\/(plural|time\/durations|operating-error))/,
     reason: 'the web UI runs in a browser',
   },
   {
@@ -147,20 +147,6 @@ const levelsByFolder: Readonly<Record<string, readonly string[]>> = {
     'keyspace recovery',
     'mirror',
   ],
-  'cli/framework/': [
-    'errors yaml-library',
-    'arguments',
-    'flags',
-    'io',
-    'command',
-    'cluster process resolve-command terminal',
-    'manual suggested',
-    'completion contexts sources',
-    'mistakes',
-    'command-run plans',
-    'hints',
-    'log',
-  ],
 }
 
 /** Two parts of one level may not import each other either, so no parts can form a cycle. */
@@ -194,12 +180,12 @@ const packages: Readonly<Record<string, readonly string[]>> = {
   'cli-table3': ['cli/output'],
   'crc-32': ['data/snapshot'],
   yauzl: ['data/snapshot'],
-  commander: ['cli/framework', 'cli/commands'],
+  commander: ['cli/command-line', 'cli/help', 'cli/advice', 'cli/commands'],
   diff: ['cli/output'],
   'cross-spawn': ['platform'],
   etcd3: ['connection', 'sdk/test-server'],
   'https-proxy-agent': ['data/s3'],
-  ora: ['cli/framework'],
+  ora: ['cli/runtime'],
   preact: ['cli/ui/web'],
   'properties-file': ['data/documents'],
   socks: ['connection'],
@@ -207,7 +193,7 @@ const packages: Readonly<Record<string, readonly string[]>> = {
   'get-east-asian-width': ['cli/output'],
   vitest: ['sdk/test-server'],
   ws: ['server/http'],
-  yaml: ['cli/framework', 'cli/commands', 'data/documents', 'data/keyspace'],
+  yaml: ['cli/runtime', 'cli/commands', 'data/documents', 'data/keyspace'],
 }
 
 const layerOf = (name: string): string => name.split('/')[0] ?? ''
@@ -275,10 +261,6 @@ describe('the checks', () => {
     ['src/data/access/a.ts', "import type { X } from '../keyspace/a.js'"],
     ['src/data/values/a.ts', "const x = await import('../snapshot/a.js')"],
     ['src/data/new/a.ts', "import { x } from '../claim/a.js'"],
-    ['src/cli/framework/flags/a.ts', "import { x } from '../command.js'"],
-    ['src/cli/framework/sources/a.ts', "import type { X } from '../contexts/a.js'"],
-    ['src/cli/framework/mistakes/a.ts', "const x = await import('../hints/a.js')"],
-    ['src/cli/framework/a.ts', "import { x } from './errors.js'"],
     ['src/health/a.ts', "import { x } from '../data/backup/a.js'"],
     ['src/storage/a.ts', "export { x } from '../server/node.js'"],
     ['src/server/raft/a.ts', "import type { Clock } from '../../platform/clock.js'"],
@@ -299,8 +281,6 @@ describe('the checks', () => {
     ['src/server/raft/a.ts', "// import fs from 'node:fs'"],
     ['src/data/salvage/a.ts', "import { x } from '../snapshot/a.js'"],
     ['src/data/snapshot/file/a.ts', "import { x } from '../keys/a.js'"],
-    ['src/cli/framework/command-run.ts', "import { x } from './command-run/a.js'"],
-    ['src/cli/framework/log/a.ts', "import { x } from '../hints/a.js'"],
     ['src/cli/commands/server.ts', "import '../../server/server.js'"],
   ])('accept in %s: %s', (name, text) => {
     expect(importViolations({ name, text })).toEqual([])

@@ -1,8 +1,8 @@
 // `alarm list` and `alarm disarm` show and clear the alarms that members have raised.
 
 import { AlarmRequest_AlarmAction as Action } from '../../protocol/etcd/gen/rpc_maintenance.js'
-import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
-import { defineGroup, refuseArgs, subcommand } from '../framework/command.js'
+import { defineGroup, refuseArgs, subcommand } from '../command.js'
+import { requireSingleCluster } from '../runtime/cluster/single-cluster.js'
 import { disarmAlarms } from './alarm/disarm.js'
 
 export const alarmCommand = defineGroup({

@@ -1,7 +1,7 @@
 // `backup follow|status|verify|prune` manages a continuous backup, which records every change to a
 // cluster. This module contains only the command-line interface, not the backup format.
 
-import { defineGroup, subcommand } from '../framework/command.js'
+import { defineGroup, subcommand } from '../command.js'
 import { followCommand } from './backup/follow.js'
 import { pruneCommand } from './backup/prune.js'
 import { backupStatusCommand } from './backup/status.js'

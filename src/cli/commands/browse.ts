@@ -1,9 +1,9 @@
 // `browse [key|prefix]` opens the terminal UI for viewing, editing and restoring keys and their
 // history. Every change is previewed first and can be undone.
 
-import { bytesToArg } from '../framework/arguments/argument.js'
-import { argToBytes, CommandError, defineCommand } from '../framework/command.js'
-import { fromFlag } from '../framework/sources/sources.js'
+import { argToBytes, CommandError, defineCommand } from '../command.js'
+import { bytesToArg } from '../command-line/arguments/argument.js'
+import { fromFlag } from '../runtime/sources/sources.js'
 import { UndoSummary } from '../ui/model/editing/undo-summary.js'
 import { screenDeps } from '../ui/terminal/screen-deps.js'
 import { withDistinctMessages } from './ui/distinct-messages.js'

@@ -1,10 +1,10 @@
 // `check perf` and `check datascale` run load tests against a cluster and evaluate the results.
 
 import { ownValue } from '../../platform/own-value.js'
-import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
-import { anyText } from '../framework/arguments/flag-values.js'
-import { defineGroup, subcommand } from '../framework/command.js'
-import { etcdctlChoice } from '../framework/flags/etcdctl-choice.js'
+import { defineGroup, subcommand } from '../command.js'
+import type { ArgsDeclaration, FlagsOf } from '../command-line/arguments/declaration.js'
+import { anyText } from '../command-line/arguments/flag-values.js'
+import { etcdctlChoice } from '../command-line/flags/etcdctl-choice.js'
 import { type DatascaleOptions, runDatascale } from './check/datascale.js'
 import { type PerfOptions, runPerf } from './check/perf.js'
 import type { CheckOptions } from './check/setup.js'

@@ -1,8 +1,8 @@
 // `compaction <revision>` discards the history of all keys before a revision.
 
-import { parseDecimalInt64, ValueError } from '../framework/arguments/flag-values.js'
-import { requireOneArg } from '../framework/arguments/text-argument.js'
-import { defineCommand, UsageError } from '../framework/command.js'
+import { defineCommand, UsageError } from '../command.js'
+import { parseDecimalInt64, ValueError } from '../command-line/arguments/flag-values.js'
+import { requireOneArg } from '../command-line/arguments/text-argument.js'
 import { type CompactionOptions, compact } from './compaction/compact.js'
 import { checkKeep, parseKeep } from './compaction/keep.js'
 

@@ -1,11 +1,11 @@
 // `completion bash|zsh|fish|powershell` prints a shell completion script. To get its candidates,
 // the script calls the hidden subcommand `completion offers`; see `completion-scripts.ts`.
 
-import { ParseError } from '../framework/arguments/parse.js'
-import { defineCommand, goQuote } from '../framework/command.js'
-import { bash, fish, powershell, zsh } from '../framework/completion/completion-scripts.js'
-import { shellNames } from '../framework/completion/typed-line.js'
-import type { CommandEntry } from '../framework/resolve-command.js'
+import { defineCommand, goQuote } from '../command.js'
+import { ParseError } from '../command-line/arguments/parse.js'
+import type { CommandEntry } from '../command-line/resolve-command.js'
+import { bash, fish, powershell, zsh } from '../help/completion/completion-scripts.js'
+import { shellNames } from '../help/completion/typed-line.js'
 
 const scripts = { bash, zsh, fish, powershell }
 

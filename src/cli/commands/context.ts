@@ -5,9 +5,6 @@ import type { GuardRules } from '../../connection/contracts/guard.js'
 import { parseS3Location } from '../../data/s3/location.js'
 import { absolutePath } from '../../platform/files/absolute-path.js'
 import { listWithoutUserInfo } from '../../platform/user-info.js'
-import type { ArgsDeclaration } from '../framework/arguments/declaration.js'
-import { emptyMeans, textOf } from '../framework/arguments/flag-values.js'
-import { requireOneArg } from '../framework/arguments/text-argument.js'
 import {
   type CommandContext,
   defineGroup,
@@ -15,17 +12,20 @@ import {
   refuseArgs,
   subcommand,
   UsageError,
-} from '../framework/command.js'
-import { type ContextFields, updateContextsFile } from '../framework/contexts/edit.js'
-import { type Contexts, readContexts } from '../framework/contexts/file.js'
-import { findGuards } from '../framework/contexts/guards.js'
-import { locateContextsFile } from '../framework/flags/contexts-location.js'
-import type { ClusterContext, Settings } from '../framework/flags/global-flags.js'
-import { describeOrigin, formatSetting } from '../framework/flags/settings.js'
-import { formatSuggestedCommand } from '../framework/suggested/suggested-command.js'
+} from '../command.js'
+import type { ArgsDeclaration } from '../command-line/arguments/declaration.js'
+import { emptyMeans, textOf } from '../command-line/arguments/flag-values.js'
+import { requireOneArg } from '../command-line/arguments/text-argument.js'
+import { locateContextsFile } from '../command-line/flags/contexts-location.js'
+import type { ClusterContext, Settings } from '../command-line/flags/global-flags.js'
+import { describeOrigin, formatSetting } from '../command-line/flags/settings.js'
 import { booleanKind, type Column } from '../output/columns/column.js'
 import type { SimpleRowWriter } from '../output/row-list.js'
 import { textWidth } from '../output/text/text-width.js'
+import { type ContextFields, updateContextsFile } from '../runtime/contexts/edit.js'
+import { type Contexts, readContexts } from '../runtime/contexts/file.js'
+import { findGuards } from '../runtime/contexts/guards.js'
+import { formatSuggestedCommand } from '../runtime/suggested/suggested-command.js'
 import { fieldsFromEnv, fieldsFromFlags } from './context/fields.js'
 import { kubeadmFolder, readKubeadmFields } from './context/kubeadm.js'
 import {

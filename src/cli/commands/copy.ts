@@ -22,10 +22,11 @@ import {
   CommandError,
   defineCommand,
   UsageError,
-} from '../framework/command.js'
-import { parseClusterFlag, separatorFlag } from '../framework/flags/source-flag.js'
-import { checkHasKeys } from '../framework/mistakes/empty-sources.js'
-import { checkPrunedDestination } from '../framework/mistakes/pruned-destination.js'
+} from '../command.js'
+import { parseClusterFlag, separatorFlag } from '../command-line/flags/source-flag.js'
+import { displayText } from '../output/text/display-text.js'
+import { checkHasKeys } from '../runtime/guards/empty-sources.js'
+import { checkPrunedDestination } from '../runtime/guards/pruned-destination.js'
 import {
   declarePlanFlags,
   executePlan,
@@ -33,12 +34,11 @@ import {
   type PlanFlags,
   planFormats,
   planRows,
-} from '../framework/plans/execute-plan.js'
-import { type Destination, openDestination } from '../framework/sources/destination.js'
-import { folderPrefixFlag, parseFolder } from '../framework/sources/folder-flags.js'
-import { type Location, resolveLocation } from '../framework/sources/location.js'
-import { fromFlag, withSource } from '../framework/sources/sources.js'
-import { displayText } from '../output/text/display-text.js'
+} from '../runtime/plans/execute-plan.js'
+import { type Destination, openDestination } from '../runtime/sources/destination.js'
+import { folderPrefixFlag, parseFolder } from '../runtime/sources/folder-flags.js'
+import { type Location, resolveLocation } from '../runtime/sources/location.js'
+import { fromFlag, withSource } from '../runtime/sources/sources.js'
 
 export interface CopyOptions extends PlanFlags {
   /** The prefix whose keys are copied. */

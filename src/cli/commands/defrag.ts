@@ -5,20 +5,15 @@
 import { errorMessage } from '../../platform/error-message.js'
 import { ExitCode } from '../../platform/process/exit-codes.js'
 import { formatGoDuration } from '../../protocol/etcd/duration.js'
+import { type CommandContext, CommandExit, defineCommand, UsageError } from '../command.js'
 import {
   type EndpointTarget,
   elapsedNs,
   isFatalError,
   listEndpoints,
   withEndpoint,
-} from '../framework/cluster/endpoints.js'
-import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
-import {
-  type CommandContext,
-  CommandExit,
-  defineCommand,
-  UsageError,
-} from '../framework/command.js'
+} from '../runtime/cluster/endpoints.js'
+import { requireSingleCluster } from '../runtime/cluster/single-cluster.js'
 import { checkKeep, parseKeep } from './compaction/keep.js'
 import {
   type MinFree,
@@ -166,7 +161,7 @@ async function defragmentEach(
       await ctx.out.write(`Finished defragmenting etcd member[${endpoint}]. ${took}\n`)
     } else {
       failureCount++
-      const { explainEndpointError } = await import('../framework/hints/explain-error.js')
+      const { explainEndpointError } = await import('../advice/explain-error.js')
       const reason = errorMessage(failure.error)
       ctx.writeStderr(await explainEndpointError(failure.error, ctx))
       ctx.writeStderr(`Failed to defragment etcd member[${endpoint}]. ${took}. (${reason})\n`)

@@ -4,23 +4,23 @@
 // A plain `del KEY` does not run this code: see `fast-path/commands.ts`.
 
 import type { KeyRange } from '../../protocol/etcd/key-range.js'
+import { type CommandContext, defineCommand, goQuote, UsageError } from '../command.js'
 import {
   type ArgsDeclaration,
   describeEmpty,
   type FlagsOf,
-} from '../framework/arguments/declaration.js'
-import { onlyPattern, withKind } from '../framework/arguments/flag-values.js'
-import { type CommandContext, defineCommand, goQuote, UsageError } from '../framework/command.js'
-import { declareWhereFlags } from '../framework/flags/check-flags.js'
+} from '../command-line/arguments/declaration.js'
+import { onlyPattern, withKind } from '../command-line/arguments/flag-values.js'
+import { needsExplanation } from '../command-line/checks/key-checks.js'
+import { declareWhereFlags } from '../command-line/flags/check-flags.js'
 import {
   checkRangeFlags,
   declareRangeArgs,
   type KeyArgs,
   keyRangeFromArgs,
   toKeyArgs,
-} from '../framework/flags/range-flags.js'
-import { needsExplanation } from '../framework/mistakes/key-checks.js'
-import { mayAsk } from '../framework/terminal/may-ask.js'
+} from '../command-line/flags/range-flags.js'
+import { mayAsk } from '../runtime/terminal/may-ask.js'
 import type { Selectors } from './del/selection.js'
 
 export type DelFlags = FlagsOf<typeof declareArgs>
@@ -109,7 +109,7 @@ async function explainNoDeletion(
   // `find` lists the keys below its argument, so scripts expect the same of these selectors.
   const isDecisive = selectors !== undefined
   if (!needsExplanation(ctx, { ...keyArgs, isDecisive })) return
-  const { explainNoKeys } = await import('../framework/mistakes/no-keys.js')
+  const { explainNoKeys } = await import('../runtime/guards/no-keys.js')
   // The hint for a plain `del` has a command that deletes the whole prefix.
   const command = isDryRun || selectors ? 'del with flags' : 'del'
   await explainNoKeys(ctx, {

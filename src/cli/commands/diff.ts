@@ -15,30 +15,24 @@ import { readRanges } from '../../data/keyspace/sources/read-ranges.js'
 import type { Source } from '../../data/keyspace/sources/source.js'
 import type { SourceSpec } from '../../data/keyspace/sources/source-spec.js'
 import { ExitCode } from '../../platform/process/exit-codes.js'
-import { anyText } from '../framework/arguments/flag-values.js'
-import {
-  argToBytes,
-  CommandError,
-  CommandExit,
-  defineCommand,
-  UsageError,
-} from '../framework/command.js'
+import { argToBytes, CommandError, CommandExit, defineCommand, UsageError } from '../command.js'
+import { anyText } from '../command-line/arguments/flag-values.js'
 import {
   encryptionConfigFlag,
   managedFieldsFlag,
   parseDecodeOptions,
-} from '../framework/flags/decode-flags.js'
-import { forceFlag, inputFormatFlag, listsFlag } from '../framework/flags/input-flags.js'
-import { separatorFlag } from '../framework/flags/source-flag.js'
-import { checkHasKeys } from '../framework/mistakes/empty-sources.js'
-import { type NamedKeys, type Side, withSide } from '../framework/sources/diff-sides.js'
-import { folderPrefixFlag, parseFolder } from '../framework/sources/folder-flags.js'
-import { parseSourceFlag } from '../framework/sources/sources.js'
+} from '../command-line/flags/decode-flags.js'
+import { forceFlag, inputFormatFlag, listsFlag } from '../command-line/flags/input-flags.js'
+import { separatorFlag } from '../command-line/flags/source-flag.js'
 import { changeColumns, createChangeWriter, noChanges } from '../output/changes/change-rows.js'
 import { loadValueComparer } from '../output/changes/load-comparer.js'
 import type { ValueChange } from '../output/changes/value-change.js'
 import { changeRetention } from '../output/selection/key-retention.js'
 import { displayText } from '../output/text/display-text.js'
+import { checkHasKeys } from '../runtime/guards/empty-sources.js'
+import { type NamedKeys, type Side, withSide } from '../runtime/sources/diff-sides.js'
+import { folderPrefixFlag, parseFolder } from '../runtime/sources/folder-flags.js'
+import { parseSourceFlag } from '../runtime/sources/sources.js'
 
 export interface DiffOptions extends Pick<Side, 'format' | 'lists' | 'force'> {
   /** The prefix on the new side, and also on the old side unless `before` is set. */

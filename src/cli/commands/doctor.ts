@@ -5,17 +5,17 @@
 
 import { diagnosisSteps } from '../../connection/diagnosis/diagnosis.js'
 import { detectMixedClusters } from '../../health/cluster-view.js'
-import { parseShortDurationMs, textOf, withKind } from '../framework/arguments/flag-values.js'
+import { type CommandContext, defineCommand, UsageError } from '../command.js'
+import { parseShortDurationMs, textOf, withKind } from '../command-line/arguments/flag-values.js'
+import { metricsEndpointsFlag } from '../command-line/flags/metrics-flag.js'
 import {
   createQueryDeps,
   type MemberTimeout,
   memberTimeoutMs,
   timeoutFromFlag,
-} from '../framework/cluster/member-timeout.js'
-import { type CommandContext, defineCommand, UsageError } from '../framework/command.js'
-import { metricsEndpointsFlag } from '../framework/flags/metrics-flag.js'
-import { resolveLocation } from '../framework/sources/location.js'
-import { parseSourceFlag, withSource } from '../framework/sources/sources.js'
+} from '../runtime/cluster/member-timeout.js'
+import { resolveLocation } from '../runtime/sources/location.js'
+import { parseSourceFlag, withSource } from '../runtime/sources/sources.js'
 import { checkBackup } from './doctor/backup.js'
 import { checkClientCertificate, checkPeerCertificates } from './doctor/certificates.js'
 import { addMemberCopy, asksForRecovery, type CheckedPaths } from './doctor/checked-paths.js'

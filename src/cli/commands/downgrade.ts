@@ -1,7 +1,7 @@
 // `downgrade validate|enable|cancel` prepares a cluster for members of an older version.
 import { DowngradeRequest_DowngradeAction as Action } from '../../protocol/etcd/gen/rpc.js'
-import { requireUtf8 } from '../framework/arguments/text-argument.js'
-import { type CommandContext, defineGroup, subcommand, UsageError } from '../framework/command.js'
+import { type CommandContext, defineGroup, subcommand, UsageError } from '../command.js'
+import { requireUtf8 } from '../command-line/arguments/text-argument.js'
 
 export interface DowngradeOptions {
   action: 'validate' | 'enable' | 'cancel'

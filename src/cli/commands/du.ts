@@ -9,18 +9,18 @@ import {
   measureDirectory,
   totalBytes,
 } from '../../data/keyspace/listing/directory-usage.js'
-import { parseWholeNumber } from '../framework/arguments/flag-values.js'
-import { defineCommand, UsageError } from '../framework/command.js'
-import { sortByFlag } from '../framework/flags/sort-flags.js'
-import { separatorFlag } from '../framework/flags/source-flag.js'
-import { reportNoKeys } from '../framework/mistakes/keys-below.js'
-import { folderPrefixFlag, parseFolder } from '../framework/sources/folder-flags.js'
-import { fromFlag, withSource } from '../framework/sources/sources.js'
+import { defineCommand, UsageError } from '../command.js'
+import { parseWholeNumber } from '../command-line/arguments/flag-values.js'
+import { sortByFlag } from '../command-line/flags/sort-flags.js'
+import { separatorFlag } from '../command-line/flags/source-flag.js'
 import { bytesKind, type Column, countKind } from '../output/columns/column.js'
 import { findWord } from '../output/plan.js'
 import type { RowOrder } from '../output/selection/select-rows.js'
 import { loadSorting } from '../output/stages.js'
 import { humanSize } from '../output/text/numbers.js'
+import { reportNoKeys } from '../runtime/guards/keys-below.js'
+import { folderPrefixFlag, parseFolder } from '../runtime/sources/folder-flags.js'
+import { fromFlag, withSource } from '../runtime/sources/sources.js'
 
 const sortWords = ['size', 'keys'] as const
 

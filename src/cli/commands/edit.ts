@@ -5,18 +5,13 @@ import { planChange } from '../../data/keyspace/plans/plan.js'
 import { indentForEditing } from '../../data/values/json-layout.js'
 import { startChild } from '../../platform/process/child-process.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
-import { requireOneArg } from '../framework/arguments/text-argument.js'
-import {
-  argToBytes,
-  type CommandContext,
-  CommandError,
-  defineCommand,
-} from '../framework/command.js'
-import { executePlan } from '../framework/plans/execute-plan.js'
-import { describeChildFailure } from '../framework/process/child-process.js'
-import { openDestination } from '../framework/sources/destination.js'
-import { shellQuote } from '../framework/suggested/shell-quote.js'
+import { argToBytes, type CommandContext, CommandError, defineCommand } from '../command.js'
+import { shellQuote } from '../command-line/arguments/shell-quote.js'
+import { requireOneArg } from '../command-line/arguments/text-argument.js'
 import { displayText } from '../output/text/display-text.js'
+import { executePlan } from '../runtime/plans/execute-plan.js'
+import { describeChildFailure } from '../runtime/process/child-process.js'
+import { openDestination } from '../runtime/sources/destination.js'
 import { createDraft, type Draft } from './edit/draft.js'
 import { requireEditable } from './edit/editable.js'
 import { detectSyntax, type ValueSyntax } from './edit/value-syntax.js'

@@ -11,20 +11,20 @@ import { defaultSessionTtlSeconds, type Session } from '../../connection/concurr
 import type { Connection } from '../../connection/connect.js'
 import { UnsupportedError } from '../../connection/errors.js'
 import { LinkedAbortController } from '../../platform/abort/linked-abort.js'
-import { anyText } from '../framework/arguments/flag-values.js'
 import {
   argToBytes,
   type CommandContext,
   CommandError,
   defineCommand,
   UsageError,
-} from '../framework/command.js'
-import { reportOutages, scheduleWaitingNotice } from '../framework/hints/waiting-notice.js'
+} from '../command.js'
+import { anyText } from '../command-line/arguments/flag-values.js'
 import {
   catchInterrupts,
   type InterruptHandler,
   waitForAbort,
-} from '../framework/process/interrupts.js'
+} from '../runtime/process/interrupts.js'
+import { reportOutages, scheduleWaitingNotice } from '../runtime/waiting-notice.js'
 import { withQueuedSession } from './lock/queued-session.js'
 
 export interface ElectOptions {

@@ -16,16 +16,6 @@ import type {
 import { AlarmType } from '../../protocol/etcd/gen/rpc_alarm_type.js'
 import { AlarmRequest_AlarmAction as Action } from '../../protocol/etcd/gen/rpc_maintenance.js'
 import { EtcdError, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
-import { parseBool, parseInt64 } from '../framework/arguments/flag-values.js'
-import {
-  connectToEndpoint,
-  type EndpointTarget,
-  elapsedNs,
-  isFatalError,
-  listEndpoints,
-  withEndpoint,
-} from '../framework/cluster/endpoints.js'
-import { describeMixedClusters } from '../framework/cluster/single-cluster.js'
 import {
   type CommandContext,
   CommandError,
@@ -36,10 +26,20 @@ import {
   goQuote,
   subcommand,
   UsageError,
-} from '../framework/command.js'
-import { parseEnvVariable } from '../framework/flags/settings.js'
+} from '../command.js'
+import { parseBool, parseInt64 } from '../command-line/arguments/flag-values.js'
+import { parseEnvVariable } from '../command-line/flags/settings.js'
 import { alarmName } from '../output/formats/response-text.js'
 import type { EndpointHealth, EndpointResponse } from '../output/result.js'
+import {
+  connectToEndpoint,
+  type EndpointTarget,
+  elapsedNs,
+  isFatalError,
+  listEndpoints,
+  withEndpoint,
+} from '../runtime/cluster/endpoints.js'
+import { describeMixedClusters } from '../runtime/cluster/single-cluster.js'
 
 export interface EndpointOptions {
   /**

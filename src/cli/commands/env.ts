@@ -4,12 +4,12 @@
 import { type EnvVariable, readEnvVariables } from '../../data/keyspace/export/env-variables.js'
 import { coveredDirectory } from '../../data/keyspace/key-directory.js'
 import { quoteGoString } from '../../protocol/etcd/quote.js'
-import { CommandError, defineCommand, UsageError } from '../framework/command.js'
-import { separatorFlag } from '../framework/flags/source-flag.js'
-import { throwIfFailed } from '../framework/process/child-process.js'
-import { supervise } from '../framework/process/supervisor.js'
-import { folderPrefixFlag, parseFolder } from '../framework/sources/folder-flags.js'
-import { fromFlag, withSource } from '../framework/sources/sources.js'
+import { CommandError, defineCommand, UsageError } from '../command.js'
+import { separatorFlag } from '../command-line/flags/source-flag.js'
+import { throwIfFailed } from '../runtime/process/child-process.js'
+import { supervise } from '../runtime/process/supervisor.js'
+import { folderPrefixFlag, parseFolder } from '../runtime/sources/folder-flags.js'
+import { fromFlag, withSource } from '../runtime/sources/sources.js'
 
 export const envCommand = defineCommand({
   printsData: true,

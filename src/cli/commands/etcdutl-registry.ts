@@ -1,6 +1,6 @@
 // This module lists the commands that are available when the CLI is invoked as etcdutl. None of
 // them needs a server.
-import type { CommandEntry } from '../framework/resolve-command.js'
+import type { CommandEntry } from '../command-line/resolve-command.js'
 
 const maintenance = 'Cluster maintenance commands'
 const utility = 'Utility commands'
@@ -46,7 +46,6 @@ export const etcdutlRegistry: readonly CommandEntry[] = [
     name: 'help',
     summary: 'Prints help about a command',
     helpSection: utility,
-    load: async () =>
-      (await import('../framework/manual/help.js')).createHelpCommand(etcdutlRegistry),
+    load: async () => (await import('../help/help.js')).createHelpCommand(etcdutlRegistry),
   },
 ]

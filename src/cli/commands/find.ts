@@ -7,23 +7,23 @@ import {
   type Search,
 } from '../../data/keyspace/search/search-filter.js'
 import { formatCount } from '../../platform/plural.js'
-import { parseWholeNumber, textOf } from '../framework/arguments/flag-values.js'
-import { argToBytes, defineCommand, parseLeaseId, UsageError } from '../framework/command.js'
+import { argToBytes, defineCommand, parseLeaseId, UsageError } from '../command.js'
+import { parseWholeNumber, textOf } from '../command-line/arguments/flag-values.js'
 import {
   encryptionConfigFlag,
   managedFieldsFlag,
   parseDecodeOptions,
-} from '../framework/flags/decode-flags.js'
-import { parseSizeBytes } from '../framework/flags/size-flag.js'
-import { sortByFlag } from '../framework/flags/sort-flags.js'
-import { separatorFlag } from '../framework/flags/source-flag.js'
-import { checkDeletedFlags, sinceFlag } from '../framework/sources/deleted-flags.js'
-import { anyPrefixFlag, toKeysWithPrefix } from '../framework/sources/folder-flags.js'
-import { RemainingTtls } from '../framework/sources/remaining-ttls.js'
-import { currentClusterOf, fromFlag, withSource } from '../framework/sources/sources.js'
+} from '../command-line/flags/decode-flags.js'
+import { parseSizeBytes } from '../command-line/flags/size-flag.js'
+import { sortByFlag } from '../command-line/flags/sort-flags.js'
+import { separatorFlag } from '../command-line/flags/source-flag.js'
 import type { KeyValueRow } from '../output/columns/key-value-columns.js'
 import { findWord } from '../output/plan.js'
 import type { SimpleRowWriter } from '../output/row-list.js'
+import { checkDeletedFlags, sinceFlag } from '../runtime/sources/deleted-flags.js'
+import { anyPrefixFlag, toKeysWithPrefix } from '../runtime/sources/folder-flags.js'
+import { RemainingTtls } from '../runtime/sources/remaining-ttls.js'
+import { currentClusterOf, fromFlag, withSource } from '../runtime/sources/sources.js'
 import { printKeys } from './find/existing.js'
 import { foundColumns, sortWords } from './find/listing.js'
 import { parseGlob, parseRegex, parseSubstring, toKeySearch } from './find/patterns.js'

@@ -4,8 +4,6 @@
 //
 // A plain `get KEY` does not run this code: see `fast-path/commands.ts`.
 
-import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
-import { anyText, emptyMeans, parseInt64, textOf } from '../framework/arguments/flag-values.js'
 import {
   argToBytes,
   type CommandContext,
@@ -15,24 +13,26 @@ import {
   defineCommand,
   goQuote,
   UsageError,
-} from '../framework/command.js'
-import { declareCheckFlags } from '../framework/flags/check-flags.js'
+} from '../command.js'
+import type { ArgsDeclaration, FlagsOf } from '../command-line/arguments/declaration.js'
+import { anyText, emptyMeans, parseInt64, textOf } from '../command-line/arguments/flag-values.js'
+import { declareCheckFlags } from '../command-line/flags/check-flags.js'
 import {
   encryptionConfigFlag,
   managedFieldsFlag,
   parseDecodeOptions,
-} from '../framework/flags/decode-flags.js'
-import { consistency } from '../framework/flags/etcdctl-choice.js'
-import { checkExpectedCount } from '../framework/flags/expected-count.js'
+} from '../command-line/flags/decode-flags.js'
+import { consistency } from '../command-line/flags/etcdctl-choice.js'
 import {
   allKeysHint,
   checkRangeFlags,
   keyRangeFromArgs,
   toKeyArgs,
-} from '../framework/flags/range-flags.js'
-import { fromFlag } from '../framework/flags/source-flag.js'
+} from '../command-line/flags/range-flags.js'
+import { fromFlag } from '../command-line/flags/source-flag.js'
 import { withoutTitle } from '../output/selection/column-titles.js'
 import { isValuePath } from '../output/selection/field-names.js'
+import { checkExpectedCount } from '../runtime/guards/expected-count.js'
 import { type HintOptions, withHints } from './get/hints.js'
 import { checkRawFlags, printRawValue } from './get/raw.js'
 import {

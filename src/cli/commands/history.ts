@@ -11,27 +11,13 @@ import {
   decodeFlagHelp,
   defineCommand,
   UsageError,
-} from '../framework/command.js'
+} from '../command.js'
 import {
   encryptionConfigFlag,
   managedFieldsFlag,
   parseDecodeOptions,
-} from '../framework/flags/decode-flags.js'
-import { separatorFlag } from '../framework/flags/source-flag.js'
-import {
-  describeKeysBelow,
-  refuseKeysBelow,
-  reportNoKeys,
-} from '../framework/mistakes/keys-below.js'
-import {
-  parsePeriodBound,
-  refuseCheckAcrossGap,
-  requireCompletePeriod,
-} from '../framework/sources/deleted-flags.js'
-import { anyPrefixFlag, toKeysWithPrefix } from '../framework/sources/folder-flags.js'
-import { resolveLocation } from '../framework/sources/location.js'
-import { fromFlag, parseSeparator, printNotices, withSource } from '../framework/sources/sources.js'
-import { suggestSeparator } from '../framework/suggested/suggested-command.js'
+} from '../command-line/flags/decode-flags.js'
+import { separatorFlag } from '../command-line/flags/source-flag.js'
 import {
   createHistoryWriter,
   formatHistoryHeader,
@@ -45,6 +31,16 @@ import { type EventRow, eventColumns } from '../output/columns/key-value-columns
 import { eventRetention } from '../output/selection/key-retention.js'
 import { loadTerminal } from '../output/terminal.js'
 import { displayText } from '../output/text/display-text.js'
+import { describeKeysBelow, refuseKeysBelow, reportNoKeys } from '../runtime/guards/keys-below.js'
+import {
+  parsePeriodBound,
+  refuseCheckAcrossGap,
+  requireCompletePeriod,
+} from '../runtime/sources/deleted-flags.js'
+import { anyPrefixFlag, toKeysWithPrefix } from '../runtime/sources/folder-flags.js'
+import { resolveLocation } from '../runtime/sources/location.js'
+import { fromFlag, parseSeparator, printNotices, withSource } from '../runtime/sources/sources.js'
+import { suggestSeparator } from '../runtime/suggested/suggested-command.js'
 import { withLimitedGarbage } from './history/garbage.js'
 import {
   type PreviousValues,

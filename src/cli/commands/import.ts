@@ -18,21 +18,21 @@ import {
   checkPrunePlan,
   requirePrunableInput,
 } from '../../data/keyspace/import/prune-guards.js'
-import { anyText } from '../framework/arguments/flag-values.js'
-import { requireOneArg } from '../framework/arguments/text-argument.js'
-import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
-import { forceFlag, inputFormatFlag, listsFlag } from '../framework/flags/input-flags.js'
-import { checkPrunedDestination } from '../framework/mistakes/pruned-destination.js'
+import { argToBytes, type CommandContext, defineCommand, UsageError } from '../command.js'
+import { anyText } from '../command-line/arguments/flag-values.js'
+import { requireOneArg } from '../command-line/arguments/text-argument.js'
+import { forceFlag, inputFormatFlag, listsFlag } from '../command-line/flags/input-flags.js'
+import { displayText } from '../output/text/display-text.js'
+import { checkPrunedDestination } from '../runtime/guards/pruned-destination.js'
 import {
   declarePlanFlags,
   executePlan,
   type PlanFlags,
   planFormats,
   planRows,
-} from '../framework/plans/execute-plan.js'
-import { openDestination } from '../framework/sources/destination.js'
-import { parseSeparator, reportInputMistakes, withSource } from '../framework/sources/sources.js'
-import { displayText } from '../output/text/display-text.js'
+} from '../runtime/plans/execute-plan.js'
+import { openDestination } from '../runtime/sources/destination.js'
+import { parseSeparator, reportInputMistakes, withSource } from '../runtime/sources/sources.js'
 
 export interface ImportOptions extends PlanFlags, Pick<InputOptions, 'format' | 'lists' | 'force'> {
   file: string

@@ -3,9 +3,6 @@
 
 import type { Connection } from '../../connection/connect.js'
 import { errorMessage } from '../../platform/error-message.js'
-import { parseDecimalInt64, ValueError } from '../framework/arguments/flag-values.js'
-import { requireOneArg } from '../framework/arguments/text-argument.js'
-import { durationToSeconds } from '../framework/arguments/ttl-argument.js'
 import {
   type CommandContext,
   CommandError,
@@ -13,7 +10,10 @@ import {
   parseLeaseId,
   subcommand,
   UsageError,
-} from '../framework/command.js'
+} from '../command.js'
+import { parseDecimalInt64, ValueError } from '../command-line/arguments/flag-values.js'
+import { requireOneArg } from '../command-line/arguments/text-argument.js'
+import { durationToSeconds } from '../command-line/arguments/ttl-argument.js'
 
 interface LeaseOptions {
   /** The lease ID in decimal. */

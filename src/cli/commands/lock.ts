@@ -18,8 +18,6 @@ import type { Connection } from '../../connection/connect.js'
 import { ContextError } from '../../platform/abort/context-error.js'
 import type { ChildExit } from '../../platform/process/child-process.js'
 import { ExitCode } from '../../platform/process/exit-codes.js'
-import { anyText, parseSafeInt, parseShortDurationMs } from '../framework/arguments/flag-values.js'
-import { durationToSeconds } from '../framework/arguments/ttl-argument.js'
 import {
   argToBytes,
   bytesToArg,
@@ -29,11 +27,17 @@ import {
   defineCommand,
   goQuote,
   UsageError,
-} from '../framework/command.js'
-import { reportOutages, scheduleWaitingNotice } from '../framework/hints/waiting-notice.js'
-import { describeChildFailure } from '../framework/process/child-process.js'
-import { type InterruptHandler, waitForAbort } from '../framework/process/interrupts.js'
-import { supervise } from '../framework/process/supervisor.js'
+} from '../command.js'
+import {
+  anyText,
+  parseSafeInt,
+  parseShortDurationMs,
+} from '../command-line/arguments/flag-values.js'
+import { durationToSeconds } from '../command-line/arguments/ttl-argument.js'
+import { describeChildFailure } from '../runtime/process/child-process.js'
+import { type InterruptHandler, waitForAbort } from '../runtime/process/interrupts.js'
+import { supervise } from '../runtime/process/supervisor.js'
+import { reportOutages, scheduleWaitingNotice } from '../runtime/waiting-notice.js'
 import { watchForLoss } from './lock/loss.js'
 import { withQueuedSession } from './lock/queued-session.js'
 

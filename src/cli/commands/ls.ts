@@ -4,14 +4,14 @@
 import { type DirectoryEntry, listDirectory } from '../../data/keyspace/listing/list-directory.js'
 import type { Source } from '../../data/keyspace/sources/source.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
-import { parseWholeNumber } from '../framework/arguments/flag-values.js'
-import { defineCommand, UsageError } from '../framework/command.js'
-import { separatorFlag } from '../framework/flags/source-flag.js'
-import { reportNoKeys } from '../framework/mistakes/keys-below.js'
-import { folderPrefixFlag, parseFolder } from '../framework/sources/folder-flags.js'
-import { fromFlag, withSource } from '../framework/sources/sources.js'
+import { defineCommand, UsageError } from '../command.js'
+import { parseWholeNumber } from '../command-line/arguments/flag-values.js'
+import { separatorFlag } from '../command-line/flags/source-flag.js'
 import { type Column, countKind, requestedColumn } from '../output/columns/column.js'
 import { displayText } from '../output/text/display-text.js'
+import { reportNoKeys } from '../runtime/guards/keys-below.js'
+import { folderPrefixFlag, parseFolder } from '../runtime/sources/folder-flags.js'
+import { fromFlag, withSource } from '../runtime/sources/sources.js'
 
 interface ListingRow extends DirectoryEntry {
   keyCount?: number

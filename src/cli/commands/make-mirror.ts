@@ -16,7 +16,14 @@ import { withoutUserInfo } from '../../platform/user-info.js'
 import { type Event, Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { DeepPartial, RequestOp } from '../../protocol/etcd/gen/rpc.js'
 import { prefixRange } from '../../protocol/etcd/key-range.js'
-import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
+import {
+  argToBytes,
+  type CommandContext,
+  CommandError,
+  defineCommand,
+  UsageError,
+} from '../command.js'
+import type { ArgsDeclaration, FlagsOf } from '../command-line/arguments/declaration.js'
 import {
   anyText,
   emptyMeans,
@@ -24,20 +31,13 @@ import {
   parseInt64,
   parseUint64,
   textOf,
-} from '../framework/arguments/flag-values.js'
-import { requireOneArg } from '../framework/arguments/text-argument.js'
-import { resolveCredentials } from '../framework/cluster/connect-options.js'
-import {
-  argToBytes,
-  type CommandContext,
-  CommandError,
-  defineCommand,
-  UsageError,
-} from '../framework/command.js'
-import { parseSourceFlag } from '../framework/flags/source-flag.js'
-import { UserArg } from '../framework/flags/user-arg.js'
-import { reportOutages } from '../framework/hints/waiting-notice.js'
-import { openDestination } from '../framework/sources/destination.js'
+} from '../command-line/arguments/flag-values.js'
+import { requireOneArg } from '../command-line/arguments/text-argument.js'
+import { parseSourceFlag } from '../command-line/flags/source-flag.js'
+import { UserArg } from '../command-line/flags/user-arg.js'
+import { resolveCredentials } from '../runtime/cluster/connect-options.js'
+import { openDestination } from '../runtime/sources/destination.js'
+import { reportOutages } from '../runtime/waiting-notice.js'
 
 interface MirrorOptions {
   prefix: Buffer

@@ -5,10 +5,6 @@
 
 import { isLeaderStatus } from '../../protocol/etcd/leader-status.js'
 import { MemberUrlError, memberUrlForm, parseMemberUrl } from '../../protocol/etcd/member-url.js'
-import { describeEmpty } from '../framework/arguments/declaration.js'
-import { anyText, textOf } from '../framework/arguments/flag-values.js'
-import { requireOneArg } from '../framework/arguments/text-argument.js'
-import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
 import {
   type CommandContext,
   CommandError,
@@ -16,9 +12,13 @@ import {
   defineGroup,
   subcommand,
   UsageError,
-} from '../framework/command.js'
-import { consistency } from '../framework/flags/etcdctl-choice.js'
-import { mayAsk } from '../framework/terminal/may-ask.js'
+} from '../command.js'
+import { describeEmpty } from '../command-line/arguments/declaration.js'
+import { anyText, textOf } from '../command-line/arguments/flag-values.js'
+import { requireOneArg } from '../command-line/arguments/text-argument.js'
+import { consistency } from '../command-line/flags/etcdctl-choice.js'
+import { requireSingleCluster } from '../runtime/cluster/single-cluster.js'
+import { mayAsk } from '../runtime/terminal/may-ask.js'
 import { isProxyList, proxyListMessage } from './member/grpc-proxy.js'
 import {
   isBlank,

@@ -4,8 +4,8 @@
 
 import { createEtcdutlLog } from '../../data/snapshot/etcdutl-log.js'
 import { type MigrateOptions, migrateMember } from '../../data/snapshot/member/migrate.js'
-import { parseDecimalInt64, ValueError } from '../framework/arguments/flag-values.js'
-import { defineCommand, UsageError } from '../framework/command.js'
+import { defineCommand, UsageError } from '../command.js'
+import { parseDecimalInt64, ValueError } from '../command-line/arguments/flag-values.js'
 import {
   checkRequiredFlags,
   declareDataDirFlag,

@@ -1,6 +1,6 @@
 // `mirror follow|status|promote|reset` manages a copy of a prefix in another cluster.
 
-import { defineGroup, subcommand } from '../framework/command.js'
+import { defineGroup, subcommand } from '../command.js'
 import { mirrorFollowCommand } from './mirror/follow.js'
 import { promoteCommand } from './mirror/promote.js'
 import { resetCommand } from './mirror/reset.js'

@@ -1,6 +1,6 @@
 // `tsctl options` prints the global flags, which the help of individual commands omits.
-import { defineCommand } from '../framework/command.js'
-import { formatGlobalFlags } from '../framework/manual/help.js'
+import { defineCommand } from '../command.js'
+import { formatGlobalFlags } from '../help/help.js'
 
 export const optionsCommand = defineCommand({
   options: () => undefined,

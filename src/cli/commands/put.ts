@@ -5,17 +5,6 @@
 
 import { resolveMaxSendBytes } from '../../connection/contracts/send-limit.js'
 import type { DeepPartial, PutRequest } from '../../protocol/etcd/gen/rpc.js'
-import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
-import {
-  anyText,
-  parseBool,
-  parseInt64,
-  parseShortDurationMs,
-  textOf,
-  ValueError,
-  withKind,
-} from '../framework/arguments/flag-values.js'
-import { suggestTtlFlag } from '../framework/arguments/ttl-argument.js'
 import {
   argToBytes,
   type CommandContext,
@@ -24,7 +13,18 @@ import {
   goQuote,
   parseLeaseId,
   UsageError,
-} from '../framework/command.js'
+} from '../command.js'
+import type { ArgsDeclaration, FlagsOf } from '../command-line/arguments/declaration.js'
+import {
+  anyText,
+  parseBool,
+  parseInt64,
+  parseShortDurationMs,
+  textOf,
+  ValueError,
+  withKind,
+} from '../command-line/arguments/flag-values.js'
+import { suggestTtlFlag } from '../command-line/arguments/ttl-argument.js'
 import type { ConditionalPutOptions } from './put/conditional.js'
 import type { PutFieldsOptions } from './put/fields.js'
 import type { PutWhileOptions } from './put/while.js'

@@ -1,7 +1,7 @@
 // This module lists every command with its name, summary, help group and loader. Only the module of
 // the requested command is loaded, so the other commands add nothing to the startup time. The
 // commands are in the order in which etcdctl suggests them for a mistyped name.
-import { type CommandEntry, helpSections } from '../framework/resolve-command.js'
+import { type CommandEntry, helpSections } from '../command-line/resolve-command.js'
 
 const [kv, browsing, dataTransfer, maintenance, concurrency, authentication, utility, server] =
   helpSections
@@ -204,7 +204,7 @@ export const registry: readonly CommandEntry[] = [
     name: 'help',
     summary: 'Prints help about a command',
     helpSection: utility,
-    load: async () => (await import('../framework/manual/help.js')).createHelpCommand(registry),
+    load: async () => (await import('../help/help.js')).createHelpCommand(registry),
   },
   {
     name: 'ls',

@@ -3,16 +3,10 @@
 import { Permission_Type } from '../../protocol/etcd/gen/auth.js'
 import { openEnd } from '../../protocol/etcd/key-order.js'
 import { fromKeyRange, type KeyRange, prefixRange } from '../../protocol/etcd/key-range.js'
-import { requireNameArg, requireUtf8 } from '../framework/arguments/text-argument.js'
-import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
-import {
-  argToBytes,
-  defineGroup,
-  refuseArgs,
-  subcommand,
-  UsageError,
-} from '../framework/command.js'
-import { declareRangeArgs, type RangeFlags } from '../framework/flags/range-flags.js'
+import { argToBytes, defineGroup, refuseArgs, subcommand, UsageError } from '../command.js'
+import { requireNameArg, requireUtf8 } from '../command-line/arguments/text-argument.js'
+import { declareRangeArgs, type RangeFlags } from '../command-line/flags/range-flags.js'
+import { requireSingleCluster } from '../runtime/cluster/single-cluster.js'
 
 export interface RoleOptions {
   role: string
@@ -123,7 +117,7 @@ export const roleCommand = defineGroup({
       const request = { name: role, perm: { permType, ...range } }
       // A script does not wait for the lookup.
       const hints = ctx.audience.gets('remedy')
-        ? await import('../framework/hints/replaced-permission.js')
+        ? await import('../advice/replaced-permission.js')
         : undefined
       const loss = await hints?.describeLoss(ctx, role, request.perm)
       const response = await auth.roleGrantPermission(request, ctx.commandTimeout())

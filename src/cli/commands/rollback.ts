@@ -22,26 +22,26 @@ import {
   readRecordedChanges,
 } from '../../data/keyspace/plans/revert.js'
 import { requireIntendedSource, type Source } from '../../data/keyspace/sources/source.js'
+import { onceForEach } from '../../platform/once.js'
 import { hexId } from '../../protocol/etcd/ids.js'
 import { toRevisionNumber } from '../../protocol/etcd/revision-number.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
-import { argToBytes, type CommandContext, defineCommand, UsageError } from '../framework/command.js'
-import { separatorFlag } from '../framework/flags/source-flag.js'
-import { onceForEach } from '../framework/io/once.js'
-import { checkPrunedDestination } from '../framework/mistakes/pruned-destination.js'
+import { argToBytes, type CommandContext, defineCommand, UsageError } from '../command.js'
+import { separatorFlag } from '../command-line/flags/source-flag.js'
+import { checkPrunedDestination } from '../runtime/guards/pruned-destination.js'
 import {
   declarePlanFlags,
   executePlan,
   type PlanFlags,
   planFormats,
   planRows,
-} from '../framework/plans/execute-plan.js'
-import { parseRevisionRanges, undoLocation } from '../framework/plans/undo.js'
-import { checkDeletedFlags, sinceFlag } from '../framework/sources/deleted-flags.js'
-import { type Destination, openDestination } from '../framework/sources/destination.js'
-import { folderPrefixFlag, parseFolder } from '../framework/sources/folder-flags.js'
-import { resolveLocation } from '../framework/sources/location.js'
-import { fromFlag, openCommandSource, withSource } from '../framework/sources/sources.js'
+} from '../runtime/plans/execute-plan.js'
+import { parseRevisionRanges, undoLocation } from '../runtime/plans/undo.js'
+import { checkDeletedFlags, sinceFlag } from '../runtime/sources/deleted-flags.js'
+import { type Destination, openDestination } from '../runtime/sources/destination.js'
+import { folderPrefixFlag, parseFolder } from '../runtime/sources/folder-flags.js'
+import { resolveLocation } from '../runtime/sources/location.js'
+import { fromFlag, openCommandSource, withSource } from '../runtime/sources/sources.js'
 
 export const rollbackCommand = defineCommand({
   declareArgs: (command) =>

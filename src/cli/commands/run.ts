@@ -8,22 +8,22 @@ import type { KeysInput, LoadOptions } from '../../sdk/test-server/running-serve
 import type { ServerConfig } from '../../server/config.js'
 import { portTlsSettings } from '../../server/settings.js'
 import {
-  anyText,
-  parseSafeInt,
-  textOf,
-  ValueError,
-  withKind,
-} from '../framework/arguments/flag-values.js'
-import {
   type CommandContext,
   type CommandLine,
   defineCommand,
   type Environment,
   UsageError,
-} from '../framework/command.js'
-import { parseListRule } from '../framework/flags/input-flags.js'
-import { throwIfFailed } from '../framework/process/child-process.js'
-import { supervise } from '../framework/process/supervisor.js'
+} from '../command.js'
+import {
+  anyText,
+  parseSafeInt,
+  textOf,
+  ValueError,
+  withKind,
+} from '../command-line/arguments/flag-values.js'
+import { parseListRule } from '../command-line/flags/input-flags.js'
+import { throwIfFailed } from '../runtime/process/child-process.js'
+import { supervise } from '../runtime/process/supervisor.js'
 import { declareServerFlags, parseServerSettings } from './server/flags.js'
 import { createFlagLookup, type SettingDescription, unsupportedSettings } from './server/setting.js'
 

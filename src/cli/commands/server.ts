@@ -19,7 +19,6 @@ import { effectiveConfigLogFields } from '../../server/effective-config.js'
 import { createSystemPlatform } from '../../server/platform.js'
 import { startServer } from '../../server/server.js'
 import { CorruptionError } from '../../storage/errors.js'
-import { emptyMeans, textOf } from '../framework/arguments/flag-values.js'
 import {
   type CommandContext,
   CommandError,
@@ -28,11 +27,12 @@ import {
   defineCommand,
   type Environment,
   UsageError,
-} from '../framework/command.js'
-import { type LogConfig, resolveLogConfig } from '../framework/log/log-settings.js'
-import { type OpenLog, openLog } from '../framework/log/open-log.js'
-import { describeChildFailure } from '../framework/process/child-process.js'
-import { waitForAbort } from '../framework/process/interrupts.js'
+} from '../command.js'
+import { emptyMeans, textOf } from '../command-line/arguments/flag-values.js'
+import { type LogConfig, resolveLogConfig } from '../runtime/log/log-settings.js'
+import { type OpenLog, openLog } from '../runtime/log/open-log.js'
+import { describeChildFailure } from '../runtime/process/child-process.js'
+import { waitForAbort } from '../runtime/process/interrupts.js'
 import { runCommand } from './run.js'
 import { declareServerFlags, parseServerSettings } from './server/flags.js'
 import { disableParallelScavenge, maintainHeapHeadroom } from './server/garbage-collection.js'

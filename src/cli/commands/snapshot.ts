@@ -3,15 +3,9 @@
 
 import { snapshotHashKv } from '../../data/snapshot/checks/hashkv.js'
 import { withUnpackedSnapshot } from '../../data/snapshot/file/compressed.js'
-import { parseInt64 } from '../framework/arguments/flag-values.js'
-import { requireOneArg } from '../framework/arguments/text-argument.js'
-import {
-  type CommandLine,
-  defineCommand,
-  defineGroup,
-  subcommand,
-  UsageError,
-} from '../framework/command.js'
+import { type CommandLine, defineCommand, defineGroup, subcommand, UsageError } from '../command.js'
+import { parseInt64 } from '../command-line/arguments/flag-values.js'
+import { requireOneArg } from '../command-line/arguments/text-argument.js'
 import { restoreCommand } from './snapshot/restore.js'
 import { saveCommand } from './snapshot/save.js'
 

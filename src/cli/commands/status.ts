@@ -11,21 +11,8 @@ import {
 import { nameOrId } from '../../health/member-status.js'
 import { pause } from '../../platform/time/pause.js'
 import type { Member } from '../../protocol/etcd/gen/rpc.js'
-import { parseShortDurationMs, parseWholeNumber } from '../framework/arguments/flag-values.js'
-import { readQuotas } from '../framework/cluster/member-quotas.js'
-import { surveyHealth } from '../framework/cluster/member-survey.js'
-import {
-  type MemberTimeout,
-  memberTimeoutMs,
-  timeoutFromFlag,
-} from '../framework/cluster/member-timeout.js'
-import {
-  type CommandContext,
-  CommandError,
-  defineCommand,
-  UsageError,
-} from '../framework/command.js'
-import { readContextBackupHealth } from '../framework/sources/context-backup.js'
+import { type CommandContext, CommandError, defineCommand, UsageError } from '../command.js'
+import { parseShortDurationMs, parseWholeNumber } from '../command-line/arguments/flag-values.js'
 import {
   cellText,
   defaultColumns,
@@ -37,6 +24,14 @@ import { createTableCellRenderer } from '../output/tables/table-cells.js'
 import { loadTerminal, type Terminal } from '../output/terminal.js'
 import type { TextStyle } from '../output/text/colors.js'
 import { escapeControlCharacters } from '../output/text/display-text.js'
+import { readQuotas } from '../runtime/cluster/member-quotas.js'
+import { surveyHealth } from '../runtime/cluster/member-survey.js'
+import {
+  type MemberTimeout,
+  memberTimeoutMs,
+  timeoutFromFlag,
+} from '../runtime/cluster/member-timeout.js'
+import { readContextBackupHealth } from '../runtime/sources/context-backup.js'
 import {
   completeSurvey,
   describeTooFew,

@@ -3,18 +3,18 @@
 
 import type { WriteGrouping } from '../../data/keyspace/writes/write-counter.js'
 import { writeOrders } from '../../data/keyspace/writes/write-tally.js'
+import { argToBytes, defineCommand, UsageError } from '../command.js'
 import {
   parseSafeInt,
   parseShortDurationMs,
   ValueError,
-} from '../framework/arguments/flag-values.js'
-import { argToBytes, defineCommand, UsageError } from '../framework/command.js'
-import { metricsEndpointsFlag } from '../framework/flags/metrics-flag.js'
-import { sortByFlag } from '../framework/flags/sort-flags.js'
-import { separatorFlag } from '../framework/flags/source-flag.js'
-import { parsePeriodBound } from '../framework/sources/deleted-flags.js'
-import { parseSeparator, parseSourceFlag } from '../framework/sources/sources.js'
+} from '../command-line/arguments/flag-values.js'
+import { metricsEndpointsFlag } from '../command-line/flags/metrics-flag.js'
+import { sortByFlag } from '../command-line/flags/sort-flags.js'
+import { separatorFlag } from '../command-line/flags/source-flag.js'
 import { findWord } from '../output/plan.js'
+import { parsePeriodBound } from '../runtime/sources/deleted-flags.js'
+import { parseSeparator, parseSourceFlag } from '../runtime/sources/sources.js'
 import { describeCluster } from './top/cluster-name.js'
 import { checkReportFormat, flatColumns, loadPrefixOrder, printReport } from './top/print.js'
 

@@ -10,13 +10,8 @@
 //   put key2 "some extra key"
 
 import { ExitCode } from '../../platform/process/exit-codes.js'
-import type { ArgsDeclaration, FlagsOf } from '../framework/arguments/declaration.js'
-import {
-  type CommandContext,
-  CommandExit,
-  defineCommand,
-  UsageError,
-} from '../framework/command.js'
+import { type CommandContext, CommandExit, defineCommand, UsageError } from '../command.js'
+import type { ArgsDeclaration, FlagsOf } from '../command-line/arguments/declaration.js'
 import { parseCompare, parseCompareFlag } from './txn/compare.js'
 import { TxnInput } from './txn/input.js'
 import { checkCompare, createReporter } from './txn/line-checks.js'

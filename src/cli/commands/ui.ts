@@ -2,10 +2,10 @@
 // any known point in time, and shows space usage, member health and permissions. It is read-only
 // unless --write is given.
 
-import { parseSafeInt, ValueError } from '../framework/arguments/flag-values.js'
-import { defineCommand } from '../framework/command.js'
-import { waitForAbort } from '../framework/process/interrupts.js'
-import { fromFlag } from '../framework/sources/sources.js'
+import { defineCommand } from '../command.js'
+import { parseSafeInt, ValueError } from '../command-line/arguments/flag-values.js'
+import { waitForAbort } from '../runtime/process/interrupts.js'
+import { fromFlag } from '../runtime/sources/sources.js'
 import { openBrowser } from './ui/browser.js'
 import { withDistinctMessages } from './ui/distinct-messages.js'
 import { serveWebUi } from './ui/http.js'

@@ -1,18 +1,12 @@
 // `tsctl user` manages users, their passwords and their roles.
 
 import { noSecret, Secret } from '../../platform/secret.js'
-import { type ArgsDeclaration, describeEmpty } from '../framework/arguments/declaration.js'
-import { optionalText, parseLocalPath } from '../framework/arguments/flag-values.js'
-import { requireNameArg, requireUtf8 } from '../framework/arguments/text-argument.js'
-import { requireSingleCluster } from '../framework/cluster/single-cluster.js'
-import {
-  type CommandContext,
-  defineGroup,
-  refuseArgs,
-  subcommand,
-  UsageError,
-} from '../framework/command.js'
+import { type CommandContext, defineGroup, refuseArgs, subcommand, UsageError } from '../command.js'
+import { type ArgsDeclaration, describeEmpty } from '../command-line/arguments/declaration.js'
+import { optionalText, parseLocalPath } from '../command-line/arguments/flag-values.js'
+import { requireNameArg, requireUtf8 } from '../command-line/arguments/text-argument.js'
 import type { RoleResponse } from '../output/result.js'
+import { requireSingleCluster } from '../runtime/cluster/single-cluster.js'
 
 export interface UserOptions {
   user: string

@@ -2,8 +2,8 @@
 // because scripts make decisions based on that number. `--version` also prints the version of
 // tsctl.
 import { apiVersion, etcdVersion, tsctlVersion } from '../../protocol/etcd/version.js'
-import type { ProgramName } from '../framework/arguments/program.js'
-import { defineCommand } from '../framework/command.js'
+import { defineCommand } from '../command.js'
+import type { ProgramName } from '../command-line/arguments/program.js'
 
 /** The build replaces this name. It is undefined when the source runs directly. */
 declare const BUILT_COMMIT: string | undefined

@@ -9,21 +9,21 @@ import { Event_EventType, type KeyValue } from '../../protocol/etcd/gen/kv.js'
 import type { RangeResponse, WatchResponse } from '../../protocol/etcd/gen/rpc.js'
 import { prefixRange } from '../../protocol/etcd/key-range.js'
 import {
-  anyText,
-  parseShortDurationMs,
-  parseWholeNumber,
-} from '../framework/arguments/flag-values.js'
-import { requireOneArg } from '../framework/arguments/text-argument.js'
-import {
   argToBytes,
   type CommandContext,
   CommandError,
   defineCommand,
   UsageError,
-} from '../framework/command.js'
-import { type KeyArgs, toKeyArgs } from '../framework/flags/range-flags.js'
-import { reportOutages, scheduleNoKeysHint } from '../framework/hints/waiting-notice.js'
+} from '../command.js'
+import {
+  anyText,
+  parseShortDurationMs,
+  parseWholeNumber,
+} from '../command-line/arguments/flag-values.js'
+import { requireOneArg } from '../command-line/arguments/text-argument.js'
+import { type KeyArgs, toKeyArgs } from '../command-line/flags/range-flags.js'
 import { keyValueColumns, toKeyValueRow } from '../output/columns/key-value-columns.js'
+import { reportOutages, scheduleNoKeysHint } from '../runtime/waiting-notice.js'
 import { describeTimeout, describeValue, isReached, type WaitGoal } from './wait/goal.js'
 import { type FindMismatch, KeyTally } from './wait/key-tally.js'
 import { WatchTimeout } from './watch/timeout.js'
@@ -97,7 +97,7 @@ export const waitCommand = defineCommand({
         if (options.until === 'deleted') addUnjudged(ctx, tally)
         if (tally.hadKeys) return
         // With --deleted, a mistaken key would succeed at once.
-        const { explainNoKeys } = await import('../framework/mistakes/no-keys.js')
+        const { explainNoKeys } = await import('../runtime/guards/no-keys.js')
         return await explainNoKeys(ctx, { ...hintOptions, isDecisive: true })
       }
     } catch (error) {

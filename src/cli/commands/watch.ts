@@ -6,30 +6,30 @@
 
 import { causeChain, hasErrorCode } from '../../platform/operating-error.js'
 import {
+  type CommandContext,
+  type CommandLine,
+  decodeFlagHelp,
+  defineCommand,
+  UsageError,
+} from '../command.js'
+import {
   type ArgsDeclaration,
   type FlagsOf,
   toArgsDeclarer,
-} from '../framework/arguments/declaration.js'
+} from '../command-line/arguments/declaration.js'
 import {
   parseChoice,
   parseInt64,
   parseShortDurationMs,
   parseWholeNumber,
   textOf,
-} from '../framework/arguments/flag-values.js'
-import {
-  type CommandContext,
-  type CommandLine,
-  decodeFlagHelp,
-  defineCommand,
-  UsageError,
-} from '../framework/command.js'
+} from '../command-line/arguments/flag-values.js'
 import {
   encryptionConfigFlag,
   managedFieldsFlag,
   parseDecodeOptions,
-} from '../framework/flags/decode-flags.js'
-import { reportOutages } from '../framework/hints/waiting-notice.js'
+} from '../command-line/flags/decode-flags.js'
+import { reportOutages } from '../runtime/waiting-notice.js'
 import { canceledError, explainSilentWatch, followWithHints } from './watch/hints.js'
 import type { InteractiveOptions } from './watch/interactive.js'
 import { ReaderCheck } from './watch/reader.js'

@@ -11,7 +11,7 @@ import {
 import { errorCode } from '../../protocol/grpc/h2/frames.js'
 import { HpackDecoder } from '../../protocol/grpc/h2/hpack-decoder.js'
 import { Status } from '../../protocol/grpc/status.js'
-import type { CallStatus } from '../framework/io/fast-path-result.js'
+import type { CallStatus } from '../runtime/streams/fast-path-result.js'
 
 /** The contents of an HTTP/2 stream that the server has ended normally. */
 export interface CompletedStream {

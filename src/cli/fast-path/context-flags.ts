@@ -2,9 +2,9 @@
 // fast path. The rules for reading a context and for merging it with the command line and the
 // environment are those of the full CLI.
 
-import type { Environment } from '../framework/command.js'
-import { type ClusterContext, globalFlags } from '../framework/flags/global-flags.js'
-import { formatFlagValue, resolveSettings } from '../framework/flags/settings.js'
+import type { Environment } from '../command.js'
+import { type ClusterContext, globalFlags } from '../command-line/flags/global-flags.js'
+import { formatFlagValue, resolveSettings } from '../command-line/flags/settings.js'
 import { connectionFlags, type FlagName, type SimpleArguments } from './arguments.js'
 
 /**

@@ -7,7 +7,7 @@ import type { Clock, Timer } from '../../platform/time/clock.js'
 import { encodeBytesField } from '../../protocol/etcd/field-writer.js'
 import type { Address } from '../../protocol/grpc/address.js'
 import { Status } from '../../protocol/grpc/status.js'
-import type { FastPathResult } from '../framework/io/fast-path-result.js'
+import type { FastPathResult } from '../runtime/streams/fast-path-result.js'
 import type { Target } from './target.js'
 
 /** A linearizable read of one key needs a quorum, even if it then fails for lack of a token. */

@@ -4,7 +4,7 @@
 
 import type { OutputStream } from '../../platform/streams/descriptor-output.js'
 import type { Clock } from '../../platform/time/clock.js'
-import type { FastPathResult } from '../framework/io/fast-path-result.js'
+import type { FastPathResult } from '../runtime/streams/fast-path-result.js'
 import type { FastCommand } from './commands.js'
 import { callOnce } from './single-call.js'
 import type { FastPathEnvironment } from './target.js'

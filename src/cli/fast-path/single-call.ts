@@ -42,7 +42,7 @@ import {
   defaultUserAgent,
   encodeTimeout,
 } from '../../protocol/grpc/header-fields.js'
-import type { FastPathResult } from '../framework/io/fast-path-result.js'
+import type { FastPathResult } from '../runtime/streams/fast-path-result.js'
 import type { CallFailure, CompletedStream } from './call-status.js'
 import type { Target } from './target.js'
 

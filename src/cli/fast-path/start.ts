@@ -9,8 +9,8 @@
 import { ignoreSignalsAsGoDoes } from '../../platform/process/ignored-signals.js'
 import { createStdoutStream, isTerminal } from '../../platform/streams/own-output.js'
 import { systemClock } from '../../platform/time/clock.js'
-import { programName } from '../framework/arguments/program.js'
-import type { FastPathResult } from '../framework/io/fast-path-result.js'
+import { programName } from '../command-line/arguments/program.js'
+import type { FastPathResult } from '../runtime/streams/fast-path-result.js'
 import { parseFastCommand } from './commands.js'
 import type { FastPathIo, FastPathOutcome } from './run.js'
 

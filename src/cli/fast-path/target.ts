@@ -11,11 +11,11 @@
 
 import { isRegularFile } from '../../platform/files/small-file.js'
 import type { Address } from '../../protocol/grpc/address.js'
-import type { ProgramName } from '../framework/arguments/program.js'
-import type { Environment } from '../framework/command.js'
-import { loadSelectedContext, selectContext } from '../framework/contexts/current.js'
-import { findDefaultContext } from '../framework/contexts/guards.js'
-import { locateContextsFile } from '../framework/flags/contexts-location.js'
+import type { Environment } from '../command.js'
+import type { ProgramName } from '../command-line/arguments/program.js'
+import { locateContextsFile } from '../command-line/flags/contexts-location.js'
+import { loadSelectedContext, selectContext } from '../runtime/contexts/current.js'
+import { findDefaultContext } from '../runtime/contexts/guards.js'
 import type { FlagName, SimpleArguments } from './arguments.js'
 
 export interface FastPathEnvironment {

@@ -2,12 +2,12 @@
 // they send, where passwords are read from, and that passwords do not leak into output or the
 // process title.
 import { describe, expect, test } from 'vitest'
+import { titleWithoutSecrets } from '../../../src/cli/command-line/arguments/secret-arguments.js'
 import {
   parseGrantPermissionOptions,
   parseRevokePermissionOptions,
 } from '../../../src/cli/commands/role.js'
 import { parseUserAddOptions } from '../../../src/cli/commands/user.js'
-import { titleWithoutSecrets } from '../../../src/cli/framework/arguments/secret-arguments.js'
 import { Permission_Type } from '../../../src/protocol/etcd/gen/auth.js'
 import * as rpc from '../../../src/protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../src/protocol/etcd/rpc-errors.js'

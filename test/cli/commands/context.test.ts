@@ -3,7 +3,7 @@
 import { mkdir, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { titleWithoutSecrets } from '../../../src/cli/framework/arguments/secret-arguments.js'
+import { titleWithoutSecrets } from '../../../src/cli/command-line/arguments/secret-arguments.js'
 import { FileClaim } from '../../../src/data/claim/file-claim.js'
 import { systemFiles } from '../../../src/platform/files/files.js'
 import { connectOptionsFor, withContexts } from '../../support/cli/with-contexts.js'

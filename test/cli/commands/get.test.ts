@@ -1,8 +1,8 @@
 // Tests the arguments of `get`, with etcdctl's messages and exit codes, and its request.
 import { Command } from 'commander'
 import { expect, test } from 'vitest'
+import { bytesToArg, type DefinedCommand } from '../../../src/cli/command.js'
 import { getCommand, parseGetOptions } from '../../../src/cli/commands/get.js'
-import { bytesToArg, type DefinedCommand } from '../../../src/cli/framework/command.js'
 import { RangeResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { lastLine, run } from '../../support/cli/run.js'
 import { conflictMessage, tooMany, usageErrorOf } from './usage-errors.js'

@@ -1,5 +1,5 @@
 // Tests that a bulk command fails if its result would be wrong or incomplete, and that the remedy
-// in its message works. framework/plans/exit-code.costly.test.ts has the keys that a plan skips.
+// in its message works. runtime/plans/exit-code.costly.test.ts has the keys that a plan skips.
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import path from 'node:path'

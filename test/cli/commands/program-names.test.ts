@@ -1,7 +1,7 @@
 // Tests the CLI when it is started under the names of etcd's own tools, `etcdctl` and `etcdutl`.
 import { readFile } from 'node:fs/promises'
 import { describe, expect, test } from 'vitest'
-import { programName } from '../../../src/cli/framework/arguments/program.js'
+import { programName } from '../../../src/cli/command-line/arguments/program.js'
 import { tsctlVersion } from '../../../src/protocol/etcd/version.js'
 import { lastLine, type Run, run } from '../../support/cli/run.js'
 import { testDir } from '../../support/disks/test-dirs.js'

@@ -2,8 +2,8 @@
 
 import { execFileSync } from 'node:child_process'
 import { expect, test } from 'vitest'
+import { bytesToArg } from '../../../src/cli/command.js'
 import { parsePutOptions } from '../../../src/cli/commands/put.js'
-import { bytesToArg } from '../../../src/cli/framework/command.js'
 import { PutResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { run } from '../../support/cli/run.js'
 import { usageErrorOf } from './usage-errors.js'

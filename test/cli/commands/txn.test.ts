@@ -3,11 +3,11 @@
 
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
+import { CommandError, UsageError } from '../../../src/cli/command.js'
 import { parseCompare } from '../../../src/cli/commands/txn/compare.js'
 import { createReporter } from '../../../src/cli/commands/txn/line-checks.js'
 import { parseOperation } from '../../../src/cli/commands/txn/operation.js'
-import { CommandError, UsageError } from '../../../src/cli/framework/command.js'
-import { exitCodeOf } from '../../../src/cli/framework/errors.js'
+import { exitCodeOf } from '../../../src/cli/errors.js'
 import { TxnResponse } from '../../../src/protocol/etcd/gen/rpc.js'
 import { quoteGoString } from '../../../src/protocol/etcd/quote.js'
 import { lastLine, run } from '../../support/cli/run.js'

@@ -1,7 +1,7 @@
 // This module has what the tests of the key-value commands' arguments share.
 
-import { UsageError } from '../../../src/cli/framework/command.js'
-import { exitCodeOf } from '../../../src/cli/framework/errors.js'
+import { UsageError } from '../../../src/cli/command.js'
+import { exitCodeOf } from '../../../src/cli/errors.js'
 
 export function usageErrorOf(act: () => unknown): [string, number] {
   try {

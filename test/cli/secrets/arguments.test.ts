@@ -1,9 +1,9 @@
 // Tests that a secret in the wrong position of a command line, or in an unusual form, is not shown.
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { titleWithoutSecrets } from '../../../src/cli/framework/arguments/secret-arguments.js'
-import { resolveSettings } from '../../../src/cli/framework/flags/settings.js'
-import { formatSuggestedCommand } from '../../../src/cli/framework/suggested/suggested-command.js'
+import { titleWithoutSecrets } from '../../../src/cli/command-line/arguments/secret-arguments.js'
+import { resolveSettings } from '../../../src/cli/command-line/flags/settings.js'
+import { formatSuggestedCommand } from '../../../src/cli/runtime/suggested/suggested-command.js'
 import { run } from '../../support/cli/run.js'
 import { tlsFixture } from '../../support/network/tls-fixture.js'
 import { isWindows } from '../../support/programs/other-systems.js'

@@ -1,8 +1,8 @@
 // The command lines that the test of secrets runs. Every command in the registry has one or more: a
 // line from the conformance cases, one from this file, or else one made from its declaration.
 import { Command } from 'commander'
+import type { DefinedCommand, DefinedGroup } from '../../../src/cli/command.js'
 import { registry } from '../../../src/cli/commands/registry.js'
-import type { DefinedCommand, DefinedGroup } from '../../../src/cli/framework/command.js'
 import { cases } from '../../conformance/command-cases.js'
 
 export interface CommandCase {

@@ -3,7 +3,7 @@
 // for relative file names, or to run a child command that shares its output.
 import { spawn } from 'node:child_process'
 import { PassThrough, Writable } from 'node:stream'
-import { argToBytes } from '../../../src/cli/framework/command.js'
+import { argToBytes } from '../../../src/cli/command.js'
 import { main } from '../../../src/cli/main.js'
 import { systemFiles } from '../../../src/platform/files/files.js'
 import { systemRandom } from '../../../src/platform/random.js'

@@ -4,7 +4,7 @@
 // first response to a client that prints nothing, the output of the previous step, or all expected
 // lines before a signal.
 
-import { bytesToArg } from '../../../src/cli/framework/command.js'
+import { bytesToArg } from '../../../src/cli/command.js'
 import { systemClock } from '../../../src/platform/time/clock.js'
 import { startResponseCountingProxy } from '../../support/network/response-counting-proxy.js'
 import type { GoldenClient, RunningClient } from './clients.js'

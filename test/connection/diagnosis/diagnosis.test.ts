@@ -1,7 +1,7 @@
 // Tests the diagnosis table, and where a command prints the explanation of a failure.
 import { describe, expect, test } from 'vitest'
 import { metricSteps } from '../../../src/cli/commands/doctor/metrics.js'
-import { quoteForLocalShell } from '../../../src/cli/framework/suggested/suggested-command.js'
+import { quoteForLocalShell } from '../../../src/cli/runtime/suggested/suggested-command.js'
 import {
   diagnose,
   diagnosisTable,
@@ -92,14 +92,14 @@ describe('the diagnosis table', () => {
     // A backup's problems are tested in backup-health.test.ts and context-backup.costly.test.ts.
     // scripts/check/health.ts creates the faults of single members on real etcd clusters.
     // Those that follow a restore are tested in incomplete-restore*.test.ts.
-    // Those that depend on how credentials are given are tested in hints/login-causes.test.ts.
+    // Those that depend on how credentials are given are tested in advice/login-causes.test.ts.
     // A proxy that does not respond is tested in cluster/proxy-url.costly.test.ts.
     // Rare faults of certificates are tested in test/conformance/runtimes/.
     // The HTTP statuses of a proxy are tested in ../http-proxy.test.ts.
     // A request that a proxy does not forward is tested in test/conformance/routes/.
-    // Silent members behind a tunnel are tested in hints/route-remedies.test.ts.
+    // Silent members behind a tunnel are tested in advice/route-remedies.test.ts.
     // A cluster of which no member responds is tested in status.costly.test.ts.
-    // A range that is only partly permitted is tested in hints/grant-commands.costly.test.ts.
+    // A range that is only partly permitted is tested in advice/grant-commands.costly.test.ts.
     // Those that come from metrics are tested in doctor/metrics.costly.test.ts.
     const otherSteps: readonly string[] = ['backup', 'consistency', ...metricSteps]
     const clusterSigns = signs.filter((sign) => {

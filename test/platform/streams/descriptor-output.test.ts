@@ -4,7 +4,7 @@ import { closeSync, constants, openSync, readFileSync, readSync, rmSync, writeSy
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { createOutputWriter, OutputClosed } from '../../../src/cli/framework/io/output-writer.js'
+import { createOutputWriter, OutputClosed } from '../../../src/cli/runtime/streams/output-writer.js'
 import {
   DescriptorOutput,
   type WriteAsync,

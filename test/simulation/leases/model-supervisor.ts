@@ -1,7 +1,7 @@
 // This module replaces `supervisor.ts` in the lease simulation, where a real child process would
 // not follow the virtual clock. Its job prints when it starts and when it is terminated, and ends
 // by itself with exit code 0 after the number of milliseconds that is its argument.
-import type { supervise as realSupervise } from '../../../src/cli/framework/process/supervisor.js'
+import type { supervise as realSupervise } from '../../../src/cli/runtime/process/supervisor.js'
 
 export const defaultGraceMs = 2000
 

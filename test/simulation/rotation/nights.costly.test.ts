@@ -3,7 +3,7 @@
 // instead of reading its name, and checks every rule after each run.
 import { describe, expect, test } from 'vitest'
 import { saveAndRotate } from '../../../src/cli/commands/snapshot/keep/rotate.js'
-import { exitCodeOf } from '../../../src/cli/framework/errors.js'
+import { exitCodeOf } from '../../../src/cli/errors.js'
 import { receiveToFile } from '../../../src/data/snapshot/file/save.js'
 import { systemRandom } from '../../../src/platform/random.js'
 import { createManualClock } from '../../support/clocks/manual-clock.js'

@@ -1,8 +1,8 @@
 // This helper runs a long-lived command in this process on a real connection. While the command
 // runs, a test can send it input, wait for its output and interrupt it.
 import { PassThrough, Writable } from 'node:stream'
-import type { Io } from '../../../src/cli/framework/io/io.js'
 import { main } from '../../../src/cli/main.js'
+import type { Io } from '../../../src/cli/runtime/streams/io.js'
 import { systemFiles } from '../../../src/platform/files/files.js'
 import { systemRandom } from '../../../src/platform/random.js'
 import { type Clock, systemClock } from '../../../src/platform/time/clock.js'

@@ -1,10 +1,10 @@
 // This helper runs one command line in this process, on in-memory streams. Unless a `connection` is
 // given, a command that tries to connect fails.
 import { PassThrough, Readable, Writable } from 'node:stream'
-import type { ProgramName } from '../../../src/cli/framework/arguments/program.js'
-import type { Io } from '../../../src/cli/framework/io/io.js'
-import type { ProcessIo } from '../../../src/cli/host/process-io.js'
+import type { ProgramName } from '../../../src/cli/command-line/arguments/program.js'
 import { main } from '../../../src/cli/main.js'
+import type { ProcessIo } from '../../../src/cli/runtime/host/process-io.js'
+import type { Io } from '../../../src/cli/runtime/streams/io.js'
 import {
   type ConnectDeps,
   type Connection,

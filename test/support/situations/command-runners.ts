@@ -1,7 +1,7 @@
 // This module has the two ways in which a situation runs tsctl: the built program in a real shell
 // for the long form, and this process for the test suite.
 import { execFile } from 'node:child_process'
-import { shellQuote } from '../../../src/cli/framework/suggested/shell-quote.js'
+import { shellQuote } from '../../../src/cli/command-line/arguments/shell-quote.js'
 import { run } from '../cli/run.js'
 import { programArgv } from '../programs/program.js'
 import type { ProcessResult } from '../servers/server-process.js'

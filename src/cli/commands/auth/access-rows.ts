@@ -4,7 +4,7 @@
 //     ~ user shop: + role shop
 //     - user old
 import type { AccessChange } from '../../../data/access/access-plan.js'
-import type { CommandContext } from '../../framework/command.js'
+import type { CommandContext } from '../../command.js'
 import { type ChangeMark, noChanges } from '../../output/changes/change-rows.js'
 import type { Column } from '../../output/columns/column.js'
 import { UnsupportedFormatError } from '../../output/result.js'

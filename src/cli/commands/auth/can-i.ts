@@ -8,19 +8,14 @@
 import { ExitCode } from '../../../platform/process/exit-codes.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
-import type { ArgsDeclaration } from '../../framework/arguments/declaration.js'
-import {
-  type CommandContext,
-  CommandExit,
-  defineCommand,
-  UsageError,
-} from '../../framework/command.js'
+import { type CommandContext, CommandExit, defineCommand, UsageError } from '../../command.js'
+import type { ArgsDeclaration } from '../../command-line/arguments/declaration.js'
 import {
   checkRangeFlags,
   declareRangeArgs,
   keyRangeFromArgs,
   type RangeFlags,
-} from '../../framework/flags/range-flags.js'
+} from '../../command-line/flags/range-flags.js'
 import { booleanKind, type Column } from '../../output/columns/column.js'
 
 export interface PermissionQuery {

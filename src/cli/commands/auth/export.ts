@@ -11,12 +11,12 @@ import {
 import { readClusterAccess } from '../../../data/access/cluster-access.js'
 import { SourceError } from '../../../data/keyspace/sources/source.js'
 import { formatMoment, type SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
-import type { CommandContext } from '../../framework/command.js'
-import { resolveStoredLocation } from '../../framework/sources/location.js'
-import { printNotices } from '../../framework/sources/sources.js'
+import type { CommandContext } from '../../command.js'
 import { formatJson } from '../../output/columns/value.js'
 import { formatYaml } from '../../output/formats/yaml.js'
 import { formatGrant } from '../../output/text/grant-text.js'
+import { resolveStoredLocation } from '../../runtime/sources/location.js'
+import { printNotices } from '../../runtime/sources/sources.js'
 import { type AccessRow, accessColumns, displayName } from './access-rows.js'
 
 export async function exportAccess(

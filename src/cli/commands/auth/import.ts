@@ -25,12 +25,12 @@ import { createMistakeReporter } from '../../../data/documents/likely-mistakes.j
 import { formatCount } from '../../../platform/plural.js'
 import { ExitCode } from '../../../platform/process/exit-codes.js'
 import type { Secret } from '../../../platform/secret.js'
-import { findCaller, readCertificateUser } from '../../framework/cluster/caller.js'
-import { clusterName } from '../../framework/cluster/cluster-context.js'
-import { type CommandContext, CommandError, CommandExit } from '../../framework/command.js'
-import { confirmAction } from '../../framework/plans/execute-plan.js'
-import { openDestination } from '../../framework/sources/destination.js'
-import { printNotices } from '../../framework/sources/sources.js'
+import { type CommandContext, CommandError, CommandExit } from '../../command.js'
+import { findCaller, readCertificateUser } from '../../runtime/cluster/caller.js'
+import { clusterName } from '../../runtime/cluster/cluster-context.js'
+import { confirmAction } from '../../runtime/plans/execute-plan.js'
+import { openDestination } from '../../runtime/sources/destination.js'
+import { printNotices } from '../../runtime/sources/sources.js'
 import { checkChangeFormat, displayName, formatChange, printChanges } from './access-rows.js'
 
 export interface AuthImportOptions {

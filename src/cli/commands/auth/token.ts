@@ -2,12 +2,12 @@
 
 import type { Connection } from '../../../connection/connect.js'
 import { errorMessage } from '../../../platform/error-message.js'
-import { userNameOf } from '../../framework/cluster/connect-options.js'
-import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
-import { resolveContextCredentials } from '../../framework/command-run/other-cluster.js'
-import { recordToken } from '../../framework/contexts/issued-tokens.js'
-import type { Settings } from '../../framework/flags/global-flags.js'
-import { settingsWithoutToken } from '../../framework/flags/settings.js'
+import { type CommandContext, CommandError, UsageError } from '../../command.js'
+import type { Settings } from '../../command-line/flags/global-flags.js'
+import { settingsWithoutToken } from '../../command-line/flags/settings.js'
+import { userNameOf } from '../../runtime/cluster/connect-options.js'
+import { resolveContextCredentials } from '../../runtime/command-run/other-cluster.js'
+import { recordToken } from '../../runtime/contexts/issued-tokens.js'
 
 export async function printToken(ctx: CommandContext): Promise<void> {
   // The token of an earlier run is ignored, because it cannot be exchanged for a new one.

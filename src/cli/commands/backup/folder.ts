@@ -10,8 +10,8 @@ import {
 } from '../../../data/keyspace/backups/backup-identity.js'
 import { isBackup } from '../../../data/keyspace/backups/backup-source.js'
 import { parseS3Location } from '../../../data/s3/location.js'
-import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
-import { contextBackupSpec } from '../../framework/sources/context-backup.js'
+import { type CommandContext, CommandError, UsageError } from '../../command.js'
+import { contextBackupSpec } from '../../runtime/sources/context-backup.js'
 
 /** Returns the only positional argument. `commandName` is used in the error message. */
 export function requireFolderArg(args: readonly string[], commandName: string): string {

@@ -13,17 +13,17 @@ import { forSingleWriter } from '../../../data/s3/single-writer.js'
 import type { Log } from '../../../platform/log.js'
 import { dayMs } from '../../../platform/time/durations.js'
 import { pause } from '../../../platform/time/pause.js'
-import { optionalText, parseLongDurationMs } from '../../framework/arguments/flag-values.js'
-import { type CommandContext, defineCommand, UsageError } from '../../framework/command.js'
-import { logOutages } from '../../framework/hints/waiting-notice.js'
+import { type CommandContext, defineCommand, UsageError } from '../../command.js'
+import { optionalText, parseLongDurationMs } from '../../command-line/arguments/flag-values.js'
 import {
   declareLogFlags,
   type LogFlags,
   resolveAgentLog,
   runWithLog,
-} from '../../framework/log/agent-log.js'
-import type { LogConfig } from '../../framework/log/log-settings.js'
-import { parseMetricsAddress, serveMetrics } from '../../framework/process/metrics-server.js'
+} from '../../runtime/agents/agent-log.js'
+import { parseMetricsAddress, serveMetrics } from '../../runtime/agents/metrics-server.js'
+import type { LogConfig } from '../../runtime/log/log-settings.js'
+import { logOutages } from '../../runtime/waiting-notice.js'
 import { requireFolderArg } from './folder.js'
 import { formatMetrics } from './metrics.js'
 

@@ -3,7 +3,7 @@
 
 import { lastSegment } from '../../../data/backup/chain/chain.js'
 import type { BackupStatus } from '../../../data/backup/maintenance/status.js'
-import { formatGauges, type Gauge } from '../../framework/process/metrics-server.js'
+import { formatGauges, type Gauge } from '../../runtime/agents/metrics-server.js'
 
 const toSeconds = (time: number | undefined): number | undefined => time && time / 1000
 

@@ -10,14 +10,14 @@ import {
 } from '../../../data/backup/maintenance/prune.js'
 import { parseS3Location } from '../../../data/s3/location.js'
 import { formatCount } from '../../../platform/plural.js'
-import { parseLongDurationMs } from '../../framework/arguments/flag-values.js'
 import {
   type CommandContext,
   CommandError,
   defineCommand,
   explicitFormat,
   UsageError,
-} from '../../framework/command.js'
+} from '../../command.js'
+import { parseLongDurationMs } from '../../command-line/arguments/flag-values.js'
 import { bytesKind, type Column } from '../../output/columns/column.js'
 import { humanSize } from '../../output/text/numbers.js'
 import { openFolder, optionalFolderArg } from './folder.js'

@@ -8,14 +8,9 @@ import type { Store } from '../../../data/backup/store/store.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { formatCount } from '../../../platform/plural.js'
 import { pause } from '../../../platform/time/pause.js'
-import {
-  type CommandContext,
-  CommandError,
-  defineCommand,
-  explicitFormat,
-} from '../../framework/command.js'
-import { startProgressLine } from '../../framework/terminal/progress-line.js'
+import { type CommandContext, CommandError, defineCommand, explicitFormat } from '../../command.js'
 import { booleanKind, type Column } from '../../output/columns/column.js'
+import { startProgressLine } from '../../runtime/terminal/progress-line.js'
 import { openFolder, optionalFolderArg } from './folder.js'
 import { formatRangesTable } from './ranges.js'
 

@@ -3,9 +3,9 @@
 
 import { errorMessage } from '../../../platform/error-message.js'
 import { ExitCode } from '../../../platform/process/exit-codes.js'
-import { type CommandContext, CommandExit } from '../../framework/command.js'
-import { catchInterrupts } from '../../framework/process/interrupts.js'
-import { startProgressBar } from '../../framework/terminal/progress-line.js'
+import { type CommandContext, CommandExit } from '../../command.js'
+import { catchInterrupts } from '../../runtime/process/interrupts.js'
+import { startProgressBar } from '../../runtime/terminal/progress-line.js'
 import { type LoadReport, runLoad } from './load.js'
 import { type CheckOptions, formatFailureLines, setUpCheck } from './setup.js'
 

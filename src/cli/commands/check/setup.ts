@@ -4,9 +4,9 @@
 import type { Connection } from '../../../connection/connect.js'
 import type { PutResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { prefixRange } from '../../../protocol/etcd/key-range.js'
-import { withEndpoint } from '../../framework/cluster/endpoints.js'
-import { argToBytes, type CommandContext, goQuote, UsageError } from '../../framework/command.js'
-import { warnOfBackupGap } from '../../framework/mistakes/backup-gap.js'
+import { argToBytes, type CommandContext, goQuote, UsageError } from '../../command.js'
+import { withEndpoint } from '../../runtime/cluster/endpoints.js'
+import { warnOfBackupGap } from '../../runtime/guards/backup-gap.js'
 
 export interface CheckOptions {
   prefix: string

@@ -3,9 +3,9 @@
 import type { Connection } from '../../../connection/connect.js'
 import type { CallOptions } from '../../../connection/contracts/calls.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
-import { requireSingleCluster } from '../../framework/cluster/single-cluster.js'
-import { argToBytes, type CommandContext, CommandError } from '../../framework/command.js'
-import { warnOfBackupGap } from '../../framework/mistakes/backup-gap.js'
+import { argToBytes, type CommandContext, CommandError } from '../../command.js'
+import { requireSingleCluster } from '../../runtime/cluster/single-cluster.js'
+import { warnOfBackupGap } from '../../runtime/guards/backup-gap.js'
 
 export interface CompactionOptions {
   revision: bigint

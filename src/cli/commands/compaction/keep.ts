@@ -1,7 +1,7 @@
 // This module parses the number of revisions that a compaction keeps.
 
-import { parseInt64, ValueError } from '../../framework/arguments/flag-values.js'
-import { UsageError } from '../../framework/command.js'
+import { UsageError } from '../../command.js'
+import { parseInt64, ValueError } from '../../command-line/arguments/flag-values.js'
 
 /** etcdctl has no such flag, so the error does not need Go's wording. */
 export function parseKeep(text: string): bigint {

@@ -1,19 +1,15 @@
 // This module implements the hidden subcommand `completion offers`, which prints the candidates for
 // a completion script. `completion-scripts.ts` describes the output.
 
-import type { CommandContext } from '../../framework/command.js'
+import type { CommandContext } from '../../command.js'
+import type { CommandEntry } from '../../command-line/resolve-command.js'
 import {
   type Candidate,
   type Completions,
   canOffer,
   findCompletions,
-} from '../../framework/completion/completion-candidates.js'
-import {
-  createReplacer,
-  type ShellName,
-  splitTypedLine,
-} from '../../framework/completion/typed-line.js'
-import type { CommandEntry } from '../../framework/resolve-command.js'
+} from '../../help/completion/completion-candidates.js'
+import { createReplacer, type ShellName, splitTypedLine } from '../../help/completion/typed-line.js'
 
 type Registry = readonly CommandEntry[]
 

@@ -12,27 +12,22 @@ import type { RangeResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import { prefixEnd } from '../../../protocol/etcd/key-order.js'
 import { type KeyRange, prefixRange } from '../../../protocol/etcd/key-range.js'
-import { parseGoDurationMs } from '../../framework/arguments/flag-values.js'
-import { parseCommandLine } from '../../framework/arguments/parse.js'
-import { resolveConnectOptions } from '../../framework/cluster/connect-options.js'
-import {
-  argToBytes,
-  bytesToArg,
-  type CommandContext,
-  type Environment,
-} from '../../framework/command.js'
-import { contextConnectOptions } from '../../framework/command-run/other-cluster.js'
+import { argToBytes, bytesToArg, type CommandContext, type Environment } from '../../command.js'
+import { parseGoDurationMs } from '../../command-line/arguments/flag-values.js'
+import { parseCommandLine } from '../../command-line/arguments/parse.js'
+import { locateContextsFile } from '../../command-line/flags/contexts-location.js'
+import { resolveSettings } from '../../command-line/flags/settings.js'
+import type { ResolvedCommand } from '../../command-line/resolve-command.js'
 import {
   type Candidate,
   type CandidateLookup,
   canOffer,
-} from '../../framework/completion/completion-candidates.js'
-import { loadCurrentContext } from '../../framework/contexts/current.js'
-import { readContexts } from '../../framework/contexts/file.js'
-import { locateContextsFile } from '../../framework/flags/contexts-location.js'
-import { resolveSettings } from '../../framework/flags/settings.js'
-import type { ResolvedCommand } from '../../framework/resolve-command.js'
+} from '../../help/completion/completion-candidates.js'
 import { zeroPaddedId } from '../../output/text/numbers.js'
+import { resolveConnectOptions } from '../../runtime/cluster/connect-options.js'
+import { contextConnectOptions } from '../../runtime/command-run/other-cluster.js'
+import { loadCurrentContext } from '../../runtime/contexts/current.js'
+import { readContexts } from '../../runtime/contexts/file.js'
 
 /** The default timeout of the login and of each request. A distant cluster needs most of it. */
 const timeoutMsDefault = 1000

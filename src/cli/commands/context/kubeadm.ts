@@ -16,10 +16,10 @@ import { errorMessage } from '../../../platform/error-message.js'
 import { absolutePath } from '../../../platform/files/absolute-path.js'
 import type { Files } from '../../../platform/files/files.js'
 import { systemErrorText } from '../../../platform/system-error.js'
-import { parseCsvList, parseLocalPath } from '../../framework/arguments/flag-values.js'
-import { type CommandContext, UsageError } from '../../framework/command.js'
-import type { ContextFields } from '../../framework/contexts/edit.js'
-import { parseYamlSettings } from '../../framework/flags/yaml-settings.js'
+import { type CommandContext, UsageError } from '../../command.js'
+import { parseCsvList, parseLocalPath } from '../../command-line/arguments/flag-values.js'
+import type { ContextFields } from '../../runtime/contexts/edit.js'
+import { parseYamlSettings } from '../../runtime/yaml-settings.js'
 
 type KubeadmDeps = Pick<CommandContext, 'files'>
 

@@ -1,9 +1,9 @@
 // This module implements --protect and --unprotect, which add prefixes to the saved list of a
 // context and remove them from it.
 
-import { goQuote } from '../../framework/arguments/argument.js'
-import { type CommandContext, UsageError } from '../../framework/command.js'
-import { describeBadPrefix } from '../../framework/contexts/protected-prefix.js'
+import { type CommandContext, UsageError } from '../../command.js'
+import { goQuote } from '../../command-line/arguments/argument.js'
+import { describeBadPrefix } from '../../runtime/contexts/protected-prefix.js'
 
 /** The values of both flags. Each may be a list with commas. */
 export interface ProtectionFlags {

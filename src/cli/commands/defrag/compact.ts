@@ -2,13 +2,13 @@
 
 import { targetOf } from '../../../health/cluster-view.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
+import type { CommandContext } from '../../command.js'
 import {
   type EndpointTarget,
   listEndpoints,
   withEndpoint,
-} from '../../framework/cluster/endpoints.js'
-import { surveyMembers } from '../../framework/cluster/member-survey.js'
-import type { CommandContext } from '../../framework/command.js'
+} from '../../runtime/cluster/endpoints.js'
+import { surveyMembers } from '../../runtime/cluster/member-survey.js'
 import { compact } from '../compaction/compact.js'
 import type { MinFree } from './min-free.js'
 import { rollingCallOptions, statusTimeout } from './timeouts.js'

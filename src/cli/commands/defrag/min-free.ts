@@ -4,16 +4,12 @@
 import { alarmsIn } from '../../../health/member-status.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
-import { ValueError } from '../../framework/arguments/flag-values.js'
-import {
-  type EndpointTarget,
-  isFatalError,
-  withEndpoint,
-} from '../../framework/cluster/endpoints.js'
-import { memberTimeoutMs } from '../../framework/cluster/member-timeout.js'
-import type { CommandContext } from '../../framework/command.js'
-import { parseSizeBytes } from '../../framework/flags/size-flag.js'
+import type { CommandContext } from '../../command.js'
+import { ValueError } from '../../command-line/arguments/flag-values.js'
+import { parseSizeBytes } from '../../command-line/flags/size-flag.js'
 import { humanSize } from '../../output/text/numbers.js'
+import { type EndpointTarget, isFatalError, withEndpoint } from '../../runtime/cluster/endpoints.js'
+import { memberTimeoutMs } from '../../runtime/cluster/member-timeout.js'
 import { statusTimeout } from './timeouts.js'
 
 /** The free space that a database file must have. `text` is the value as the user wrote it. */

@@ -8,17 +8,12 @@ import {
   UnknownUseError,
 } from '../../../data/snapshot/member/stopped-member.js'
 import { errorMessage } from '../../../platform/error-message.js'
-import type { ArgsDeclaration } from '../../framework/arguments/declaration.js'
-import { emptyMeans, parseLocalPath } from '../../framework/arguments/flag-values.js'
-import { ParseError } from '../../framework/arguments/parse.js'
-import {
-  type CommandContext,
-  CommandError,
-  CommandExit,
-  defineCommand,
-} from '../../framework/command.js'
-import { withSpinner } from '../../framework/terminal/progress-line.js'
+import { type CommandContext, CommandError, CommandExit, defineCommand } from '../../command.js'
+import type { ArgsDeclaration } from '../../command-line/arguments/declaration.js'
+import { emptyMeans, parseLocalPath } from '../../command-line/arguments/flag-values.js'
+import { ParseError } from '../../command-line/arguments/parse.js'
 import { humanSize } from '../../output/text/numbers.js'
+import { withSpinner } from '../../runtime/terminal/progress-line.js'
 
 export interface OfflineOptions {
   dataDir: string

@@ -4,10 +4,10 @@ import { hasNoId } from '../../../connection/diagnosis/endpoint-query.js'
 import { assessCluster } from '../../../health/cluster-health.js'
 import { targetOf } from '../../../health/cluster-view.js'
 import { memberLabel } from '../../../health/member-status.js'
-import type { EndpointTarget } from '../../framework/cluster/endpoints.js'
-import { surveyMembers } from '../../framework/cluster/member-survey.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
+import { type CommandContext, CommandError } from '../../command.js'
 import { escapeControlCharacters } from '../../output/text/display-text.js'
+import type { EndpointTarget } from '../../runtime/cluster/endpoints.js'
+import { surveyMembers } from '../../runtime/cluster/member-survey.js'
 import { statusTimeout } from './timeouts.js'
 
 /** Returns one endpoint of each member that is not down, and names the others as skipped. */

@@ -1,9 +1,9 @@
 // This module has the time limits of `defrag`.
 
 import type { CallOptions } from '../../../connection/contracts/calls.js'
-import { shortTimeoutMs } from '../../framework/cluster/connect-options.js'
-import type { MemberTimeout } from '../../framework/cluster/member-timeout.js'
-import type { CommandContext } from '../../framework/command.js'
+import type { CommandContext } from '../../command.js'
+import { shortTimeoutMs } from '../../runtime/cluster/connect-options.js'
+import type { MemberTimeout } from '../../runtime/cluster/member-timeout.js'
 
 /** --command-timeout is for the defragmentation, and may be many minutes. */
 export const statusTimeout = ({ globals }: CommandContext): MemberTimeout => ({

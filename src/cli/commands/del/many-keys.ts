@@ -6,13 +6,13 @@ import type { DeleteRangeResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { openEnd } from '../../../protocol/etcd/key-order.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import { revisionTooLargeError } from '../../../protocol/etcd/revision-number.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
-import { checkDryRunRefusal } from '../../framework/contexts/dry-run-refusal.js'
-import { createUndoRecorder } from '../../framework/plans/undo.js'
-import { openCommandSource, withSource } from '../../framework/sources/sources.js'
+import { type CommandContext, CommandError } from '../../command.js'
 import type { Column } from '../../output/columns/column.js'
 import type { Batches } from '../../output/row-list.js'
 import { displayText } from '../../output/text/display-text.js'
+import { checkDryRunRefusal } from '../../runtime/contexts/dry-run-refusal.js'
+import { createUndoRecorder } from '../../runtime/plans/undo.js'
+import { openCommandSource, withSource } from '../../runtime/sources/sources.js'
 
 /** Deleting more keys than this requires confirmation. */
 const unconfirmedKeysMax = 100

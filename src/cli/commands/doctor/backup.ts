@@ -2,8 +2,8 @@
 import type { Symptom } from '../../../connection/diagnosis/diagnosis.js'
 import type { BackupState } from '../../../data/keyspace/backups/backup-health.js'
 import { formatTimestamp } from '../../../platform/time/file-timestamp.js'
-import type { CommandContext } from '../../framework/command.js'
-import { readContextBackupHealth } from '../../framework/sources/context-backup.js'
+import type { CommandContext } from '../../command.js'
+import { readContextBackupHealth } from '../../runtime/sources/context-backup.js'
 import { type Finding, okFinding, problemFinding } from './finding.js'
 
 const symptoms: Readonly<Record<Exclude<BackupState, 'current'>, Symptom>> = {

@@ -1,6 +1,6 @@
 // `CheckedPaths` names the files that `doctor --from` checks, and what it knows of other members.
-import { ValueError } from '../../framework/arguments/flag-values.js'
-import type { MemberTimeout } from '../../framework/cluster/member-timeout.js'
+import { ValueError } from '../../command-line/arguments/flag-values.js'
+import type { MemberTimeout } from '../../runtime/cluster/member-timeout.js'
 
 /** A copy of another member's data directory. */
 export interface MemberCopy {

@@ -18,10 +18,10 @@ import {
   type MemberQuotas,
   spacesOf,
 } from '../../../health/database-space.js'
-import { findDiagnosedUser } from '../../framework/cluster/caller.js'
-import { transportFromFlags } from '../../framework/cluster/connect-options.js'
-import type { CommandContext } from '../../framework/command.js'
-import { DatabaseRemedies } from '../../framework/hints/database-remedies.js'
+import { DatabaseRemedies } from '../../advice/database-remedies.js'
+import type { CommandContext } from '../../command.js'
+import { findDiagnosedUser } from '../../runtime/cluster/caller.js'
+import { transportFromFlags } from '../../runtime/cluster/connect-options.js'
 import type { EndpointReport } from './endpoint.js'
 import { type Finding, problemFinding, runCheck } from './finding.js'
 import { checkHealth, compareData, hasStoppedServing, healthFindings } from './health.js'

@@ -12,15 +12,15 @@ import {
 import { isLoginTimeout } from '../../../connection/diagnosis/endpoint-query.js'
 import { serverMessageOf } from '../../../connection/errors.js'
 import { errorMessage } from '../../../platform/error-message.js'
-import type { CommandContext } from '../../framework/command.js'
 import {
   hasCode,
   timeoutCodes,
   withCommandFacts,
   withLoginCause,
-} from '../../framework/hints/explain-error.js'
-import { withRouteNotes } from '../../framework/hints/route-notes.js'
-import { quoteForLocalShell } from '../../framework/suggested/suggested-command.js'
+} from '../../advice/explain-error.js'
+import { withRouteNotes } from '../../advice/route-notes.js'
+import type { CommandContext } from '../../command.js'
+import { quoteForLocalShell } from '../../runtime/suggested/suggested-command.js'
 import type { FileProblem } from './problems.js'
 
 export interface Finding {

@@ -3,8 +3,8 @@
 
 import path from 'node:path'
 import { errorMessage } from '../../../platform/error-message.js'
-import type { CommandContext } from '../../framework/command.js'
-import { formatSuggestedCommand } from '../../framework/suggested/suggested-command.js'
+import type { CommandContext } from '../../command.js'
+import { formatSuggestedCommand } from '../../runtime/suggested/suggested-command.js'
 import { asksForRecovery, type CheckedPaths } from './checked-paths.js'
 import { checkForDamage, type Inspection, replaysOntoOlderDatabase } from './damage.js'
 import type { FileFinding } from './finding.js'

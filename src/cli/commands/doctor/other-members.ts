@@ -5,12 +5,12 @@ import { surveyLog } from '../../../data/salvage/log/survey.js'
 import type { DatabaseInfo } from '../../../data/snapshot/checks/examine.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import type { MemberRecord } from '../../../storage/schema.js'
-import type { CommandContext } from '../../framework/command.js'
-import type { ClusterSettings } from '../../framework/suggested/cluster-args.js'
+import type { CommandContext } from '../../command.js'
+import type { ClusterSettings } from '../../runtime/suggested/cluster-args.js'
 import {
   formatSuggestedCommand,
   type SuggestedArg,
-} from '../../framework/suggested/suggested-command.js'
+} from '../../runtime/suggested/suggested-command.js'
 import type { CheckedPaths } from './checked-paths.js'
 
 /** Reads the member's cluster from whatever is left of its files. */

@@ -1,8 +1,8 @@
 // This module inspects a client port or a peer port for `doctor`, on the route that commands take.
 import { inspectEndpoint } from '../../../connection/diagnosis/http-probe.js'
 import { routeThrough } from '../../../connection/proxy/tunnel.js'
-import { transportFromFlags } from '../../framework/cluster/connect-options.js'
-import type { CommandContext } from '../../framework/command.js'
+import type { CommandContext } from '../../command.js'
+import { transportFromFlags } from '../../runtime/cluster/connect-options.js'
 
 export type PortProbe = NonNullable<Awaited<ReturnType<typeof inspectEndpoint>>>
 

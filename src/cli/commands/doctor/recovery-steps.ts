@@ -18,12 +18,12 @@ import { formatCount } from '../../../platform/plural.js'
 import { formatTimestamp } from '../../../platform/time/file-timestamp.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import type { MemberRecord } from '../../../storage/schema.js'
-import type { ClusterSettings } from '../../framework/suggested/cluster-args.js'
+import { displayText } from '../../output/text/display-text.js'
+import type { ClusterSettings } from '../../runtime/suggested/cluster-args.js'
 import {
   formatSuggestedCommand,
   type SuggestedArg,
-} from '../../framework/suggested/suggested-command.js'
-import { displayText } from '../../output/text/display-text.js'
+} from '../../runtime/suggested/suggested-command.js'
 import { dirArgs, formatRestores, hasSeparateWal } from '../snapshot/restore-steps.js'
 import { formatRanges } from '../snapshot/revision-ranges.js'
 import type { CheckedPaths } from './checked-paths.js'

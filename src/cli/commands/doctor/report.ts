@@ -2,7 +2,7 @@
 
 import { withoutScheme } from '../../../connection/reach-member.js'
 import { formatCount } from '../../../platform/plural.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
+import { type CommandContext, CommandError } from '../../command.js'
 import type { Column } from '../../output/columns/column.js'
 import { wrapLine } from '../../output/notice.js'
 import { condenseFindings, withConsistencyRow } from './brief-report.js'

@@ -18,12 +18,12 @@ import {
   Compare_CompareTarget as Target,
 } from '../../../protocol/etcd/gen/rpc.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
-import { readCertificateUser } from '../../framework/cluster/caller.js'
-import type { CommandContext } from '../../framework/command.js'
-import { hasCode, timeoutCodes } from '../../framework/hints/explain-error.js'
-import { grantThroughOwnRole } from '../../framework/hints/grant-commands.js'
-import { formatSuggestedCommand } from '../../framework/suggested/suggested-command.js'
+import { hasCode, timeoutCodes } from '../../advice/explain-error.js'
+import { grantThroughOwnRole } from '../../advice/grant-commands.js'
+import type { CommandContext } from '../../command.js'
 import { humanSize } from '../../output/text/numbers.js'
+import { readCertificateUser } from '../../runtime/cluster/caller.js'
+import { formatSuggestedCommand } from '../../runtime/suggested/suggested-command.js'
 import { type Finding, okFinding, problemFinding, runCheck, unmeasuredFinding } from './finding.js'
 
 export interface ClusterCheckDeps {

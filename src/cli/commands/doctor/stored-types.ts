@@ -9,7 +9,7 @@ import { DamagedFrameError, UnknownAlgorithmError } from '../../../data/kubernet
 import { isInvalidData } from '../../../platform/operating-error.js'
 import { formatCount } from '../../../platform/plural.js'
 import { prefixRange } from '../../../protocol/etcd/key-range.js'
-import type { CommandContext } from '../../framework/command.js'
+import type { CommandContext } from '../../command.js'
 import { displayText } from '../../output/text/display-text.js'
 import { type FileFinding, okFileFinding, unmeasuredFileFinding } from './finding.js'
 

@@ -3,7 +3,7 @@
 
 import type { Observation } from '../../../connection/diagnosis/diagnosis.js'
 import { pause } from '../../../platform/time/pause.js'
-import type { CommandContext } from '../../framework/command.js'
+import type { CommandContext } from '../../command.js'
 import type { Finding } from './finding.js'
 
 const intervalMs = 50

@@ -4,7 +4,7 @@
 import { tmpdir } from 'node:os'
 import path from 'node:path'
 import { stripLineEnding } from '../../../data/documents/file-text.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
+import { type CommandContext, CommandError } from '../../command.js'
 
 export interface Draft {
   readonly file: string

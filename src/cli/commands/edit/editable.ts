@@ -1,7 +1,7 @@
 // This module decides which stored values `edit` and `put --set` may change.
 
 import { textOf } from '../../../data/values/value-kind.js'
-import { CommandError } from '../../framework/command.js'
+import { CommandError } from '../../command.js'
 import { kubectlEditHint } from '../../output/text/decode.js'
 import { displayText } from '../../output/text/display-text.js'
 

@@ -25,7 +25,7 @@ export async function detectSyntax(value: Buffer): Promise<ValueSyntax | undefin
       findError: (edited) => findJsonError(String(edited)),
     }
   }
-  const { isCollection, parseAllDocuments } = await import('../../framework/yaml-library.js')
+  const { isCollection, parseAllDocuments } = await import('./yaml-library.js')
   const { parseYamlDocuments } = await import('../../../data/documents/yaml-parser.js')
   try {
     const documents = parseYamlDocuments(text)

@@ -5,11 +5,11 @@
 import { httpGet } from '../../../health/http-get.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import { formatGoDuration } from '../../../protocol/etcd/duration.js'
-import { transportFromFlags } from '../../framework/cluster/connect-options.js'
-import { elapsedNs } from '../../framework/cluster/endpoints.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
+import { type CommandContext, CommandError } from '../../command.js'
 import { healthColumns } from '../../output/columns/result-columns.js'
 import type { EndpointHealth } from '../../output/result.js'
+import { transportFromFlags } from '../../runtime/cluster/connect-options.js'
+import { elapsedNs } from '../../runtime/cluster/endpoints.js'
 
 /** The paths to try in order. Older servers do not have /livez. */
 const livenessPaths = ['/livez', '/health?serializable=true']

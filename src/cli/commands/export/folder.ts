@@ -28,10 +28,10 @@ import {
 import { childPrefix, type KeyDirectory } from '../../../data/keyspace/key-directory.js'
 import { listSourcePaths } from '../../../data/keyspace/sources/source-files.js'
 import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
-import { startProgressBar } from '../../framework/terminal/progress-line.js'
+import { type CommandContext, CommandError } from '../../command.js'
 import { formatJson, type Value } from '../../output/columns/value.js'
 import { displayText } from '../../output/text/display-text.js'
+import { startProgressBar } from '../../runtime/terminal/progress-line.js'
 import { KeptFiles } from './kept-files.js'
 import { exportEntryNames, formatFileList, inBatches, replaceOldExport } from './old-export.js'
 

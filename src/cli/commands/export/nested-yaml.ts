@@ -21,12 +21,12 @@ import {
 import type { KeyDirectory } from '../../../data/keyspace/key-directory.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
 import { JsonText } from '../../../data/values/json-text.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
-import { checkHasKeys } from '../../framework/mistakes/empty-sources.js'
-import { skippedLeasesMessage } from '../../framework/plans/plan-notices.js'
+import { type CommandContext, CommandError } from '../../command.js'
 import { formatJson } from '../../output/columns/value.js'
 import { formatFieldValue, formatScalar, formatString } from '../../output/formats/yaml.js'
 import { displayText } from '../../output/text/display-text.js'
+import { checkHasKeys } from '../../runtime/guards/empty-sources.js'
+import { skippedLeasesMessage } from '../../runtime/plans/plan-notices.js'
 
 /** YAML allows 1024 characters for a name, unless `?` introduces it. */
 const simpleNameCharactersMax = 1000

@@ -19,7 +19,7 @@ import {
 import { childPrefix, type KeyDirectory } from '../../../data/keyspace/key-directory.js'
 import { KeySample } from '../../../data/keyspace/key-sample.js'
 import type { Files } from '../../../platform/files/files.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
+import { type CommandContext, CommandError } from '../../command.js'
 import { displayText } from '../../output/text/display-text.js'
 import type { KeptFiles } from './kept-files.js'
 

@@ -4,14 +4,14 @@ import type {
   StoredExportHeader,
   StoredExportRow,
 } from '../../../data/keyspace/export/export-file.js'
-import type { CommandContext } from '../../framework/command.js'
-import { besideOutput, startProgressBar } from '../../framework/terminal/progress-line.js'
+import type { CommandContext } from '../../command.js'
 import type { Column } from '../../output/columns/column.js'
 import { formatJson, type Value } from '../../output/columns/value.js'
 import { createJsonLinesFormat } from '../../output/formats/json-rows.js'
 import { OutputBuffer } from '../../output/output-buffer.js'
 import type { RowFormat } from '../../output/result.js'
 import { formatRows, writeChunks } from '../../output/stages.js'
+import { besideOutput, startProgressBar } from '../../runtime/terminal/progress-line.js'
 
 /** The names and their order belong to the stored format. */
 const columns: readonly (Column<StoredExportRow> & { name: keyof StoredExportRow })[] = [

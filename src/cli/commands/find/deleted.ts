@@ -4,16 +4,7 @@ import type { DeletedKey, Deletion } from '../../../data/keyspace/deleted/delete
 import { type Source, SourceError } from '../../../data/keyspace/sources/source.js'
 import { formatCount } from '../../../platform/plural.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
-import type { CommandContext } from '../../framework/command.js'
-import {
-  formatDeletionRevision,
-  formatDeletionTime,
-  openDeletedKeys,
-  refuseCheckAcrossGap,
-  reportSearch,
-  requireCompletePeriod,
-  type Since,
-} from '../../framework/sources/deleted-flags.js'
+import type { CommandContext } from '../../command.js'
 import {
   type Column,
   columnOfFlag,
@@ -25,6 +16,15 @@ import type { KeyValueRow } from '../../output/columns/key-value-columns.js'
 import type { SimpleRowWriter } from '../../output/row-list.js'
 import type { RowRetention } from '../../output/selection/sort-rows.js'
 import { humanSize } from '../../output/text/numbers.js'
+import {
+  formatDeletionRevision,
+  formatDeletionTime,
+  openDeletedKeys,
+  refuseCheckAcrossGap,
+  reportSearch,
+  requireCompletePeriod,
+  type Since,
+} from '../../runtime/sources/deleted-flags.js'
 import { type Listing, orderOfWord, valueColumnNames } from './listing.js'
 
 interface DeletedListing extends Listing {

@@ -6,8 +6,8 @@ import {
   type Pattern,
 } from '../../../data/keyspace/search/pattern.js'
 import type { Search } from '../../../data/keyspace/search/search-filter.js'
-import { emptyMeans, onlyPattern, ValueError } from '../../framework/arguments/flag-values.js'
-import { parseSeparator } from '../../framework/sources/sources.js'
+import { emptyMeans, onlyPattern, ValueError } from '../../command-line/arguments/flag-values.js'
+import { parseSeparator } from '../../runtime/sources/sources.js'
 
 export const parseGlob = emptyMeans('itself', (text: string, previous?: unknown) => ({
   text,

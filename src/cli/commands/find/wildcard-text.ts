@@ -3,7 +3,7 @@
 
 import { createMatcher, type Search } from '../../../data/keyspace/search/search-filter.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
-import { type CommandContext, UsageError } from '../../framework/command.js'
+import { type CommandContext, UsageError } from '../../command.js'
 import { displayText } from '../../output/text/display-text.js'
 
 interface WildcardObserver {

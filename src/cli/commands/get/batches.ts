@@ -5,7 +5,7 @@ import type { Connection } from '../../../connection/connection.js'
 import { readWholeRange } from '../../../connection/range/whole-range.js'
 import type { DeepPartial, RangeRequest } from '../../../protocol/etcd/gen/rpc.js'
 import { summarizeRange } from '../../../protocol/etcd/range-summary.js'
-import type { CommandContext } from '../../framework/command.js'
+import type { CommandContext } from '../../command.js'
 
 /** Most ranges have fewer keys, and so take one request. */
 const firstPageMaxKeys = 1000

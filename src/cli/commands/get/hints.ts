@@ -1,8 +1,8 @@
 // This module explains a `get` that found no keys or unreadable values.
 import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
-import type { CommandContext } from '../../framework/command.js'
-import type { KeyArgs } from '../../framework/flags/range-flags.js'
-import { needsExplanation } from '../../framework/mistakes/key-checks.js'
+import type { CommandContext } from '../../command.js'
+import { needsExplanation } from '../../command-line/checks/key-checks.js'
+import type { KeyArgs } from '../../command-line/flags/range-flags.js'
 import { hasKeys, type Inspect, type ReadOptions } from './read.js'
 
 export interface HintOptions extends ReadOptions {
@@ -23,7 +23,7 @@ export async function withHints(
 ): Promise<number> {
   const values =
     ctx.audience.gets('hint') && printsEncodedValues(ctx, options)
-      ? await import('../../framework/hints/kubernetes-value.js')
+      ? await import('../../advice/kubernetes-value.js')
       : undefined
   let isEmpty = true
   let needsDecoding = false
@@ -42,7 +42,7 @@ async function explainEmptyResult(
 ): Promise<void> {
   const isDecisive = expectedCount === 0
   if (!needsExplanation(ctx, { ...keyArgs, isDecisive })) return
-  const { explainNoKeys } = await import('../../framework/mistakes/no-keys.js')
+  const { explainNoKeys } = await import('../../runtime/guards/no-keys.js')
   const moment = request.revision === '0' ? undefined : { revision: Number(request.revision) }
   const source: SourceSpec | undefined =
     snapshot === undefined

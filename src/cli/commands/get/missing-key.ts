@@ -4,11 +4,11 @@
 import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { formatCount } from '../../../platform/plural.js'
 import { type KeyRange, prefixRange } from '../../../protocol/etcd/key-range.js'
-import { argToBytes, type CommandContext, goQuote } from '../../framework/command.js'
-import type { KeyArgs } from '../../framework/flags/range-flags.js'
-import { withSource } from '../../framework/sources/sources.js'
-import { commandArgs } from '../../framework/suggested/command-args.js'
-import { formatSuggestedCommand } from '../../framework/suggested/suggested-command.js'
+import { argToBytes, type CommandContext, goQuote } from '../../command.js'
+import type { KeyArgs } from '../../command-line/flags/range-flags.js'
+import { withSource } from '../../runtime/sources/sources.js'
+import { commandArgs } from '../../runtime/suggested/command-args.js'
+import { formatSuggestedCommand } from '../../runtime/suggested/suggested-command.js'
 import type { Request } from './read.js'
 
 interface MissingKey {

@@ -1,7 +1,7 @@
 // This module implements `get --raw --columns value.PATH`, which prints one field without escapes.
 
 import type { KeyValue } from '../../../protocol/etcd/gen/kv.js'
-import { type CommandContext, CommandError, goQuote } from '../../framework/command.js'
+import { type CommandContext, CommandError, goQuote } from '../../command.js'
 import { toKeyValueRow } from '../../output/columns/key-value-columns.js'
 import { UnsupportedFormatError } from '../../output/result.js'
 import { withoutTitle } from '../../output/selection/column-titles.js'

@@ -1,9 +1,9 @@
 // This module implements `get --raw`, which prints the exact bytes of one value or of one field.
 
 import { RangeResponse } from '../../../protocol/etcd/gen/rpc.js'
-import { type CommandContext, type CommandLine, UsageError } from '../../framework/command.js'
-import { globalFlags } from '../../framework/flags/global-flags.js'
-import { originOf } from '../../framework/flags/settings.js'
+import { type CommandContext, type CommandLine, UsageError } from '../../command.js'
+import { globalFlags } from '../../command-line/flags/global-flags.js'
+import { originOf } from '../../command-line/flags/settings.js'
 import { withoutTitle } from '../../output/selection/column-titles.js'
 import { isValuePath } from '../../output/selection/field-names.js'
 import { type ReadOptions, withRangeReader } from './read.js'

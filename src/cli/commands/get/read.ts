@@ -10,7 +10,7 @@ import {
 } from '../../../protocol/etcd/gen/rpc.js'
 import { summarizeRange } from '../../../protocol/etcd/range-summary.js'
 import { locateField, rangeTag } from '../../../protocol/etcd/wire.js'
-import type { CommandContext } from '../../framework/command.js'
+import type { CommandContext } from '../../command.js'
 
 export type Request = DeepPartial<RangeRequest>
 
@@ -54,7 +54,7 @@ export async function withRangeReader<T>(
       read: (request) => readFromServer(ctx, { connection, budget, stream, isBatched }, request),
     })
   }
-  const { currentClusterOf, withSource } = await import('../../framework/sources/sources.js')
+  const { currentClusterOf, withSource } = await import('../../runtime/sources/sources.js')
   return withSource(ctx, from, async (source) => {
     const connection = source.liveCluster?.connection
     if (connection === undefined) {
@@ -84,7 +84,7 @@ async function* readSnapshot(
     return yield* snapshotRangeChunks(file, request, { files: ctx.files })
   const { openMoment } = await import('../../../data/keyspace/backups/backup-moment.js')
   const { records, notices } = await openMoment(ctx, backupSpec)
-  const { printNotices } = await import('../../framework/sources/sources.js')
+  const { printNotices } = await import('../../runtime/sources/sources.js')
   printNotices(ctx, notices)
   yield* serveRangeFromRecords(records, request)
 }
@@ -124,7 +124,7 @@ const isSortedStream = ({ range_end, sort_target, sort_order, count_only }: Requ
 
 /** Returns an error handler for a request without --stream, so that a hint can suggest that. */
 const suggestStream = (request: Request) => async (error: unknown) => {
-  const { recordUnstreamedFailure } = await import('../../framework/hints/stream-note.js')
+  const { recordUnstreamedFailure } = await import('../../advice/stream-note.js')
   recordUnstreamedFailure(error, request)
   throw error
 }

@@ -7,10 +7,8 @@ import {
   mergeRangeMetadata,
   summarizeRange,
 } from '../../../protocol/etcd/range-summary.js'
-import type { CommandContext } from '../../framework/command.js'
-import type { DeclaredRows } from '../../framework/flags/row-flags.js'
-import { pastTtlError, RemainingTtls } from '../../framework/sources/remaining-ttls.js'
-import { isTerminalTable } from '../../framework/terminal/table-details.js'
+import type { CommandContext } from '../../command.js'
+import type { DeclaredRows } from '../../command-line/flags/row-flags.js'
 import type { Column } from '../../output/columns/column.js'
 import { encryptionColumnNames } from '../../output/columns/encryption-columns.js'
 import {
@@ -23,6 +21,8 @@ import { keyValuesOf } from '../../output/formats/raw-range-simple.js'
 import type { Batches, SimpleRowWriter } from '../../output/row-list.js'
 import { keyRetention } from '../../output/selection/key-retention.js'
 import type { RowSelection } from '../../output/selection/select-rows.js'
+import { pastTtlError, RemainingTtls } from '../../runtime/sources/remaining-ttls.js'
+import { isTerminalTable } from '../../runtime/terminal/table-details.js'
 import {
   type Inspect,
   type ReadOptions,

@@ -13,7 +13,7 @@ import {
   RangeRequest_SortTarget as SortTarget,
 } from '../../../protocol/etcd/gen/rpc.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
-import { CommandError } from '../../framework/command.js'
+import { CommandError } from '../../command.js'
 import { keyValuesOf } from '../../output/formats/raw-range-simple.js'
 
 type Request = DeepPartial<RangeRequest>

@@ -3,7 +3,7 @@ import {
   RangeRequest_SortOrder as SortOrder,
   RangeRequest_SortTarget as SortTarget,
 } from '../../../protocol/etcd/gen/rpc.js'
-import { etcdctlChoice } from '../../framework/flags/etcdctl-choice.js'
+import { etcdctlChoice } from '../../command-line/flags/etcdctl-choice.js'
 import { findDirection, findWord } from '../../output/plan.js'
 import type { Request } from './read.js'
 

@@ -3,7 +3,7 @@
 
 import { classifyValue } from '../../../data/values/value-kind.js'
 import { RangeRequest_SortTarget as SortTarget } from '../../../protocol/etcd/gen/rpc.js'
-import type { CommandContext } from '../../framework/command.js'
+import type { CommandContext } from '../../command.js'
 import {
   type Column,
   cellValue,

@@ -7,11 +7,11 @@ import { parseExactJson } from '../../../data/kubernetes/json.js'
 import { readAuthors } from '../../../data/snapshot/wal/authors.js'
 import { openMemberRecords } from '../../../data/snapshot/wal/member-records.js'
 import { JsonText } from '../../../data/values/json-text.js'
-import type { CommandContext } from '../../framework/command.js'
-import type { Location } from '../../framework/sources/location.js'
+import type { CommandContext } from '../../command.js'
 import type { HistoryRow } from '../../output/changes/history-lines.js'
 import type { EventRow } from '../../output/columns/key-value-columns.js'
 import { createValueDecoder } from '../../output/text/decode.js'
+import type { Location } from '../../runtime/sources/location.js'
 
 /** Adds the author to each row. It must receive every change once, oldest first. */
 export type AuthorLookup = (rows: Iterable<EventRow>) => Iterable<HistoryRow>

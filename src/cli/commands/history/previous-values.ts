@@ -2,7 +2,7 @@
 // it.
 import { KeyValue } from '../../../protocol/etcd/gen/kv.js'
 import type { Change, KeyValueView } from '../../../protocol/etcd/key-value-view.js'
-import { CommandError } from '../../framework/command.js'
+import { CommandError } from '../../command.js'
 
 export interface PreviousValues {
   /** Stores the state of a key after a change, and returns its previous KeyValue. */

@@ -6,8 +6,8 @@ import {
 } from '../../../data/keyspace/deleted/deleted-keys.js'
 import { type Source, SourceError } from '../../../data/keyspace/sources/source.js'
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
-import type { CommandContext } from '../../framework/command.js'
-import type { Since } from '../../framework/sources/deleted-flags.js'
+import type { CommandContext } from '../../command.js'
+import type { Since } from '../../runtime/sources/deleted-flags.js'
 
 /** Returns the last revision whose changes are missing after the start of the history, or 0. */
 export async function findLastGapEnd(source: Source, range: KeyRange): Promise<number> {

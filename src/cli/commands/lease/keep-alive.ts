@@ -1,11 +1,11 @@
 // This module implements `lease keep-alive` without --once.
 
-import { type CommandContext, CommandError } from '../../framework/command.js'
+import { type CommandContext, CommandError } from '../../command.js'
 import {
   createSessionErrorReporter,
   reportOutages,
   warnOfUnconfirmedEnd,
-} from '../../framework/hints/waiting-notice.js'
+} from '../../runtime/waiting-notice.js'
 
 /**
  * The maximum number of lines waiting to be written. Go's client buffers the same number of

@@ -4,8 +4,8 @@
 import type { CallOptions } from '../../../connection/contracts/calls.js'
 import { fetchEach } from '../../../connection/fetch-each.js'
 import type { LeaseLeasesResponse } from '../../../protocol/etcd/gen/rpc.js'
-import type { CommandContext } from '../../framework/command.js'
-import { fetchTableDetails, isTerminalTable } from '../../framework/terminal/table-details.js'
+import type { CommandContext } from '../../command.js'
+import { fetchTableDetails, isTerminalTable } from '../../runtime/terminal/table-details.js'
 
 export async function printLeases(ctx: CommandContext, response: LeaseLeasesResponse) {
   async function fetchLeases(callOptions: () => CallOptions, { keys } = { keys: true }) {

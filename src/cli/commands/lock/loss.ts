@@ -7,7 +7,7 @@
 //   10 s     the server may expire the lease
 import type { TimedSession } from '../../../connection/concurrency/session.js'
 import type { Clock, Timer } from '../../../platform/time/clock.js'
-import { defaultGraceMs } from '../../framework/process/supervisor.js'
+import { defaultGraceMs } from '../../runtime/process/supervisor.js'
 
 export interface LockLoss extends Disposable {
   /** Resolves when the lock is lost or about to be, with the time that the job has to exit. */

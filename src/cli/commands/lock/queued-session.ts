@@ -6,13 +6,13 @@
 //   the lease is gone without an outage      It fails, so that revoking the lease cancels a job.
 import { openSession, type TimedSession } from '../../../connection/concurrency/session.js'
 import type { Connection } from '../../../connection/connect.js'
-import type { CommandContext } from '../../framework/command.js'
+import type { CommandContext } from '../../command.js'
+import { catchInterrupts, type InterruptHandler } from '../../runtime/process/interrupts.js'
 import {
   createSessionErrorReporter,
   warnOfClockJump,
   warnOfUnconfirmedEnd,
-} from '../../framework/hints/waiting-notice.js'
-import { catchInterrupts, type InterruptHandler } from '../../framework/process/interrupts.js'
+} from '../../runtime/waiting-notice.js'
 
 interface QueuedSessionOptions {
   readonly connection: Connection

@@ -7,7 +7,7 @@ import { isIP } from 'node:net'
 import { hasStarted } from '../../../health/member-status.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
-import { goQuote } from '../../framework/command.js'
+import { goQuote } from '../../command.js'
 import { normalizedHostOf, normalizeHost, urlsOf } from './member-host.js'
 import { describeMember, isBlank, isUrl } from './member-ref.js'
 

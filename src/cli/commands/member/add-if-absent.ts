@@ -3,7 +3,7 @@
 
 import { findByPeerUrls, hasStarted, nameOrId } from '../../../health/member-status.js'
 import type { Member, MemberAddResponse } from '../../../protocol/etcd/gen/rpc.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
+import { type CommandContext, CommandError } from '../../command.js'
 import { readMembers, staleListError } from './current-members.js'
 
 interface WantedMember {

@@ -3,7 +3,7 @@
 import { servesRead } from '../../../connection/diagnosis/read-check.js'
 import { isTransientFailure } from '../../../connection/failure-rules.js'
 import type { MemberListResponse } from '../../../protocol/etcd/gen/rpc.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
+import { type CommandContext, CommandError } from '../../command.js'
 import { refuseProxyList } from './grpc-proxy.js'
 
 /** Returns the list, and whether it is known to include every change that has been committed. */

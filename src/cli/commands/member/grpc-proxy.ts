@@ -2,7 +2,7 @@
 // place of the members. This module keeps the commands from treating that list as the cluster's.
 
 import type { MemberListResponse } from '../../../protocol/etcd/gen/rpc.js'
-import { CommandError } from '../../framework/command.js'
+import { CommandError } from '../../command.js'
 
 /** Every member sends a header, and so does kine. */
 export const isProxyList = ({ header, members }: MemberListResponse): boolean =>

@@ -5,19 +5,19 @@
 
 import type { Member, MemberListResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
-import { describeEmpty } from '../../framework/arguments/declaration.js'
-import {
-  describeHexForm,
-  describeIdForm,
-  describeRounding,
-} from '../../framework/arguments/id-form.js'
 import {
   type CommandContext,
   type CommandLine,
   describeHexParseError,
   parseHex,
   UsageError,
-} from '../../framework/command.js'
+} from '../../command.js'
+import { describeEmpty } from '../../command-line/arguments/declaration.js'
+import {
+  describeHexForm,
+  describeIdForm,
+  describeRounding,
+} from '../../command-line/arguments/id-form.js'
 import { isProxyList, refuseProxyList } from './grpc-proxy.js'
 import { hasHost } from './member-host.js'
 

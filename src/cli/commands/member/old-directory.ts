@@ -6,7 +6,7 @@ import { checkCanSetAside, setMemberAside } from '../../../data/recovery/replace
 import type { MemberDirs } from '../../../data/recovery/replace/replacement.js'
 import type { Files } from '../../../platform/files/files.js'
 import type { MemberRecord } from '../../../storage/schema.js'
-import type { CommandContext } from '../../framework/command.js'
+import type { CommandContext } from '../../command.js'
 import { confirmingStopped } from '../defrag/offline.js'
 
 export interface OldDirectory extends MemberDirs {

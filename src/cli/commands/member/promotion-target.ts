@@ -5,8 +5,8 @@
 import { isAuthEnabled } from '../../../connection/auth/auth-status.js'
 import type { Connection } from '../../../connection/connection.js'
 import { NoRouteError } from '../../../connection/reach-member.js'
-import { connectToMember, listMemberEndpoints } from '../../framework/cluster/member-endpoints.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
+import { type CommandContext, CommandError } from '../../command.js'
+import { connectToMember, listMemberEndpoints } from '../../runtime/cluster/member-endpoints.js'
 
 /**
  * Connects to the leader if only the leader can promote, and otherwise to any endpoint.

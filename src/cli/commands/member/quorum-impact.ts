@@ -9,11 +9,11 @@ import { findByPeerUrls, isVoter, memberLabel } from '../../../health/member-sta
 import { formatCount } from '../../../platform/plural.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { quorumSize } from '../../../protocol/etcd/quorum-size.js'
-import { surveyHealth } from '../../framework/cluster/member-survey.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
-import { describeListedMember } from '../../framework/hints/remedies/member-remedies.js'
-import { commandArgs } from '../../framework/suggested/command-args.js'
-import { formatSuggestedCommand } from '../../framework/suggested/suggested-command.js'
+import { describeListedMember } from '../../advice/remedies/member-remedies.js'
+import { type CommandContext, CommandError } from '../../command.js'
+import { surveyHealth } from '../../runtime/cluster/member-survey.js'
+import { commandArgs } from '../../runtime/suggested/command-args.js'
+import { formatSuggestedCommand } from '../../runtime/suggested/suggested-command.js'
 
 /**
  * The addition of a member, where `add` is its name, or the removal of the member with the decimal

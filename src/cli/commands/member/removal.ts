@@ -5,7 +5,7 @@ import type { Connection } from '../../../connection/connect.js'
 import { isOutcomeUnknown } from '../../../connection/errors.js'
 import type { MemberRemoveResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
-import type { CommandContext } from '../../framework/command.js'
+import type { CommandContext } from '../../command.js'
 import { isProxyList } from './grpc-proxy.js'
 import type { ResolvedMember } from './member-ref.js'
 

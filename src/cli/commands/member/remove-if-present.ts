@@ -2,7 +2,7 @@
 // concurrent run has removed the member. Only a current member list is evidence of that.
 
 import type { MemberListResponse, MemberRemoveResponse } from '../../../protocol/etcd/gen/rpc.js'
-import { type CommandContext, goQuote, UsageError } from '../../framework/command.js'
+import { type CommandContext, goQuote, UsageError } from '../../command.js'
 import { describePossiblePresence } from './absence.js'
 import { readCurrentMembers } from './current-members.js'
 import { findMember, type MemberRef } from './member-ref.js'

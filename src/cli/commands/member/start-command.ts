@@ -1,7 +1,7 @@
 // This module builds the command that starts the new member of `member replace`.
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { parseMemberUrl } from '../../../protocol/etcd/member-url.js'
-import type { SuggestedArg } from '../../framework/suggested/suggested-command.js'
+import type { SuggestedArg } from '../../runtime/suggested/suggested-command.js'
 
 const nameVariable = 'MEMBER_NAME'
 

@@ -17,9 +17,9 @@ import {
 import { startRevisionAt } from '../../../data/snapshot/member/start-revision.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
-import { bytesToArg, type CommandContext, CommandError } from '../../framework/command.js'
-import { commandArgs } from '../../framework/suggested/command-args.js'
-import { formatSuggestedCommand } from '../../framework/suggested/suggested-command.js'
+import { bytesToArg, type CommandContext, CommandError } from '../../command.js'
+import { commandArgs } from '../../runtime/suggested/command-args.js'
+import { formatSuggestedCommand } from '../../runtime/suggested/suggested-command.js'
 import type { MirrorTarget } from './clusters.js'
 import {
   findRecordedSource,

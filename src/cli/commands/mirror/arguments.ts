@@ -5,11 +5,11 @@ import { destinationPrefix, startsWith } from '../../../data/keyspace/key-direct
 import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import type { MirrorRequest } from '../../../data/mirror/lookup.js'
 import { positionDirectory } from '../../../data/mirror/mirror.js'
-import type { ArgsDeclaration } from '../../framework/arguments/declaration.js'
-import { parseChoice } from '../../framework/arguments/flag-values.js'
-import { argToBytes, UsageError } from '../../framework/command.js'
-import { parseClusterFlag } from '../../framework/flags/source-flag.js'
-import { parseSeparator } from '../../framework/sources/sources.js'
+import { argToBytes, UsageError } from '../../command.js'
+import type { ArgsDeclaration } from '../../command-line/arguments/declaration.js'
+import { parseChoice } from '../../command-line/arguments/flag-values.js'
+import { parseClusterFlag } from '../../command-line/flags/source-flag.js'
+import { parseSeparator } from '../../runtime/sources/sources.js'
 
 interface DestinationFlags {
   to?: SourceSpec | undefined

@@ -6,11 +6,11 @@ import { createMirror, type Mirror, type PositionDeps } from '../../../data/mirr
 import type { Position } from '../../../data/mirror/position.js'
 import { readClusters } from '../../../data/mirror/source-checks.js'
 import type { ClusterPair } from '../../../data/mirror/state.js'
-import { clusterName, contextForCluster } from '../../framework/cluster/cluster-context.js'
-import { requireSingleKeyspace } from '../../framework/cluster/single-keyspace.js'
-import type { CommandContext, ConnectOverrides } from '../../framework/command.js'
-import { onceForEach } from '../../framework/io/once.js'
-import type { Destination } from '../../framework/sources/destination.js'
+import { onceForEach } from '../../../platform/once.js'
+import type { CommandContext, ConnectOverrides } from '../../command.js'
+import { clusterName, contextForCluster } from '../../runtime/cluster/cluster-context.js'
+import { requireSingleKeyspace } from '../../runtime/cluster/single-keyspace.js'
+import type { Destination } from '../../runtime/sources/destination.js'
 
 /** A mirror in the cluster that --to names. */
 export interface MirrorTarget extends PositionDeps, FoundMirror {

@@ -3,15 +3,15 @@
 import { defaultPositionKey } from '../../../data/mirror/lookup.js'
 import type { MirrorSettings } from '../../../data/mirror/mirror.js'
 import type { Position } from '../../../data/mirror/position.js'
-import { clusterName, contextForCluster } from '../../framework/cluster/cluster-context.js'
-import type { CommandContext } from '../../framework/command.js'
-import { resolveSettings } from '../../framework/flags/settings.js'
-import type { ClusterSettings } from '../../framework/suggested/cluster-args.js'
+import type { CommandContext } from '../../command.js'
+import { resolveSettings } from '../../command-line/flags/settings.js'
+import { clusterName, contextForCluster } from '../../runtime/cluster/cluster-context.js'
+import type { ClusterSettings } from '../../runtime/suggested/cluster-args.js'
 import {
   formatSuggestedCommand,
   type SuggestedArg,
   settingsForBoth,
-} from '../../framework/suggested/suggested-command.js'
+} from '../../runtime/suggested/suggested-command.js'
 
 export interface NamedCluster {
   readonly name: string

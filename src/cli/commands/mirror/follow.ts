@@ -17,17 +17,17 @@ import { errorMessage } from '../../../platform/error-message.js'
 import type { Log } from '../../../platform/log.js'
 import { backoffMs } from '../../../platform/time/backoff.js'
 import { pause } from '../../../platform/time/pause.js'
-import { optionalText } from '../../framework/arguments/flag-values.js'
-import { type CommandContext, defineCommand } from '../../framework/command.js'
-import { logOutages } from '../../framework/hints/waiting-notice.js'
-import { declareLogFlags, resolveAgentLog, runWithLog } from '../../framework/log/agent-log.js'
+import { type CommandContext, defineCommand } from '../../command.js'
+import { optionalText } from '../../command-line/arguments/flag-values.js'
+import { declareLogFlags, resolveAgentLog, runWithLog } from '../../runtime/agents/agent-log.js'
 import {
   formatGauges,
   type Gauge,
   parseMetricsAddress,
   serveMetrics,
-} from '../../framework/process/metrics-server.js'
-import { type Destination, openDestination } from '../../framework/sources/destination.js'
+} from '../../runtime/agents/metrics-server.js'
+import { type Destination, openDestination } from '../../runtime/sources/destination.js'
+import { logOutages } from '../../runtime/waiting-notice.js'
 import { explainDenial, explainFailure } from './advice.js'
 import {
   declareLeasesFlag,

@@ -5,15 +5,10 @@ import { MirrorError } from '../../../data/mirror/mirror.js'
 import { requireNoOverlap } from '../../../data/mirror/overlap.js'
 import { planReset } from '../../../data/mirror/reset.js'
 import { MirrorStateError } from '../../../data/mirror/state.js'
-import { defineCommand } from '../../framework/command.js'
-import {
-  executePlan,
-  type Plan,
-  planFormats,
-  planRows,
-} from '../../framework/plans/execute-plan.js'
-import { markOutcomeReported } from '../../framework/plans/unknown-outcome.js'
-import { openDestination } from '../../framework/sources/destination.js'
+import { defineCommand } from '../../command.js'
+import { executePlan, type Plan, planFormats, planRows } from '../../runtime/plans/execute-plan.js'
+import { markOutcomeReported } from '../../runtime/plans/unknown-outcome.js'
+import { openDestination } from '../../runtime/sources/destination.js'
 import { explainDenial, explainFailure } from './advice.js'
 import { declareLeasesFlag, declareMirrorArgs, parseMirrorOptions } from './arguments.js'
 import { findTarget, openMirror } from './clusters.js'

@@ -18,13 +18,13 @@ import {
   formatLag,
   type MirrorFacts,
 } from '../../../data/mirror/state.js'
-import { parseLongDurationMs } from '../../framework/arguments/flag-values.js'
-import { type CommandContext, CommandError, defineCommand } from '../../framework/command.js'
-import { onceForEach } from '../../framework/io/once.js'
-import { type Destination, openDestination } from '../../framework/sources/destination.js'
+import { onceForEach } from '../../../platform/once.js'
+import { type CommandContext, CommandError, defineCommand } from '../../command.js'
+import { parseLongDurationMs } from '../../command-line/arguments/flag-values.js'
 import { type Column, secondsKind } from '../../output/columns/column.js'
 import { alignColumns } from '../../output/tables/aligned-columns.js'
 import { loadTerminal, type Terminal } from '../../output/terminal.js'
+import { type Destination, openDestination } from '../../runtime/sources/destination.js'
 import { escapeInvisible } from '../../ui/model/format.js'
 import { formatAssessment, noMirrorError } from './advice.js'
 import { declareDestinationFlags, parseDestinationOptions } from './arguments.js'

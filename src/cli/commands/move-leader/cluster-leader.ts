@@ -3,8 +3,8 @@
 
 import type { ReachedMember } from '../../../connection/reach-member.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
-import { connectToMember, listMemberEndpoints } from '../../framework/cluster/member-endpoints.js'
-import type { CommandContext } from '../../framework/command.js'
+import type { CommandContext } from '../../command.js'
+import { connectToMember, listMemberEndpoints } from '../../runtime/cluster/member-endpoints.js'
 
 interface ReachedLeader extends ReachedMember {
   /** The ID in decimal. */

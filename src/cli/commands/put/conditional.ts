@@ -14,7 +14,7 @@ import type {
   PutResponse,
 } from '../../../protocol/etcd/gen/rpc.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
-import { argToBytes, type CommandContext, CommandError, goQuote } from '../../framework/command.js'
+import { argToBytes, type CommandContext, CommandError, goQuote } from '../../command.js'
 
 /** The conditions that the key must meet for the put to take effect. */
 interface PutCondition {

@@ -8,8 +8,8 @@ import { ifModRevision } from '../../../protocol/etcd/comparisons.js'
 import type { KeyValue } from '../../../protocol/etcd/gen/kv.js'
 import type { PutResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { revisionTooLargeError } from '../../../protocol/etcd/revision-number.js'
-import type { TypedFlag } from '../../framework/arguments/parse.js'
-import { bytesToArg, type CommandContext, CommandError, goQuote } from '../../framework/command.js'
+import { bytesToArg, type CommandContext, CommandError, goQuote } from '../../command.js'
+import type { TypedFlag } from '../../command-line/arguments/parse.js'
 import { requireEditable } from '../edit/editable.js'
 import { applyFieldChange } from './apply-field-change.js'
 import {
@@ -90,8 +90,8 @@ async function readJson(ctx: CommandContext, stored: KeyValue): Promise<string> 
   const text = stored.value.toString()
   if (JsonText.parse(text) !== undefined) return text
   const { detectSyntax } = await import('../edit/value-syntax.js')
-  const { commandArgs } = await import('../../framework/suggested/command-args.js')
-  const { formatSuggestedCommand } = await import('../../framework/suggested/suggested-command.js')
+  const { commandArgs } = await import('../../runtime/suggested/command-args.js')
+  const { formatSuggestedCommand } = await import('../../runtime/suggested/suggested-command.js')
   // Damaged JSON is often valid YAML.
   const isYaml = !startsLikeJson(text.trimStart()) && (await detectSyntax(stored.value))
   const key = bytesToArg(stored.key)
@@ -105,7 +105,7 @@ async function printUndo(ctx: CommandContext, { before, request, response }: Com
   const { cluster_id: clusterId = '0', revision = '0' } = response.header ?? {}
   if (!Number.isSafeInteger(Number(revision)))
     return ctx.warning(`there is no undo: ${revisionTooLargeError(revision).message}`)
-  const undo = (await import('../../framework/plans/undo.js')).createUndoRecorder(ctx)
+  const undo = (await import('../../runtime/plans/undo.js')).createUndoRecorder(ctx)
   const change = {
     key: request.key,
     before: { value: before.value, lease: BigInt(before.lease) },

@@ -5,7 +5,7 @@ import { sendSizeError } from '../../../connection/contracts/send-limit.js'
 import { formatNumber } from '../../../platform/plural.js'
 import { type DeepPartial, PutRequest } from '../../../protocol/etcd/gen/rpc.js'
 import { varintSize } from '../../../protocol/etcd/varint.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
+import { type CommandContext, CommandError } from '../../command.js'
 
 /** `request` lacks its value. */
 export async function createLargeValueError(

@@ -2,15 +2,15 @@
 // runs. This lets a service register itself without any code changes.
 
 import { type KeyLoss, register } from '../../../connection/concurrency/registration.js'
-import { argToBytes, type CommandContext } from '../../framework/command.js'
+import { argToBytes, type CommandContext } from '../../command.js'
+import { displayText } from '../../output/text/display-text.js'
+import { throwIfFailed } from '../../runtime/process/child-process.js'
+import { defaultGraceMs, supervise } from '../../runtime/process/supervisor.js'
 import {
   createSessionErrorReporter,
   reportOutages,
   warnOfClockJump,
-} from '../../framework/hints/waiting-notice.js'
-import { throwIfFailed } from '../../framework/process/child-process.js'
-import { defaultGraceMs, supervise } from '../../framework/process/supervisor.js'
-import { displayText } from '../../output/text/display-text.js'
+} from '../../runtime/waiting-notice.js'
 
 export interface PutWhileOptions {
   readonly key: string

@@ -12,15 +12,15 @@ import { LiveLeases } from '../../../data/keyspace/plans/kept-leases.js'
 import { describeEmptySource } from '../../../data/keyspace/plans/plan-checks.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
 import { formatCount } from '../../../platform/plural.js'
-import type { CommandContext } from '../../framework/command.js'
-import { confirmAction, executePlan, type PlanFlags } from '../../framework/plans/execute-plan.js'
+import type { CommandContext } from '../../command.js'
+import { displayText } from '../../output/text/display-text.js'
+import { confirmAction, executePlan, type PlanFlags } from '../../runtime/plans/execute-plan.js'
 import {
   formatDeletionTime,
   openDeletedKeys,
   reportSearch,
-} from '../../framework/sources/deleted-flags.js'
-import type { Destination } from '../../framework/sources/destination.js'
-import { displayText } from '../../output/text/display-text.js'
+} from '../../runtime/sources/deleted-flags.js'
+import type { Destination } from '../../runtime/sources/destination.js'
 
 /** Restores in `cluster` what `source` has of its deleted keys. The two may be the same. */
 export async function restoreDeletedKeys(

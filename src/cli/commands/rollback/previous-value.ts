@@ -11,13 +11,13 @@ import { formatFingerprint, hashChange } from '../../../data/keyspace/plans/fing
 import { LiveLeases } from '../../../data/keyspace/plans/kept-leases.js'
 import { involvesLease } from '../../../data/keyspace/plans/plan.js'
 import type { Source } from '../../../data/keyspace/sources/source.js'
-import { bytesToArg } from '../../framework/arguments/argument.js'
-import type { CommandContext } from '../../framework/command.js'
-import { keepLeasesArgs } from '../../framework/plans/undo.js'
-import { withSource } from '../../framework/sources/sources.js'
-import { commandArgs } from '../../framework/suggested/command-args.js'
-import { formatSuggestedCommand } from '../../framework/suggested/suggested-command.js'
+import type { CommandContext } from '../../command.js'
+import { bytesToArg } from '../../command-line/arguments/argument.js'
 import { displayText } from '../../output/text/display-text.js'
+import { keepLeasesArgs } from '../../runtime/plans/undo.js'
+import { withSource } from '../../runtime/sources/sources.js'
+import { commandArgs } from '../../runtime/suggested/command-args.js'
+import { formatSuggestedCommand } from '../../runtime/suggested/suggested-command.js'
 
 /** Prints one hint about the previous value of `key`, or none if `key` is only a prefix. */
 export function suggestPreviousValue(ctx: CommandContext, key: Buffer): Promise<void> {

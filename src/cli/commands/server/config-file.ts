@@ -26,7 +26,7 @@ import {
 import { hasSpecialSpace } from '../../../data/documents/special-spaces.js'
 import { findHiddenText } from '../../../data/documents/text-mistakes.js'
 import { findSpaceProblem, findSyntaxError, lineAt } from '../../../data/documents/yaml-errors.js'
-import { UsageError } from '../../framework/command.js'
+import { UsageError } from '../../command.js'
 import { allSettings, type FlagLookup, type SettingDescription } from './setting.js'
 
 /**

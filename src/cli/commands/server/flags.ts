@@ -4,15 +4,15 @@
 import type { LogLevel } from '../../../platform/log.js'
 import { listWithoutUserInfo } from '../../../platform/user-info.js'
 import { type ConfigOf, defaultsOf, type Settings } from '../../../server/setting.js'
-import type { ArgsDeclaration } from '../../framework/arguments/declaration.js'
+import { UsageError } from '../../command.js'
+import type { ArgsDeclaration } from '../../command-line/arguments/declaration.js'
 import {
   anyText,
   emptyMeans,
   parseBool,
   textOf,
   ValueError,
-} from '../../framework/arguments/flag-values.js'
-import { UsageError } from '../../framework/command.js'
+} from '../../command-line/arguments/flag-values.js'
 import {
   allSettings,
   type FlagLookup,

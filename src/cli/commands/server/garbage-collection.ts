@@ -2,7 +2,7 @@
 // embeds the server keeps Node's defaults.
 import { getHeapStatistics } from 'node:v8'
 import type { Timer } from '../../../platform/time/clock.js'
-import type { HostDeps } from '../../framework/command.js'
+import type { HostDeps } from '../../command.js'
 
 /**
  * Makes V8 collect the young generation on the main thread only, which takes about a millisecond.

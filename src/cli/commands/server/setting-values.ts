@@ -13,8 +13,8 @@ import {
   parseSafeUint,
   ValueError,
   type ValueKind,
-} from '../../framework/arguments/flag-values.js'
-import { oneOf, parseLogLevel } from '../../framework/log/log-settings.js'
+} from '../../command-line/arguments/flag-values.js'
+import { oneOf, parseLogLevel } from '../../runtime/log/log-settings.js'
 import type { FlagLookup, Setting, SettingValues, TokenConfig } from './setting.js'
 
 interface ParseContext {

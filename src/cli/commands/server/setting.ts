@@ -4,7 +4,7 @@
 
 import type { Setting, SettingDescription } from '../../../server/setting.js'
 import { logSettings, settings } from '../../../server/settings.js'
-import type { Environment } from '../../framework/command.js'
+import type { Environment } from '../../command.js'
 import { type UnsupportedSetting, unsupportedSettings } from './unsupported-settings.js'
 
 export type {
@@ -14,7 +14,7 @@ export type {
   TokenConfig,
 } from '../../../server/setting.js'
 
-import { camelCase } from '../../framework/arguments/declaration.js'
+import { camelCase } from '../../command-line/arguments/declaration.js'
 
 export type { LogSettings, ServerConfig } from '../../../server/settings.js'
 export { logSettings, settings, type UnsupportedSetting, unsupportedSettings }

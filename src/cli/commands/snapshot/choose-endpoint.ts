@@ -7,8 +7,8 @@ import { detectMixedClusters } from '../../../health/cluster-view.js'
 import { alarmsIn } from '../../../health/member-status.js'
 import { errorMessage } from '../../../platform/error-message.js'
 import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
-import { createQueryDeps } from '../../framework/cluster/member-timeout.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
+import { type CommandContext, CommandError } from '../../command.js'
+import { createQueryDeps } from '../../runtime/cluster/member-timeout.js'
 
 /**
  * Returns the endpoint of the healthy member that has applied the most.

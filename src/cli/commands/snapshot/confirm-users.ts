@@ -1,6 +1,6 @@
 // This module asks before a backup is restored with other users and roles than its moment had.
 
-import { type CommandContext, CommandError } from '../../framework/command.js'
+import { type CommandContext, CommandError } from '../../command.js'
 
 /** The declaration of --yes. */
 export const yesFlag = [

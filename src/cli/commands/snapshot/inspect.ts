@@ -9,8 +9,8 @@ import { findDigestProblem } from '../../../data/snapshot/file/digest.js'
 import { markerNameOf, parseSnapshotNames } from '../../../data/snapshot/rotation.js'
 import { awaitBoth } from '../../../platform/await-both.js'
 import { errorMessage } from '../../../platform/error-message.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
-import { withSpinner } from '../../framework/terminal/progress-line.js'
+import { type CommandContext, CommandError } from '../../command.js'
+import { withSpinner } from '../../runtime/terminal/progress-line.js'
 import { findRotatedSnapshots } from './keep/find-snapshots.js'
 
 export const printStatuses = (ctx: CommandContext, paths: readonly string[]): Promise<void> =>

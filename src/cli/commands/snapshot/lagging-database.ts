@@ -5,8 +5,8 @@ import { hasDigest } from '../../../data/snapshot/file/digest.js'
 import { findFolderWithWal, hasWal } from '../../../data/snapshot/member/member-folder.js'
 import { dataDirOf, type RestoreOptions } from '../../../data/snapshot/member/restore.js'
 import { isBucketPath } from '../../../platform/files/url-scheme.js'
-import type { CommandContext } from '../../framework/command.js'
-import { formatSuggestedCommand } from '../../framework/suggested/suggested-command.js'
+import type { CommandContext } from '../../command.js'
+import { formatSuggestedCommand } from '../../runtime/suggested/suggested-command.js'
 
 /**
  * Prints a warning if --skip-hash-check accepts such a file. Without that flag, it returns the hint

@@ -3,7 +3,7 @@
 
 import type { Connection } from '../../../connection/connect.js'
 import type { StatusResponse } from '../../../protocol/etcd/gen/rpc.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
+import { type CommandContext, CommandError } from '../../command.js'
 
 type CheckDeps = Pick<CommandContext, 'signal' | 'commandTimeout'>
 

@@ -27,8 +27,8 @@ import {
   withKnownRevision,
 } from '../../../data/snapshot/member/start-revision.js'
 import { formatCount } from '../../../platform/plural.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
-import { startProgressLine } from '../../framework/terminal/progress-line.js'
+import { type CommandContext, CommandError } from '../../command.js'
+import { startProgressLine } from '../../runtime/terminal/progress-line.js'
 import { confirmOtherUsers } from './confirm-users.js'
 
 /** What the user is told after a restore from a backup. */

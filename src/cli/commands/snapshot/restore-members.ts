@@ -10,8 +10,8 @@ import {
   type RestoreOptions,
 } from '../../../data/snapshot/member/restore.js'
 import { adviseStartRevision } from '../../../data/snapshot/member/start-revision.js'
-import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
-import { quoteForLocalShell } from '../../framework/suggested/suggested-command.js'
+import { type CommandContext, CommandError, UsageError } from '../../command.js'
+import { quoteForLocalShell } from '../../runtime/suggested/suggested-command.js'
 import { memberArgs } from './restore-steps.js'
 
 export function completeOptions(

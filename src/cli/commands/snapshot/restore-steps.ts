@@ -4,11 +4,11 @@ import type { NewCluster } from '../../../data/recovery/plan.js'
 import { type MemberFlags, memberFlagsOf } from '../../../data/recovery/replace/kept-members.js'
 import { absolutePath } from '../../../platform/files/absolute-path.js'
 import { isBucketPath } from '../../../platform/files/url-scheme.js'
-import type { ClusterSettings } from '../../framework/suggested/cluster-args.js'
+import type { ClusterSettings } from '../../runtime/suggested/cluster-args.js'
 import {
   formatSuggestedCommand,
   type SuggestedArg,
-} from '../../framework/suggested/suggested-command.js'
+} from '../../runtime/suggested/suggested-command.js'
 
 /** The member whose data directory is on this machine. */
 export interface LocalMember {

@@ -18,28 +18,28 @@ import {
 } from '../../../data/snapshot/member/restore.js'
 import { adviseStartRevision } from '../../../data/snapshot/member/start-revision.js'
 import { absolutePath } from '../../../platform/files/absolute-path.js'
-import type { ArgsDeclaration, FlagsOf } from '../../framework/arguments/declaration.js'
-import { emptyValueError } from '../../framework/arguments/declaration.js'
-import {
-  anyText,
-  emptyMeans,
-  parseLocalPath,
-  parseUint64,
-  ValueError,
-} from '../../framework/arguments/flag-values.js'
-import { requireOneArg } from '../../framework/arguments/text-argument.js'
 import {
   type CommandContext,
   CommandError,
   type CommandLine,
   defineCommand,
   UsageError,
-} from '../../framework/command.js'
+} from '../../command.js'
+import type { ArgsDeclaration, FlagsOf } from '../../command-line/arguments/declaration.js'
+import { emptyValueError } from '../../command-line/arguments/declaration.js'
+import {
+  anyText,
+  emptyMeans,
+  parseLocalPath,
+  parseUint64,
+  ValueError,
+} from '../../command-line/arguments/flag-values.js'
+import { requireOneArg } from '../../command-line/arguments/text-argument.js'
 import {
   formatSuggestedCommand,
   quoteForLocalShell,
-} from '../../framework/suggested/suggested-command.js'
-import { withSpinner } from '../../framework/terminal/progress-line.js'
+} from '../../runtime/suggested/suggested-command.js'
+import { withSpinner } from '../../runtime/terminal/progress-line.js'
 import { yesFlag } from './confirm-users.js'
 import { checkLaggingDatabase } from './lagging-database.js'
 import type { RestoreReport } from './restore-backup.js'

@@ -3,8 +3,8 @@
 import { ConnectionError } from '../../../connection/errors.js'
 import { ExitCode } from '../../../platform/process/exit-codes.js'
 import { EtcdError } from '../../../protocol/etcd/rpc-errors.js'
-import { isFatalError } from '../../framework/cluster/endpoints.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
+import { type CommandContext, CommandError } from '../../command.js'
+import { isFatalError } from '../../runtime/cluster/endpoints.js'
 
 export const rethrowAsNotSaved =
   (ctx: Pick<CommandContext, 'out' | 'signal'>) =>

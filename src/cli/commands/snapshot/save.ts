@@ -16,24 +16,19 @@ import {
 } from '../../../data/snapshot/file/save.js'
 import { cancelableFiles } from '../../../platform/files/cancelable-files.js'
 import { isBucketPath } from '../../../platform/files/url-scheme.js'
-import type { ArgsDeclaration, FlagsOf } from '../../framework/arguments/declaration.js'
-import { parseChoice, parseWholeNumber, textOf } from '../../framework/arguments/flag-values.js'
-import { requireOneArg } from '../../framework/arguments/text-argument.js'
-import {
-  type CommandContext,
-  CommandError,
-  defineCommand,
-  UsageError,
-} from '../../framework/command.js'
-import { originOf } from '../../framework/flags/settings.js'
-import { reportOutages } from '../../framework/hints/waiting-notice.js'
-import { resolveStoredLocation } from '../../framework/sources/location.js'
-import { parseSourceFlag, printNotices } from '../../framework/sources/sources.js'
+import { type CommandContext, CommandError, defineCommand, UsageError } from '../../command.js'
+import type { ArgsDeclaration, FlagsOf } from '../../command-line/arguments/declaration.js'
+import { parseChoice, parseWholeNumber, textOf } from '../../command-line/arguments/flag-values.js'
+import { requireOneArg } from '../../command-line/arguments/text-argument.js'
+import { originOf } from '../../command-line/flags/settings.js'
+import { resolveStoredLocation } from '../../runtime/sources/location.js'
+import { parseSourceFlag, printNotices } from '../../runtime/sources/sources.js'
 import {
   aboveProgress,
   withoutProgress,
   withSpinner,
-} from '../../framework/terminal/progress-line.js'
+} from '../../runtime/terminal/progress-line.js'
+import { reportOutages } from '../../runtime/waiting-notice.js'
 import { confirmOtherUsers, yesFlag } from './confirm-users.js'
 import { LeaderCheck } from './leader-check.js'
 import { rethrowAsNotSaved, saveError } from './save-error.js'

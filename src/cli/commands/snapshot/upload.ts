@@ -7,7 +7,7 @@ import path from 'node:path'
 import { ignoreDenial } from '../../../data/s3/errors.js'
 import { parseS3Location, type S3Location } from '../../../data/s3/location.js'
 import type { SnapshotTarget } from '../../../data/snapshot/file/save.js'
-import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
+import { type CommandContext, CommandError, UsageError } from '../../command.js'
 
 export type UploadDeps = Pick<CommandContext, 'files' | 'random' | 'openBucket'>
 

@@ -9,7 +9,7 @@ import { isAvailable } from '../../../health/availability.js'
 import type { ClusterHealth } from '../../../health/cluster-health.js'
 import { describeProblems } from '../../../health/health-summary.js'
 import { formatCount } from '../../../platform/plural.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
+import { type CommandContext, CommandError } from '../../command.js'
 
 export interface StatusGoal {
   readonly state: 'healthy' | 'available'

@@ -1,5 +1,5 @@
 // This module names the cluster that `top` observes, for its screen and its report.
-import type { CommandContext } from '../../framework/command.js'
+import type { CommandContext } from '../../command.js'
 
 /** Returns the name of the context, or else the endpoints without their schemes. */
 export const describeCluster = async (ctx: CommandContext): Promise<string> =>

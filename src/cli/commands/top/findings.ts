@@ -11,13 +11,13 @@ import { quotasOf } from '../../../health/database-space.js'
 import { assessMetrics, countLateHeartbeats } from '../../../health/metrics/assess-metrics.js'
 import { defragPrecaution } from '../../../health/metrics/assess-retention.js'
 import type { MemberPeriod } from '../../../health/metrics/member-period.js'
-import type { CommandContext } from '../../framework/command.js'
-import { withCommandFacts } from '../../framework/hints/explain-error.js'
+import { withCommandFacts } from '../../advice/explain-error.js'
+import type { CommandContext } from '../../command.js'
 import {
   formatSuggestedCommand,
   quoteForLocalShell,
   settingsAsUser,
-} from '../../framework/suggested/suggested-command.js'
+} from '../../runtime/suggested/suggested-command.js'
 import type { Alarms } from './alarms.js'
 import { type TopFinding, warning } from './findings/finding.js'
 import { gapFindings } from './findings/gaps.js'

@@ -1,8 +1,8 @@
 // This module observes a cluster for a fixed time and returns one report.
 
 import { pause } from '../../../platform/time/pause.js'
-import type { CommandContext } from '../../framework/command.js'
-import { scheduleWaitingNotice } from '../../framework/hints/waiting-notice.js'
+import type { CommandContext } from '../../command.js'
+import { scheduleWaitingNotice } from '../../runtime/waiting-notice.js'
 import {
   type Activity,
   ClusterMonitor,

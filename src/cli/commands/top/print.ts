@@ -7,8 +7,8 @@
 // With --columns, --where or a field in --sort-by, every format prints that list.
 
 import { formatLocalTime } from '../../../data/keyspace/sources/time-spec.js'
-import type { CommandContext } from '../../framework/command.js'
-import { requireFormat } from '../../framework/flags/supported-formats.js'
+import type { CommandContext } from '../../command.js'
+import { requireFormat } from '../../command-line/flags/supported-formats.js'
 import { booleanKind, bytesKind, type Column, toRowObject } from '../../output/columns/column.js'
 import { formatJson, type Value } from '../../output/columns/value.js'
 import { formatYaml } from '../../output/formats/yaml.js'

@@ -7,8 +7,8 @@ import {
 } from '../../../data/keyspace/key-directory.js'
 import { fetchOwnRoles, permittedKeysOf } from '../../../data/keyspace/sources/permitted-ranges.js'
 import { type KeyRange, prefixRange } from '../../../protocol/etcd/key-range.js'
-import { loginNameOf } from '../../framework/cluster/connect-options.js'
-import type { CommandContext } from '../../framework/command.js'
+import type { CommandContext } from '../../command.js'
+import { loginNameOf } from '../../runtime/cluster/connect-options.js'
 
 export interface ReadableRanges {
   readonly ranges: readonly KeyRange[]

@@ -4,7 +4,7 @@
 import type { WriteOrder } from '../../../data/keyspace/writes/write-tally.js'
 import { WriteTally } from '../../../data/keyspace/writes/write-tally.js'
 import { pause } from '../../../platform/time/pause.js'
-import type { CommandContext } from '../../framework/command.js'
+import type { CommandContext } from '../../command.js'
 import { displayText } from '../../output/text/display-text.js'
 import { createInputDecoder } from '../../ui/terminal/input-decoder.js'
 import { applyEditingKey, createPrompt } from '../../ui/terminal/prompt.js'

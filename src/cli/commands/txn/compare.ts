@@ -11,16 +11,16 @@ import {
   Compare_CompareResult as Result,
   Compare_CompareTarget as Target,
 } from '../../../protocol/etcd/gen/rpc_kv.js'
-import { parseDecimalInt64, ValueError } from '../../framework/arguments/flag-values.js'
-import { describeIdForm } from '../../framework/arguments/id-form.js'
-import { SyntaxProblem, unquoteGoString } from '../../framework/arguments/input-lines.js'
 import {
   argToBytes,
   CommandError,
   describeHexParseError,
   goQuote,
   parseHex,
-} from '../../framework/command.js'
+} from '../../command.js'
+import { parseDecimalInt64, ValueError } from '../../command-line/arguments/flag-values.js'
+import { describeIdForm } from '../../command-line/arguments/id-form.js'
+import { SyntaxProblem, unquoteGoString } from '../../command-line/arguments/input-lines.js'
 
 /**
  * Parses one comparison.

@@ -1,7 +1,7 @@
 // `TxnInput` reads the sections of a transaction from standard input, and notices text after them.
 import { waitAtMost } from '../../../platform/time/pause.js'
-import { readLines } from '../../framework/arguments/input-lines.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
+import { type CommandContext, CommandError } from '../../command.js'
+import { readLines } from '../../command-line/arguments/input-lines.js'
 import { goWhitespaceClass } from './compare.js'
 
 /** A program may keep the pipe open until it has the result, so the end is not awaited for long. */

@@ -1,8 +1,8 @@
 // This module finds the parts of a comparison or a request that the parsers of `txn` would ignore
 // or misread, as those of etcdctl do. A message never repeats the line, which may hold a secret.
 
-import { stripTokens } from '../../framework/arguments/input-lines.js'
-import { type CommandContext, UsageError } from '../../framework/command.js'
+import { type CommandContext, UsageError } from '../../command.js'
+import { stripTokens } from '../../command-line/arguments/input-lines.js'
 
 export interface LineReporter {
   /** What holds one comparison or request: `line`, or a flag such as `--then`. */

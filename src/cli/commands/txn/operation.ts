@@ -2,18 +2,18 @@
 // validation and exit codes as the `put`, `get` or `del` command, but without global flags.
 
 import type { DeepPartial, RequestOp } from '../../../protocol/etcd/gen/rpc.js'
-import { defaultFlagValues } from '../../framework/arguments/declaration.js'
-import { SyntaxProblem, tokenize } from '../../framework/arguments/input-lines.js'
-import { ParseError, parseCommandLine } from '../../framework/arguments/parse.js'
 import {
   argToBytes,
   type CommandContext,
   CommandError,
   type DefinedCommand,
   UsageError,
-} from '../../framework/command.js'
-import { checkRequest } from '../../framework/mistakes/request-checks.js'
-import { collectFlags } from '../../framework/resolve-command.js'
+} from '../../command.js'
+import { defaultFlagValues } from '../../command-line/arguments/declaration.js'
+import { SyntaxProblem, tokenize } from '../../command-line/arguments/input-lines.js'
+import { ParseError, parseCommandLine } from '../../command-line/arguments/parse.js'
+import { checkRequest } from '../../command-line/checks/request-checks.js'
+import { collectFlags } from '../../command-line/resolve-command.js'
 import { checkUnconfirmed, type DelFlags, delCommand, parseDelOptions } from '../del.js'
 import { type GetFlags, getCommand, parseGetOptions } from '../get.js'
 import {

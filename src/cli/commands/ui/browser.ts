@@ -1,6 +1,6 @@
 // This module opens a URL in the default browser, if the machine has a graphical session.
 import { spawn } from 'node:child_process'
-import type { Environment } from '../../framework/command.js'
+import type { Environment } from '../../command.js'
 
 /**
  * Returns the command that opens a URL in the default browser, or undefined in an SSH session or if

@@ -1,6 +1,6 @@
 // This module removes repetitions from what `browse` and `ui` print on standard error. Each of
 // their requests opens its source again, which would repeat the warnings of that source.
-import type { CommandContext } from '../../framework/command.js'
+import type { CommandContext } from '../../command.js'
 
 /**
  * Returns a context that passes each distinct message to `schedule`, as a function that prints it.

@@ -3,8 +3,8 @@
 import type { CallOptions } from '../../../connection/contracts/calls.js'
 import { fetchEach } from '../../../connection/fetch-each.js'
 import { isEtcdError } from '../../../protocol/etcd/rpc-errors.js'
-import type { CommandContext } from '../../framework/command.js'
-import { fetchTableDetails } from '../../framework/terminal/table-details.js'
+import type { CommandContext } from '../../command.js'
+import { fetchTableDetails } from '../../runtime/terminal/table-details.js'
 
 export async function listUsers(ctx: CommandContext): Promise<void> {
   const { auth } = await ctx.connect()

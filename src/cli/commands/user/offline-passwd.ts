@@ -7,11 +7,11 @@
 import { withoutPeerUrls } from '../../../connection/reach-member.js'
 import { setPassword } from '../../../data/snapshot/member/set-password.js'
 import type { Secret } from '../../../platform/secret.js'
-import type { CommandContext } from '../../framework/command.js'
+import type { CommandContext } from '../../command.js'
 import {
   formatSuggestedCommand,
   settingsAsUser,
-} from '../../framework/suggested/suggested-command.js'
+} from '../../runtime/suggested/suggested-command.js'
 import { withStoppedMember } from '../defrag/offline.js'
 
 export interface OfflinePasswordChange {

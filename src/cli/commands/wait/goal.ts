@@ -1,7 +1,7 @@
 // This module defines the state that `wait` waits for, and describes a state that differs from it.
 import { formatCount } from '../../../platform/plural.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
-import { goQuote } from '../../framework/command.js'
+import { goQuote } from '../../command.js'
 import type { KeyTally } from './key-tally.js'
 
 export interface WaitGoal {

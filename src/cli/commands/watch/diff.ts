@@ -1,7 +1,7 @@
 // This module implements `watch --diff` in the simple format, which prints each event as
 // `history --diff` does.
 import type { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
-import type { CommandContext } from '../../framework/command.js'
+import type { CommandContext } from '../../command.js'
 import { createHistoryWriter, formatHistoryHeader } from '../../output/changes/history-lines.js'
 import type { ValueComparer } from '../../output/changes/value-change.js'
 import { eventRows } from '../../output/columns/key-value-columns.js'

@@ -1,6 +1,6 @@
 // This module declares the error that ends a watch before its command has handled a whole batch.
 
-import { CommandExit } from '../../framework/command.js'
+import { CommandExit } from '../../command.js'
 
 interface BatchEnd {
   readonly reason: 'failure' | 'signal' | 'timeout'

@@ -5,18 +5,18 @@
 
 import type { Watch } from '../../../connection/connect.js'
 import { LinkedAbortController } from '../../../platform/abort/linked-abort.js'
-import type { ArgsDeclarer } from '../../framework/arguments/declaration.js'
-import { readLines, SyntaxProblem, tokenize } from '../../framework/arguments/input-lines.js'
+import { type CommandContext, CommandError, UsageError } from '../../command.js'
+import type { ArgsDeclarer } from '../../command-line/arguments/declaration.js'
+import { readLines, SyntaxProblem, tokenize } from '../../command-line/arguments/input-lines.js'
 import {
   type Flag,
   type ParsedArgs,
   ParseError,
   parseCommandLine,
-} from '../../framework/arguments/parse.js'
-import { type CommandContext, CommandError, UsageError } from '../../framework/command.js'
-import { reportOutages } from '../../framework/hints/waiting-notice.js'
-import { checkRequest } from '../../framework/mistakes/request-checks.js'
-import { collectFlags } from '../../framework/resolve-command.js'
+} from '../../command-line/arguments/parse.js'
+import { checkRequest } from '../../command-line/checks/request-checks.js'
+import { collectFlags } from '../../command-line/resolve-command.js'
+import { reportOutages } from '../../runtime/waiting-notice.js'
 import { explainSilentWatch } from './hints.js'
 import type { EventFilter } from './rows.js'
 import {

@@ -1,6 +1,6 @@
 // This module declares what --only, --where and --count ask of a watch. It does no I/O.
 
-import { CommandError } from '../../framework/command.js'
+import { CommandError } from '../../command.js'
 import type { EventFilter } from './rows.js'
 
 export interface WatchLimits {

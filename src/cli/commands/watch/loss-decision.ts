@@ -4,7 +4,7 @@
 import type { Loss } from '../../../connection/watch/live/follow-range.js'
 import { type Checkpoint, startOfListing } from '../../../connection/watch/live/watch-checkpoint.js'
 import type { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
-import { CommandError } from '../../framework/command.js'
+import { CommandError } from '../../command.js'
 import type { KeyCount } from './key-count.js'
 
 export interface WatchAtLoss {

@@ -5,7 +5,7 @@
 
 import type { Timer } from '../../../platform/time/clock.js'
 import type { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
-import type { CommandContext } from '../../framework/command.js'
+import type { CommandContext } from '../../command.js'
 
 /** A response or an interruption that has arrived meanwhile is handled within this time. */
 const idleDelayMs = 50

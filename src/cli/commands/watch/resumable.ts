@@ -30,7 +30,7 @@ import {
 import type { KeyRange } from '../../../protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../../protocol/etcd/key-value-view.js'
 import { toRevisionNumber } from '../../../protocol/etcd/revision-number.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
+import { type CommandContext, CommandError } from '../../command.js'
 import { explainSilentWatch } from './hints.js'
 import { IncompleteBatch } from './incomplete-batch.js'
 import { type KeyCount, withCreations, withDeletions } from './key-count.js'

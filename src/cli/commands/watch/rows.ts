@@ -1,7 +1,7 @@
 // This module declares the rows of `watch`, and applies --where to its events.
 import type { Event } from '../../../protocol/etcd/gen/kv.js'
-import type { CommandContext } from '../../framework/command.js'
-import type { DeclaredRows } from '../../framework/flags/row-flags.js'
+import type { CommandContext } from '../../command.js'
+import type { DeclaredRows } from '../../command-line/flags/row-flags.js'
 import { toEventRow, watchColumns } from '../../output/columns/key-value-columns.js'
 
 interface RowFlags {

@@ -10,15 +10,15 @@ import {
 } from '../../../connection/watch/live/slow-reader.js'
 import type { WatchResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { prefixRange } from '../../../protocol/etcd/key-range.js'
-import type { ParsedArgs } from '../../framework/arguments/parse.js'
 import {
   argToBytes,
   type CommandContext,
   type Environment,
   goQuote,
   UsageError,
-} from '../../framework/command.js'
-import { allKeysHint, type KeyArgs, toKeyArgs } from '../../framework/flags/range-flags.js'
+} from '../../command.js'
+import type { ParsedArgs } from '../../command-line/arguments/parse.js'
+import { allKeysHint, type KeyArgs, toKeyArgs } from '../../command-line/flags/range-flags.js'
 import { loadValueComparer } from '../../output/changes/load-comparer.js'
 import type { ResultOf } from '../../output/result.js'
 import type { DiffPrinter } from './diff.js'

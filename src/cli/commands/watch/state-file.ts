@@ -20,7 +20,7 @@ import { FileClaim } from '../../../data/claim/file-claim.js'
 import type { FileHandle, Files } from '../../../platform/files/files.js'
 import { hasErrorCode, OperatingError } from '../../../platform/operating-error.js'
 import { systemErrorText } from '../../../platform/system-error.js'
-import { CommandError } from '../../framework/command.js'
+import { CommandError } from '../../command.js'
 import type { KeyCount } from './key-count.js'
 import { fetchCounters, formatOrigin, parseOrigin, type SavedState } from './origin.js'
 

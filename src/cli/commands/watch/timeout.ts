@@ -18,7 +18,7 @@ import type { Timer } from '../../../platform/time/clock.js'
 import { pause, waitAtMost } from '../../../platform/time/pause.js'
 import { WatchCreateRequest_FilterType } from '../../../protocol/etcd/gen/rpc_watch.js'
 import { toRevisionNumber } from '../../../protocol/etcd/revision-number.js'
-import { type CommandContext, CommandError } from '../../framework/command.js'
+import { type CommandContext, CommandError } from '../../command.js'
 
 /** A response that takes longer shows an outage that has not broken the connection. */
 const slowResponseMs = 1000

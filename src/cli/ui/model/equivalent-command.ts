@@ -1,8 +1,9 @@
 // This module builds the tsctl command that prints what a UI currently shows. Users can copy it
 // into a terminal, a script or a message, and learn the CLI that way. The module is pure and uses
 // no Node APIs, because the web UI also runs it in the browser.
-import { commandArgs } from '../../framework/suggested/command-args.js'
-import { type Shell, shellQuote } from '../../framework/suggested/shell-quote.js'
+
+import { type Shell, shellQuote } from '../../command-line/arguments/shell-quote.js'
+import { commandArgs } from '../../runtime/suggested/command-args.js'
 import type { Row } from './protocol.js'
 
 /** A description of what a UI currently shows. */

@@ -6,7 +6,7 @@
 //
 // Keys are sent as strings. A byte that is not part of valid UTF-8 is encoded as the lone surrogate
 // U+DC00 + byte, as in command-line arguments, so every key survives a round trip.
-import type { Shell } from '../../framework/suggested/shell-quote.js'
+import type { Shell } from '../../command-line/arguments/shell-quote.js'
 import type { ClusterMethods } from './cluster/protocol.js'
 import type { DeletedList, EditingMethods, WriteResult } from './editing/protocol.js'
 import type { Interval, RevisionObservation } from './history/revision-times.js'

@@ -4,7 +4,7 @@
 import { screenSize } from '../../../platform/streams/terminal-size.js'
 import type { Clock } from '../../../platform/time/clock.js'
 import { pause } from '../../../platform/time/pause.js'
-import type { CommandContext } from '../../framework/command.js'
+import type { CommandContext } from '../../command.js'
 import type { Paint } from '../../output/text/colors.js'
 import type { TerminalSize } from './state.js'
 import type { KeyboardStream } from './terminal.js'

@@ -5,7 +5,7 @@
 import type { JSX } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { formatCount } from '../../../platform/plural.js'
-import { shellQuote } from '../../framework/suggested/shell-quote.js'
+import { shellQuote } from '../../command-line/arguments/shell-quote.js'
 import { humanSize } from '../../output/text/numbers.js'
 import { escapeInvisible, formatTime, splitKey } from '../model/format.js'
 import { toDiffLines } from '../model/history/diff-lines.js'

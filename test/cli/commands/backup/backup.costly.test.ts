@@ -9,7 +9,7 @@ import { formatMetrics } from '../../../../src/cli/commands/backup/metrics.js'
 import {
   parseMetricsAddress,
   serveMetrics,
-} from '../../../../src/cli/framework/process/metrics-server.js'
+} from '../../../../src/cli/runtime/agents/metrics-server.js'
 import type { Connection } from '../../../../src/connection/connect.js'
 import { readChain } from '../../../../src/data/backup/chain/chain.js'
 import {

@@ -11,7 +11,7 @@ import { suiteDir } from '../../../support/disks/test-dirs.js'
 import { splitWithShell } from '../../../support/programs/split-with-shell.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
 import { freePorts, needsEtcd, startRealEtcd } from '../../../support/servers/real-etcd.js'
-import { paste } from '../../framework/hints/remedies/pasting.js'
+import { paste } from '../../advice/remedies/pasting.js'
 
 interface Row {
   step: string

@@ -6,7 +6,7 @@ import { chmod, mkdir, readdir, readFile, rm, symlink, writeFile } from 'node:fs
 import path from 'node:path'
 import fc from 'fast-check'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
-import { CommandError } from '../../../../src/cli/framework/errors.js'
+import { CommandError } from '../../../../src/cli/errors.js'
 import { type Files, systemFiles } from '../../../../src/platform/files/files.js'
 import { Etcd } from '../../../../src/sdk/client/client.js'
 import { liveTsctl } from '../../../support/cli/live-tsctl.js'

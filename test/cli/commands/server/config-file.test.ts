@@ -1,8 +1,8 @@
 // Tests reading an etcd configuration file into the string values of the equivalent flags.
 import { describe, expect, test } from 'vitest'
+import { parseCsvList } from '../../../../src/cli/command-line/arguments/flag-values.js'
 import { parseConfigFile } from '../../../../src/cli/commands/server/config-file.js'
 import { parseServerSettings } from '../../../../src/cli/commands/server/flags.js'
-import { parseCsvList } from '../../../../src/cli/framework/arguments/flag-values.js'
 import { decodeTextFile } from '../../../../src/data/documents/file-text.js'
 
 // These keys come from etcd's sample configuration, with values in the forms that are used in

@@ -2,13 +2,13 @@
 // values are rejected.
 import { Command } from 'commander'
 import { describe, expect, test } from 'vitest'
+import { UsageError } from '../../../../src/cli/command.js'
 import {
   declareServerFlags,
   parseServerSettings,
 } from '../../../../src/cli/commands/server/flags.js'
 import { createFlagLookup } from '../../../../src/cli/commands/server/setting.js'
 import { resolveServerAction } from '../../../../src/cli/commands/server.js'
-import { UsageError } from '../../../../src/cli/framework/command.js'
 import type { ServerConfig } from '../../../../src/server/config.js'
 
 const parseSettings = (flags: Record<string, unknown>, env: Record<string, string> = {}) =>

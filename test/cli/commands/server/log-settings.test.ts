@@ -3,7 +3,7 @@
 import { readFile } from 'node:fs/promises'
 import path from 'node:path'
 import { expect, test } from 'vitest'
-import { resolveLogConfig } from '../../../../src/cli/framework/log/log-settings.js'
+import { resolveLogConfig } from '../../../../src/cli/runtime/log/log-settings.js'
 import { createLineLog } from '../../../../src/platform/log.js'
 import { defaultsOf } from '../../../../src/server/setting.js'
 import { type LogSettings, logSettings } from '../../../../src/server/settings.js'

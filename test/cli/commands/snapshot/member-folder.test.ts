@@ -2,7 +2,7 @@
 import { cp, mkdir, readdir, readFile, realpath, rename, rm } from 'node:fs/promises'
 import path from 'node:path'
 import { beforeEach, expect, type TestContext, test } from 'vitest'
-import { quoteForLocalShell } from '../../../../src/cli/framework/suggested/suggested-command.js'
+import { quoteForLocalShell } from '../../../../src/cli/runtime/suggested/suggested-command.js'
 import { lockDataDir } from '../../../../src/data/snapshot/member/stopped-member.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'

@@ -2,7 +2,7 @@
 import { mkdir, readdir, rename, symlink, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
-import { quoteForLocalShell } from '../../../../src/cli/framework/suggested/suggested-command.js'
+import { quoteForLocalShell } from '../../../../src/cli/runtime/suggested/suggested-command.js'
 import { snapshotStatus } from '../../../../src/data/snapshot/checks/status.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
 import { lastLine, run } from '../../../support/cli/run.js'

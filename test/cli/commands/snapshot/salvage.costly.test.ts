@@ -4,7 +4,7 @@ import { existsSync } from 'node:fs'
 import { readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import path from 'node:path'
 import { describe, expect, test } from 'vitest'
-import { quoteForLocalShell as quote } from '../../../../src/cli/framework/suggested/suggested-command.js'
+import { quoteForLocalShell as quote } from '../../../../src/cli/runtime/suggested/suggested-command.js'
 import { lastLine, run } from '../../../support/cli/run.js'
 import { isWindows, symlinkOrSkip } from '../../../support/programs/other-systems.js'
 import {

@@ -1,10 +1,10 @@
 // Tests the findings of `tsctl top` on made-up metrics and writes.
 import { describe, expect, test } from 'vitest'
+import type { CommandContext } from '../../../../src/cli/command.js'
+import { resolveSettings } from '../../../../src/cli/command-line/flags/settings.js'
 import { activityCoverage } from '../../../../src/cli/commands/top/coverage.js'
 import { activityFindings } from '../../../../src/cli/commands/top/findings.js'
 import { type Activity, sumActivities } from '../../../../src/cli/commands/top/monitor.js'
-import type { CommandContext } from '../../../../src/cli/framework/command.js'
-import { resolveSettings } from '../../../../src/cli/framework/flags/settings.js'
 import { WriteCounter } from '../../../../src/data/keyspace/writes/write-counter.js'
 import { WriteTally } from '../../../../src/data/keyspace/writes/write-tally.js'
 import { assessCluster } from '../../../../src/health/cluster-health.js'

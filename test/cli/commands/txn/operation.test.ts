@@ -2,10 +2,10 @@
 // flag must change the request or be refused, unless it is listed as an exception.
 
 import { describe, expect, test } from 'vitest'
+import { collectFlags } from '../../../../src/cli/command-line/resolve-command.js'
 import { delCommand } from '../../../../src/cli/commands/del.js'
 import { getCommand } from '../../../../src/cli/commands/get.js'
 import { putCommand } from '../../../../src/cli/commands/put.js'
-import { collectFlags } from '../../../../src/cli/framework/resolve-command.js'
 import { TxnResponse } from '../../../../src/protocol/etcd/gen/rpc.js'
 import { run } from '../../../support/cli/run.js'
 

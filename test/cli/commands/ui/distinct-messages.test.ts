@@ -1,7 +1,7 @@
 // Tests how `browse` and `ui` hold back and deduplicate what they print on standard error.
 import { expect, test } from 'vitest'
+import type { CommandContext } from '../../../../src/cli/command.js'
 import { withDistinctMessages } from '../../../../src/cli/commands/ui/distinct-messages.js'
-import type { CommandContext } from '../../../../src/cli/framework/command.js'
 
 test.each(['writeStderr', 'warning', 'hint'] as const)(
   '%s prints once, when scheduled',

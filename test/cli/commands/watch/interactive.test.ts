@@ -1,10 +1,10 @@
 // These tests pass every flag of `watch` to `watch -i`. On an input line, a flag must change the
 // request or be refused. On the command line, a flag without effect must be refused.
 import { expect, test } from 'vitest'
+import type { Flag } from '../../../../src/cli/command-line/arguments/parse.js'
+import type { ProgramName } from '../../../../src/cli/command-line/arguments/program.js'
+import { collectFlags } from '../../../../src/cli/command-line/resolve-command.js'
 import { watchCommand } from '../../../../src/cli/commands/watch.js'
-import type { Flag } from '../../../../src/cli/framework/arguments/parse.js'
-import type { ProgramName } from '../../../../src/cli/framework/arguments/program.js'
-import { collectFlags } from '../../../../src/cli/framework/resolve-command.js'
 import type { WatchCreate } from '../../../../src/connection/connect.js'
 import { run } from '../../../support/cli/run.js'
 

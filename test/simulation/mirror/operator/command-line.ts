@@ -1,12 +1,12 @@
 // This module runs a command line of tsctl as a simulated process. Unlike `main`, it does not
 // explain a failure, because that would probe the endpoints on the real network.
 import { Readable, Writable } from 'node:stream'
+import { parseCommandLine } from '../../../../src/cli/command-line/arguments/parse.js'
+import { resolveCommand } from '../../../../src/cli/command-line/resolve-command.js'
 import { registry } from '../../../../src/cli/commands/registry.js'
-import { parseCommandLine } from '../../../../src/cli/framework/arguments/parse.js'
-import { createCommandRun } from '../../../../src/cli/framework/command-run.js'
-import type { Io } from '../../../../src/cli/framework/io/io.js'
-import { createOutputWriter } from '../../../../src/cli/framework/io/output-writer.js'
-import { resolveCommand } from '../../../../src/cli/framework/resolve-command.js'
+import { createCommandRun } from '../../../../src/cli/runtime/command-run.js'
+import type { Io } from '../../../../src/cli/runtime/streams/io.js'
+import { createOutputWriter } from '../../../../src/cli/runtime/streams/output-writer.js'
 import { systemFiles } from '../../../../src/platform/files/files.js'
 
 type ProcessParts = Pick<Io, 'clock' | 'random' | 'onInterrupt'> &

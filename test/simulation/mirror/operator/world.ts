@@ -1,7 +1,7 @@
 // `OperatorWorld` holds three clusters, and runs the real `mirror` command lines on them as
 // simulated processes. Any cluster can be a source or a destination.
 import assert from 'node:assert'
-import { exitCodeOf } from '../../../../src/cli/framework/errors.js'
+import { exitCodeOf } from '../../../../src/cli/errors.js'
 import { OperatingError } from '../../../../src/platform/operating-error.js'
 import { seededRandom } from '../../../support/values/seeded-random.js'
 import { SimulatedProcess } from '../../backup/process.js'

@@ -3,7 +3,7 @@
 // Only the meta page of etcd's last commit is on the disk, so etcd panics and `doctor` must fail.
 import assert from 'node:assert/strict'
 import { cpSync, readFileSync, writeFileSync } from 'node:fs'
-import { shellQuote } from '../../../../src/cli/framework/suggested/shell-quote.js'
+import { shellQuote } from '../../../../src/cli/command-line/arguments/shell-quote.js'
 import { readMetas, readTree } from '../../../simulation/salvage/bbolt-image.js'
 import { currentRevision } from '../backup.js'
 import type { ControlPlane } from '../control-plane.js'

@@ -1,8 +1,8 @@
 // This module defines the options of `export --manifest`.
 
 import type { KeyDirectory } from '../../../../data/keyspace/sources/source.js'
-import type { Since } from '../../../framework/sources/deleted-flags.js'
-import type { Location } from '../../../framework/sources/location.js'
+import type { Since } from '../../../runtime/sources/deleted-flags.js'
+import type { Location } from '../../../runtime/sources/location.js'
 
 export interface ManifestExportOptions {
   readonly directory: KeyDirectory

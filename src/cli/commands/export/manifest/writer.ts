@@ -11,8 +11,8 @@ import {
 } from '../../../../data/kubernetes/manifest/apply-order.js'
 import { withoutPodRestriction } from '../../../../data/kubernetes/manifest/pod-security.js'
 import { parseStoredObject } from '../../../../data/kubernetes/stored-object.js'
-import type { CommandContext } from '../../../framework/command.js'
-import { CommandError } from '../../../framework/command.js'
+import type { CommandContext } from '../../../command.js'
+import { CommandError } from '../../../command.js'
 import { formatYaml } from '../../../output/formats/yaml.js'
 import type { Candidate, ManifestDeps } from './read/candidates.js'
 

@@ -5,11 +5,11 @@ import { ignoreUnlessTransient } from '../../../../data/s3/errors.js'
 import { sortByTime } from '../../../../data/snapshot/rotation.js'
 import { isBucketPath } from '../../../../platform/files/url-scheme.js'
 import { formatCount } from '../../../../platform/plural.js'
-import { type CommandContext, CommandError } from '../../../framework/command.js'
+import { type CommandContext, CommandError } from '../../../command.js'
 import {
   formatSuggestedCommand,
   withoutClusterFlags,
-} from '../../../framework/suggested/suggested-command.js'
+} from '../../../runtime/suggested/suggested-command.js'
 import { openSnapshotFolder } from './folder.js'
 
 /** Returns the paths of the snapshots, the oldest first. There are none if `location` is a file. */

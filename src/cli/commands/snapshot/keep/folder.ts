@@ -12,7 +12,7 @@ import {
 } from '../../../../data/snapshot/rotation.js'
 import type { FileHandle } from '../../../../platform/files/files.js'
 import { hasErrorCode } from '../../../../platform/operating-error.js'
-import { type CommandContext, CommandError } from '../../../framework/command.js'
+import { type CommandContext, CommandError } from '../../../command.js'
 import { type UploadDeps, writeOrUpload } from '../upload.js'
 
 export type FolderDeps = UploadDeps & Pick<CommandContext, 'clock'>

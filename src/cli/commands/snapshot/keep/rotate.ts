@@ -8,7 +8,7 @@ import { planRotation, type SnapshotOrigin } from '../../../../data/snapshot/rot
 import { errorMessage } from '../../../../platform/error-message.js'
 import { cancelableFiles } from '../../../../platform/files/cancelable-files.js'
 import type { FileHandle } from '../../../../platform/files/files.js'
-import { type CommandContext, CommandError } from '../../../framework/command.js'
+import { type CommandContext, CommandError } from '../../../command.js'
 import { rethrowAsNotSaved } from '../save-error.js'
 import { type FolderDeps, openSnapshotFolder, type SnapshotFolder } from './folder.js'
 

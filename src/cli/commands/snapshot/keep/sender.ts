@@ -8,8 +8,8 @@ import { receiveToFile, type SaveProgress } from '../../../../data/snapshot/file
 import { LinkedAbortController } from '../../../../platform/abort/linked-abort.js'
 import { hexId } from '../../../../protocol/etcd/ids.js'
 import { isEtcdError } from '../../../../protocol/etcd/rpc-errors.js'
-import type { CommandContext } from '../../../framework/command.js'
-import { withSpinner } from '../../../framework/terminal/progress-line.js'
+import type { CommandContext } from '../../../command.js'
+import { withSpinner } from '../../../runtime/terminal/progress-line.js'
 import { chooseHealthyEndpoint, findStatusProblem, refuseKine } from '../choose-endpoint.js'
 import type { SnapshotSender } from './rotate.js'
 

@@ -14,7 +14,7 @@ import { readClusterAccess } from '../../../../data/access/cluster-access.js'
 import { findCoveringGrants } from '../../../../data/access/covering-grants.js'
 import type { Permission } from '../../../../protocol/etcd/gen/auth.js'
 import { type KeyRange, rangesOverlap } from '../../../../protocol/etcd/key-range.js'
-import { argToBytes } from '../../../framework/arguments/argument.js'
+import { argToBytes } from '../../../command-line/arguments/argument.js'
 import { formatGrant, formatGrantedRange } from '../../../output/text/grant-text.js'
 import type { AllowedUser, Methods, PermissionTable } from '../protocol.js'
 

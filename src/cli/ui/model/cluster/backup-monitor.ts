@@ -1,6 +1,6 @@
 // This module reports the health of the backup that a cluster's context names.
 import type { BackupState } from '../../../../data/keyspace/backups/backup-health.js'
-import type { CommandContext } from '../../../framework/command.js'
+import type { CommandContext } from '../../../command.js'
 import type { BackupReport } from '../protocol.js'
 
 /** A report is reused for this long, because each one reads the backup's newest segment. */

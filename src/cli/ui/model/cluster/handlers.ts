@@ -1,6 +1,6 @@
 // This module implements the methods of the UI protocol behind the Space, Cluster and Access views.
 import type { Source } from '../../../../data/keyspace/sources/source.js'
-import type { CommandContext } from '../../../framework/command.js'
+import type { CommandContext } from '../../../command.js'
 import type { ClusterActivity, ClusterMethods, Finding, Moment, PrefixOrder } from '../protocol.js'
 import { rejectRequest } from '../screen-error.js'
 import type { Handlers } from '../session/handler-types.js'

@@ -2,7 +2,7 @@
 import type { Connection } from '../../../../connection/connect.js'
 import type { CallOptions } from '../../../../connection/contracts/calls.js'
 import { hexId } from '../../../../protocol/etcd/ids.js'
-import { bytesToArg } from '../../../framework/arguments/argument.js'
+import { bytesToArg } from '../../../command-line/arguments/argument.js'
 import type { LeaseList, LeaseSummary } from '../protocol.js'
 
 /** The maximum number of leases to load. Each one takes a separate RPC. */

@@ -5,9 +5,9 @@
 
 import type { Connection } from '../../../../connection/connect.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
-import { connectToMember } from '../../../framework/cluster/member-endpoints.js'
-import { listMembers } from '../../../framework/cluster/member-survey.js'
-import type { CommandContext } from '../../../framework/command.js'
+import type { CommandContext } from '../../../command.js'
+import { connectToMember } from '../../../runtime/cluster/member-endpoints.js'
+import { listMembers } from '../../../runtime/cluster/member-survey.js'
 import type { DatabaseCopy, MemberHealth } from '../protocol.js'
 import { ScreenError } from '../screen-error.js'
 

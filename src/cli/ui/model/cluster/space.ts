@@ -7,7 +7,7 @@ import {
   measureDirectory,
 } from '../../../../data/keyspace/listing/directory-usage.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
-import { argToBytes, bytesToArg } from '../../../framework/arguments/argument.js'
+import { argToBytes, bytesToArg } from '../../../command-line/arguments/argument.js'
 import type { SpaceUsage, Usage } from '../protocol.js'
 
 /** The maximum number of top-level entries. Smaller ones would be too small to see. */

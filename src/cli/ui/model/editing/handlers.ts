@@ -1,8 +1,8 @@
 // This module implements the methods of the UI protocol that preview and make changes.
-import type { CommandContext } from '../../../framework/command.js'
-import { openDestination } from '../../../framework/sources/destination.js'
-import { formatSuggestedCommand } from '../../../framework/suggested/suggested-command.js'
+import type { CommandContext } from '../../../command.js'
 import type { ValueDecoder } from '../../../output/text/decode.js'
+import { openDestination } from '../../../runtime/sources/destination.js'
+import { formatSuggestedCommand } from '../../../runtime/suggested/suggested-command.js'
 import type { EditingMethods, SessionInfo } from '../protocol.js'
 import { rejectRequest } from '../screen-error.js'
 import type { Handlers } from '../session/handler-types.js'
@@ -71,7 +71,7 @@ async function loadPlanner(
 ): Promise<Planner> {
   const [{ Planner: PlannerClass }, { createUndoRecorder }] = await Promise.all([
     import('./planner.js'),
-    import('../../../framework/plans/undo.js'),
+    import('../../../runtime/plans/undo.js'),
   ])
   return new PlannerClass({
     decoder: await loadDecoder(),

@@ -1,6 +1,6 @@
 // This module collects the steps of a plan in memory, within the limits of the UIs.
 import type { PlannedChange } from '../../../../data/keyspace/plans/plan.js'
-import { formatKeyCount, type PluralForms } from '../../../framework/plans/plan-notices.js'
+import { formatKeyCount, type PluralForms } from '../../../runtime/plans/plan-notices.js'
 import { ScreenError } from '../screen-error.js'
 
 /** The maximum number of steps in a plan. Larger changes must be made on the command line. */

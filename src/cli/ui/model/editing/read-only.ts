@@ -1,7 +1,8 @@
 // This module explains why a source cannot be changed, with advice that can be followed. It is pure
 // and uses no Node APIs, because the web UI also runs it in the browser.
-import { commandArgs } from '../../../framework/suggested/command-args.js'
-import { shellQuote } from '../../../framework/suggested/shell-quote.js'
+
+import { shellQuote } from '../../../command-line/arguments/shell-quote.js'
+import { commandArgs } from '../../../runtime/suggested/command-args.js'
 import type { SessionInfo } from '../protocol.js'
 
 /** Returns how to restore the deleted keys below `prefix` if the web UI itself may not write. */

@@ -3,7 +3,7 @@
 
 import type { ChangeSpan, RecordedSpan, Source } from '../../../../data/keyspace/sources/source.js'
 import { type KeyRange, prefixRange } from '../../../../protocol/etcd/key-range.js'
-import { argToBytes } from '../../../framework/arguments/argument.js'
+import { argToBytes } from '../../../command-line/arguments/argument.js'
 import type { AdjacentChange } from '../protocol.js'
 
 /** How many revisions from the start each window ends. The last one bounds the cost of a step. */

@@ -4,7 +4,7 @@
 import { compareSources } from '../../../../data/keyspace/plans/compare.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import { prefixRange } from '../../../../protocol/etcd/key-range.js'
-import { argToBytes } from '../../../framework/arguments/argument.js'
+import { argToBytes } from '../../../command-line/arguments/argument.js'
 import { changeKindOf } from '../keys/rows.js'
 import type { ChangeCounts } from '../protocol.js'
 

@@ -4,7 +4,7 @@
 import type { DeletedKey, DeletedKeys } from '../../../../data/keyspace/deleted/deleted-keys.js'
 import { type Source, SourceError } from '../../../../data/keyspace/sources/source.js'
 import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
-import { argToBytes, bytesToArg } from '../../../framework/arguments/argument.js'
+import { argToBytes, bytesToArg } from '../../../command-line/arguments/argument.js'
 import { maxPageRows } from '../keys/listing.js'
 import { previewValue } from '../keys/preview.js'
 import type { DeletedList, DeletedRow, Row } from '../protocol.js'

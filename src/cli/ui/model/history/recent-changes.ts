@@ -3,7 +3,7 @@
 
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import { prefixRange } from '../../../../protocol/etcd/key-range.js'
-import { argToBytes } from '../../../framework/arguments/argument.js'
+import { argToBytes } from '../../../command-line/arguments/argument.js'
 import { toRow } from '../keys/rows.js'
 import type { RecentChanges } from '../protocol.js'
 

@@ -14,8 +14,8 @@ import type {
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import { errorMessage } from '../../../../platform/error-message.js'
 import { GeneralError } from '../../../../platform/operating-error.js'
-import { argToBytes } from '../../../framework/arguments/argument.js'
-import type { CommandContext } from '../../../framework/command.js'
+import type { CommandContext } from '../../../command.js'
+import { argToBytes } from '../../../command-line/arguments/argument.js'
 import type { BackupLoss, Timeline as TimelineResult } from '../protocol.js'
 import type { LiveFeed } from '../session/live-feed.js'
 import {

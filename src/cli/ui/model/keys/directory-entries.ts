@@ -5,7 +5,7 @@ import { listDirectory } from '../../../../data/keyspace/listing/list-directory.
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import { keyAfter, prefixEnd } from '../../../../protocol/etcd/key-order.js'
 import { prefixRange } from '../../../../protocol/etcd/key-range.js'
-import { argToBytes, bytesToArg } from '../../../framework/arguments/argument.js'
+import { argToBytes, bytesToArg } from '../../../command-line/arguments/argument.js'
 import type { DirectoryEntry, EntryPage, Methods } from '../protocol.js'
 import { compareKeys } from './listing.js'
 import { seekToOffset } from './seek.js'

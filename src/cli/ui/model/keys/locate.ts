@@ -3,7 +3,7 @@
 import { isPermissionDenied } from '../../../../connection/auth/login.js'
 import type { Source } from '../../../../data/keyspace/sources/source.js'
 import { prefixRange } from '../../../../protocol/etcd/key-range.js'
-import { argToBytes } from '../../../framework/arguments/argument.js'
+import { argToBytes } from '../../../command-line/arguments/argument.js'
 import { splitKey } from '../format.js'
 import type { PathLocation } from '../protocol.js'
 

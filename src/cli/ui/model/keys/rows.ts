@@ -11,7 +11,7 @@ import type { ComparableSource, Source } from '../../../../data/keyspace/sources
 import { keyAfter } from '../../../../protocol/etcd/key-order.js'
 import { type KeyRange, prefixRange } from '../../../../protocol/etcd/key-range.js'
 import { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
-import { argToBytes, bytesToArg } from '../../../framework/arguments/argument.js'
+import { argToBytes, bytesToArg } from '../../../command-line/arguments/argument.js'
 import type { Row, RowPage, RowsParams, SearchBatch, StreamMethods } from '../protocol.js'
 import { maxPageRows } from './listing.js'
 import { previewValue } from './preview.js'

@@ -5,8 +5,8 @@ import type { Connection } from '../../../../connection/connect.js'
 import type { CallOptions } from '../../../../connection/contracts/calls.js'
 import { isOpenEnd, keyAfter, openEnd } from '../../../../protocol/etcd/key-order.js'
 import { type KeyRange, prefixRange } from '../../../../protocol/etcd/key-range.js'
-import { bytesToArg } from '../../../framework/arguments/argument.js'
-import type { CommandContext } from '../../../framework/command.js'
+import type { CommandContext } from '../../../command.js'
+import { bytesToArg } from '../../../command-line/arguments/argument.js'
 import { ignoreDenial } from '../keys/locate.js'
 
 /** The maximum number of paths to find. Each may take a request. */
@@ -25,7 +25,7 @@ export const rangeContains = (outer: KeyRange, inner: KeyRange): boolean =>
 async function findUserName(ctx: CommandContext): Promise<string | undefined> {
   const { userName } = await ctx.connect()
   if (userName !== undefined || !ctx.globals.cert) return userName
-  return (await import('../../../framework/cluster/caller.js')).readCertificateUser(ctx)
+  return (await import('../../../runtime/cluster/caller.js')).readCertificateUser(ctx)
 }
 
 /** Returns the ranges that the user's roles allow to read, or none if the name is unknown. */

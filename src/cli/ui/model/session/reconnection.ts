@@ -2,7 +2,7 @@
 // `CommandContext` so that a UI, which outlasts an outage, connects again after such a failure.
 
 import type { Connection } from '../../../../connection/connect.js'
-import type { CommandContext } from '../../../framework/command.js'
+import type { CommandContext } from '../../../command.js'
 
 export function withReconnection(ctx: CommandContext): CommandContext {
   let shared: Promise<Connection> | undefined

@@ -2,7 +2,7 @@
 // quorum cannot serve linearizable reads, but each member can still respond from its local state.
 
 import type { Connection } from '../../../../connection/connect.js'
-import type { CommandContext } from '../../../framework/command.js'
+import type { CommandContext } from '../../../command.js'
 
 export const withSerializableReads = (ctx: CommandContext): CommandContext =>
   Object.create(ctx, {

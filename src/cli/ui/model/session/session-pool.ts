@@ -2,7 +2,7 @@
 // one that the UI was started with, the cluster of one of the user's contexts, or the backup of
 // such a cluster.
 
-import { contextForCluster } from '../../../framework/cluster/cluster-context.js'
+import { contextForCluster } from '../../../runtime/cluster/cluster-context.js'
 import { ScreenError } from '../screen-error.js'
 import { createSourceSession, type SessionDeps, type SourceSession } from './source-session.js'
 import { listSources } from './sources.js'

@@ -8,9 +8,9 @@ import {
   parseMoment,
   type SourceSpec,
 } from '../../../../data/keyspace/sources/source-spec.js'
-import { argToBytes } from '../../../framework/arguments/argument.js'
-import type { CommandContext } from '../../../framework/command.js'
-import { openCommandSource } from '../../../framework/sources/sources.js'
+import type { CommandContext } from '../../../command.js'
+import { argToBytes } from '../../../command-line/arguments/argument.js'
+import { openCommandSource } from '../../../runtime/sources/sources.js'
 import { ignoreDenial } from '../keys/locate.js'
 import type { Moment } from '../protocol.js'
 import { ScreenError } from '../screen-error.js'

@@ -12,13 +12,10 @@ import type { Clock } from '../../../../platform/time/clock.js'
 import { prefixRange } from '../../../../protocol/etcd/key-range.js'
 import type { KeyValueView } from '../../../../protocol/etcd/key-value-view.js'
 import { EtcdError } from '../../../../protocol/etcd/rpc-errors.js'
-import { argToBytes } from '../../../framework/arguments/argument.js'
-import type { CommandContext } from '../../../framework/command.js'
-import { currentClusterOf } from '../../../framework/sources/sources.js'
-import {
-  formatSuggestedCommand,
-  localShell,
-} from '../../../framework/suggested/suggested-command.js'
+import type { CommandContext } from '../../../command.js'
+import { argToBytes } from '../../../command-line/arguments/argument.js'
+import { currentClusterOf } from '../../../runtime/sources/sources.js'
+import { formatSuggestedCommand, localShell } from '../../../runtime/suggested/suggested-command.js'
 import { type ClusterDeps, createClusterHandlers } from '../cluster/handlers.js'
 import { createEditingHandlers, type EditingDeps } from '../editing/handlers.js'
 import { splitKey } from '../format.js'
@@ -367,7 +364,7 @@ async function* streamWithDiagnosis<T>(
 
 async function throwWithDiagnosis(error: unknown, ctx: CommandContext): Promise<never> {
   if (error instanceof ScreenError) throw error
-  const { explainError } = await import('../../../framework/hints/explain-error.js')
+  const { explainError } = await import('../../../advice/explain-error.js')
   const diagnosis = (await explainError(error, ctx).catch(() => '')).trim()
   // The message of an `EtcdError` is clear enough when there is no diagnosis.
   const etcdMessage = error instanceof EtcdError ? error.message : ''

@@ -3,9 +3,9 @@
 
 import { withoutScheme } from '../../../../connection/reach-member.js'
 import { errorMessage } from '../../../../platform/error-message.js'
-import type { CommandContext } from '../../../framework/command.js'
-import { readContexts } from '../../../framework/contexts/file.js'
-import { locateContextsFile } from '../../../framework/flags/contexts-location.js'
+import type { CommandContext } from '../../../command.js'
+import { locateContextsFile } from '../../../command-line/flags/contexts-location.js'
+import { readContexts } from '../../../runtime/contexts/file.js'
 import type { Interval } from '../history/revision-times.js'
 import type { SourceList } from '../protocol.js'
 

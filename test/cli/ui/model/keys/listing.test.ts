@@ -1,7 +1,7 @@
 // These tests check how a UI holds the rows of a directory of any size: it keeps only a few pages
 // in memory and reloads evicted pages on demand.
 import { expect, test } from 'vitest'
-import { argToBytes, bytesToArg } from '../../../../../src/cli/framework/arguments/argument.js'
+import { argToBytes, bytesToArg } from '../../../../../src/cli/command-line/arguments/argument.js'
 import {
   compareKeys,
   emptyListing,

@@ -14,9 +14,9 @@ import { namespaceContainer } from '../../../../../data/keyspace/kubernetes/name
 import { createStateReader } from '../../../../../data/keyspace/kubernetes/object-reader.js'
 import type { ExportScope } from '../../../../../data/keyspace/kubernetes/scope.js'
 import { formatChangeTime } from '../../../../../data/keyspace/sources/time-spec.js'
-import type { CommandContext } from '../../../../framework/command.js'
-import { printNotices } from '../../../../framework/sources/sources.js'
+import type { CommandContext } from '../../../../command.js'
 import { displayText } from '../../../../output/text/display-text.js'
+import { printNotices } from '../../../../runtime/sources/sources.js'
 import type { ManifestExportOptions } from '../options.js'
 import { findSimilarKeys } from './similar-keys.js'
 

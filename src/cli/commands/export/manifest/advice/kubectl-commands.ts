@@ -1,7 +1,7 @@
 // This module formats the kubectl commands that `export --manifest` prints.
 import type { JsonObject } from '../../../../../data/kubernetes/json.js'
 import type { ObjectSummary } from '../../../../../data/kubernetes/manifest/selection.js'
-import { quoteForLocalShell } from '../../../../framework/suggested/suggested-command.js'
+import { quoteForLocalShell } from '../../../../runtime/suggested/suggested-command.js'
 
 export const formatKubectl = (args: readonly string[]): string =>
   ['kubectl', ...args].map(quoteForLocalShell).join(' ')

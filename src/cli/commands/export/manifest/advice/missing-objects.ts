@@ -10,7 +10,7 @@ import {
 } from '../../../../../data/keyspace/kubernetes/deleted-objects.js'
 import type { ExportScope } from '../../../../../data/keyspace/kubernetes/scope.js'
 import { formatCount } from '../../../../../platform/plural.js'
-import type { CommandContext } from '../../../../framework/command.js'
+import type { CommandContext } from '../../../../command.js'
 import { displayText } from '../../../../output/text/display-text.js'
 import type { ManifestExportOptions } from '../options.js'
 import type { Candidate } from '../read/candidates.js'

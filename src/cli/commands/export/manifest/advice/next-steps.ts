@@ -9,11 +9,8 @@ import {
   applyArgs,
   restoreManager,
 } from '../../../../../data/kubernetes/manifest/field-ownership.js'
-import {
-  localShell,
-  quoteForLocalShell,
-} from '../../../../framework/suggested/suggested-command.js'
 import type { Notice } from '../../../../output/notice.js'
+import { localShell, quoteForLocalShell } from '../../../../runtime/suggested/suggested-command.js'
 import type { ManifestExportOptions } from '../options.js'
 import type { Candidate } from '../read/candidates.js'
 import type { Comparisons, Difference, Presence } from '../read/present-state.js'

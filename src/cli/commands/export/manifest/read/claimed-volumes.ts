@@ -8,7 +8,7 @@ import type { ObjectSummary } from '../../../../../data/kubernetes/manifest/sele
 import { assessVolume } from '../../../../../data/kubernetes/manifest/volumes.js'
 import { tryParseObject } from '../../../../../data/kubernetes/stored-object.js'
 import type { KeyValueView } from '../../../../../protocol/etcd/key-value-view.js'
-import type { CommandContext } from '../../../../framework/command.js'
+import type { CommandContext } from '../../../../command.js'
 import type { ClaimedVolume } from '../advice/notes.js'
 
 /** Returns earlier states of volumes, in any order. It leaves out those that it does not know. */

@@ -25,11 +25,11 @@ import {
 import { getIfPermitted } from '../../../../../data/keyspace/kubernetes/permissions.js'
 import type { ExportScope } from '../../../../../data/keyspace/kubernetes/scope.js'
 import type { PastState } from '../../../../../data/keyspace/sources/source.js'
-import type { CommandContext } from '../../../../framework/command.js'
+import type { CommandContext } from '../../../../command.js'
 import {
   openDeletedKeys,
   requireCompletePeriod,
-} from '../../../../framework/sources/deleted-flags.js'
+} from '../../../../runtime/sources/deleted-flags.js'
 import type { ManifestExportOptions } from '../options.js'
 import { deletedVolumeLookup, type VolumeLookup } from './claimed-volumes.js'
 

@@ -1,0 +1,124 @@
+// This module finds the keys, prefixes and ranges of a line that select something other than their
+// author has meant.
+
+import {
+  describeKeyList,
+  describeWildcard,
+  withoutWildcards,
+} from '../../../data/access/pattern-syntax.js'
+import { namesFile } from '../../../platform/files/names-file.js'
+import type { CommandContext } from '../../command.js'
+import { argToBytes } from '../arguments/argument.js'
+import { camelCase, describeEmpty, kindOf } from '../arguments/declaration.js'
+import { shellQuote } from '../arguments/shell-quote.js'
+import { type KeyArgs, toKeyArgs } from '../flags/range-flags.js'
+import {
+  argsBeforeSeparator,
+  childIndex,
+  type DeclaredLine,
+  hasRangeBeforeChild,
+  ownArgs,
+} from './declared-line.js'
+
+/** Only such a key suggests a missing --prefix. Any other may well have keys below it. */
+export const looksLikePrefix = (key: string): boolean => /[/*]$/.test(key)
+
+/** Returns whether a command that has found no key calls `explainNoKeys()`, which loads lazily. */
+export const needsExplanation = (
+  ctx: CommandContext,
+  { key, hasRangeFlag, isDecisive }: KeyArgs & { readonly isDecisive?: boolean },
+): boolean =>
+  (!hasRangeFlag && (isDecisive || (ctx.isStrict && looksLikePrefix(key)))) ||
+  ctx.audience.gets('hint')
+
+/** Returns the index of the key that the flag --prefix applies to, or -1 if there is none. */
+const keyIndex = ({ flags, declaredArgs }: DeclaredLine): number =>
+  flags.some(
+    ({ name, isBoolean, parse }) => name === 'prefix' && isBoolean && parse.kind !== 'folder',
+  )
+    ? declaredArgs.findIndex((it) => kindOf(it) === 'key')
+    : -1
+
+export function keyArgsOf(line: DeclaredLine): KeyArgs {
+  const index = keyIndex(line)
+  return toKeyArgs(line.values, index < 0 ? [] : ownArgs(line).slice(index))
+}
+
+export const findMisreadKey = (line: DeclaredLine): string | undefined =>
+  findMisreadRange(line) ?? findWildcard(line) ?? findMissingPrefixFlag(line)
+
+function findMisreadRange(line: DeclaredLine): string | undefined {
+  const { key, end } = keyArgsOf(line)
+  // An end that is empty or NUL is no bound.
+  if (end === undefined || end === '' || end === '\0') return undefined
+  const mayBeCommand = hasRangeBeforeChild(line) && !line.values.range
+  const commandAdvice = 'to run a command, put `--` before it'
+  if (argToBytes(end).compare(argToBytes(key)) < 0) {
+    const advice = mayBeCommand ? `; ${commandAdvice}` : ''
+    return `${describeEmptyRange(end)}, or begin with the lower key${advice}`
+  }
+  if (!mayBeCommand || !key.startsWith('/') || (end.startsWith('/') && !namesFile(end)))
+    return undefined
+  const problem = 'two arguments watch every key from the first up to the second'
+  return `${problem}; ${commandAdvice}, or add --range for the range`
+}
+
+/** `end` is not repeated, because it may be a value that was meant for `put`. */
+export function describeEmptyRange(end: string): string {
+  const advice = end.startsWith('--') ? 'flags must come before the `--`' : 'name one key at a time'
+  return `two arguments select the range from the first up to the second, which is empty; ${advice}`
+}
+
+function findWildcard(line: DeclaredLine): string | undefined {
+  const { declaredArgs, flags, values } = line
+  const isPrefix = (_arg: string, index: number): boolean =>
+    index === keyIndex(line)
+      ? values.prefix === true
+      : declaredArgs[index]?.name().includes('prefix') === true
+  const arg = argsBeforeSeparator(line).filter(isPrefix).find(describeWildcard)
+  const prefix =
+    arg ??
+    flags
+      .filter(({ name, isBoolean }) => !isBoolean && name.endsWith('prefix'))
+      .map(({ name }) => `${values[camelCase(name)] ?? ''}`)
+      .find(describeWildcard)
+  if (prefix === undefined) return undefined
+  // The advice must select no more than the pattern does, as `/users/` would for `/users/*/tmp*`.
+  const meant = /\*[^*]/.test(prefix) ? '' : withoutWildcards(prefix)
+  const selection = flags.some(({ name }) => name === 'regex') ? ', or select with --regex' : ''
+  const advice = meant ? `use ${shellQuote(meant)}` : `write the prefix in full${selection}`
+  const literal =
+    arg !== undefined && childIndex(line) < 0
+      ? 'put the flags first, and `--` before the prefix'
+      : `use ${shellQuote(`${prefix}/`)}`
+  return `${describeWildcard(prefix)}; ${advice}; for keys with a real *, ${literal}`
+}
+
+/** With these flags, a key that does not exist looks like a good result. */
+const vacuousFlags = ['expectCount', 'countOnly', 'deleted']
+const deletionSelectors = ['where', 'name', 'regex']
+
+function findMissingPrefixFlag(line: DeclaredLine): string | undefined {
+  const { effect, values } = line
+  const { key, end, hasRangeFlag, isOneKeyMeant } = keyArgsOf(line)
+  if (end || hasRangeFlag || isOneKeyMeant || !looksLikePrefix(key)) return undefined
+  const flags = effect === 'delete' ? deletionSelectors : vacuousFlags
+  if (effect !== 'grant' && flags.every((name) => (values[name] ?? false) === false))
+    return undefined
+  const verb = effect === 'grant' ? 'grants' : 'selects'
+  const problem = `this ${verb} only the key ${shellQuote(key)}`
+  const advice = `${key.endsWith('*') ? 'replace the * with' : 'add'} --prefix`
+  return `${problem}; ${advice} for the keys below it, or add --prefix=false for this one key`
+}
+
+export const findEmptyGrant = (line: DeclaredLine): string | undefined =>
+  keyArgsOf(line).key === '' && line.values.prefix
+    ? `${describeEmpty('the prefix')} To grant every key, use "" --from-key`
+    : undefined
+
+export function reportDoubtfulGrant(ctx: CommandContext, line: DeclaredLine): void {
+  const { key, end } = keyArgsOf(line)
+  if (key === '' && end) ctx.mistake(describeEmpty('the start of the range'))
+  const list = end ? undefined : describeKeyList(key)
+  if (list !== undefined && ctx.audience.gets('remedy')) ctx.warning(list)
+}
