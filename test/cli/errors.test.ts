@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import { CommandError, CommandExit, exitCodeOf, UsageError } from '../../src/cli/errors.js'
 import { UnsupportedFormatError } from '../../src/cli/output/result.js'
+import { SelectionError } from '../../src/cli/output/selection/selection-error.js'
 import { GuardError } from '../../src/connection/contracts/guard.js'
 import { ConnectionError } from '../../src/connection/errors.js'
 import { MirrorError, ResetRequiredError } from '../../src/data/mirror/mirror.js'
@@ -18,6 +19,7 @@ test.each([
   ['a failed command', new CommandError('x'), 1],
   ['a failed login', new ConnectionError('x'), 2],
   ['an unknown format', UnsupportedFormatError.unknownName('x'), 4],
+  ['a malformed condition', new SelectionError('x'), 4],
   ['an interrupted command', new CommandError('x', { code: 'interrupted' }), 5],
   ['a guard', new GuardError('x', { hint: 'y', context: 'z', prefixes: [] }), 7],
   ['a refusal of a mirror', new MirrorError('x'), 7],

@@ -4,10 +4,10 @@
 import { type Program, resolveCommand } from '../command-line/resolve-command.js'
 import { type FieldList, listFields } from '../help/fields.js'
 import { type Column, columnTitle } from '../output/columns/column.js'
-import { NoRowsError, UnknownColumnError } from '../output/result.js'
 import { hasSegments, isSameName, segmentNumberOf } from '../output/selection/field-names.js'
 import { suggestField } from '../output/selection/foreign-paths.js'
 import { isPathOf } from '../output/selection/select-rows.js'
+import { NoRowsError, UnknownColumnError } from '../output/selection/selection-error.js'
 
 /** Returns the message of `error`, with the flags or the path that lead to the missing column. */
 export async function describeColumnError(

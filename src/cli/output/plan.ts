@@ -8,7 +8,8 @@ import {
   type OutputFormat,
   scriptFormat,
 } from './format-traits.js'
-import { NoRowsError, UnsupportedFormatError } from './result.js'
+import { UnsupportedFormatError } from './result.js'
+import { NoRowsError, SelectionError } from './selection/selection-error.js'
 
 export type CountFlag = 'count-only' | 'exit-code' | 'expect-count'
 
@@ -238,7 +239,7 @@ const refusalRules: readonly RefusalRule[] = [
   {
     moment: 'beforeNames',
     applies: (facts) => facts.lacksSortField,
-    error: () => new UnsupportedFormatError('--order needs --sort-by FIELD'),
+    error: () => new SelectionError('--order needs --sort-by FIELD'),
   },
   {
     moment: 'beforeNames',

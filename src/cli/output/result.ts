@@ -329,30 +329,3 @@ export class UnsupportedFormatError extends OperatingError {
     return new UnsupportedFormatError(`marshal unsupported for type ${type} (${responseText})`)
   }
 }
-
-export class UnknownColumnError extends UnsupportedFormatError {
-  readonly typedName: string
-  readonly advice: string
-  /** The columns that lack the name: those of --columns, or those of --where and --sort-by. */
-  readonly use: 'printable' | 'comparable'
-  /** The columns that were searched, from which the error report may suggest a path. */
-  readonly columns: readonly Column<never>[]
-
-  constructor(
-    typedName: string,
-    advice: string,
-    { use = 'printable', columns = [] }: Partial<Pick<UnknownColumnError, 'use' | 'columns'>> = {},
-  ) {
-    super(`unknown column ${quoteGoString(typedName)}; ${advice}`)
-    this.typedName = typedName
-    this.advice = advice
-    this.use = use
-    this.columns = columns
-  }
-}
-
-export class NoRowsError extends UnsupportedFormatError {
-  constructor() {
-    super('--columns does not work here, because no rows are printed')
-  }
-}

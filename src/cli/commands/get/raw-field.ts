@@ -3,9 +3,9 @@
 import type { KeyValue } from '../../../protocol/etcd/gen/kv.js'
 import { type CommandContext, CommandError, goQuote } from '../../command.js'
 import { toKeyValueRow } from '../../output/columns/key-value-columns.js'
-import { UnsupportedFormatError } from '../../output/result.js'
 import { withoutTitle } from '../../output/selection/column-titles.js'
 import { fieldText } from '../../output/selection/field-text.js'
+import { SelectionError } from '../../output/selection/selection-error.js'
 import { loadYamlReader } from '../../output/selection/value-document.js'
 import { FieldReader } from '../../output/selection/value-fields.js'
 import { decodeValue } from '../../output/text/decode.js'
@@ -23,7 +23,7 @@ export async function printRawField(
   const field = fields.findColumn(keyColumns({}), name)?.value(toKeyValueRow(kv))
   if (field !== undefined) return ctx.out.write(fieldText(field))
   const refused = fields.describeUnseenFields().find(({ severity }) => severity === 'refused')
-  if (refused !== undefined) throw new UnsupportedFormatError(refused.text)
+  if (refused !== undefined) throw new SelectionError(refused.text)
   const isDocument = fields.hasDocuments
   const plainText = `the value of ${displayText(kv.key)} is not JSON or YAML, so it has no fields`
   let problem = isDocument

@@ -10,7 +10,6 @@ import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import type { Column, ColumnKind } from '../columns/column.js'
 import type { Verdict } from '../columns/query-types.js'
 import { isList, type Value } from '../columns/value.js'
-import { UnsupportedFormatError } from '../result.js'
 import { parseSize } from '../text/parse-size.js'
 import { isEmptyField } from './field-text.js'
 import {
@@ -26,6 +25,7 @@ import {
   readValue,
   round,
 } from './ordered-value.js'
+import { SelectionError } from './selection-error.js'
 
 export interface Comparison<Row> {
   readonly kind: 'comparison'
@@ -43,7 +43,7 @@ export function createComparison<Row>(
   if (bound === undefined) {
     const condition = quoteGoString(column.name + operator + text)
     const advice = adviceForBound(text, column, { acceptsNow })
-    throw new UnsupportedFormatError(`invalid condition ${condition}; ${advice}`)
+    throw new SelectionError(`invalid condition ${condition}; ${advice}`)
   }
   const wantsLess = operator.startsWith('<')
   const acceptsEqual = operator.endsWith('=')

@@ -1,7 +1,7 @@
 // This module splits the text of a condition into its field, its operator and its right side, and
 // splits the list of `in`. It knows nothing of columns.
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
-import { UnsupportedFormatError } from '../result.js'
+import { SelectionError } from './selection-error.js'
 
 export interface ConditionParts {
   readonly kind: 'equality' | 'comparison' | 'list' | 'match'
@@ -51,7 +51,7 @@ export interface ListItem {
 /** Matches an item and the character after it. In latin1, `\s` would match a part of `à`. */
 const itemPattern = /[ \t\r\n]*(?:"((?:[^"]|"")*)"|([^ \t\r\n,()"]*))[ \t\r\n]*([,)])/gy
 
-/** Parses `(a, "b c")`. Throws `UnsupportedFormatError` for anything else. */
+/** Parses `(a, "b c")`. Throws `SelectionError` for anything else. */
 export function parseList(list: Buffer, argument: Buffer): ListItem[] {
   const text = list.toString('latin1').slice('('.length)
   const items: ListItem[] = []
@@ -76,4 +76,4 @@ export const formatItem = (item: string): string =>
   /[\s,()"]/.test(item) ? `"${item.replaceAll('"', '""')}"` : item
 
 export const invalidCondition = (argument: Buffer, advice: string): Error =>
-  new UnsupportedFormatError(`invalid condition ${quoteGoString(argument)}; ${advice}`)
+  new SelectionError(`invalid condition ${quoteGoString(argument)}; ${advice}`)

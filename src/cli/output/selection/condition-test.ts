@@ -1,6 +1,5 @@
 // This module builds the test of a condition, with the rules that a check or a deletion adds to it.
 import type { Finding } from '../columns/query-types.js'
-import { UnsupportedFormatError } from '../result.js'
 import type { Condition, Equality } from './condition.js'
 import { guardExclusion, guardMismatch } from './deletion-conditions.js'
 import {
@@ -12,6 +11,7 @@ import {
   type RowTest,
   requirePresence,
 } from './row-tests.js'
+import { SelectionError } from './selection-error.js'
 
 /** A check and a deletion refuse a likely mistake, on which their result would depend. */
 export type Purpose = 'report' | 'check' | 'deletion'
@@ -59,7 +59,7 @@ function createTextTest<Row>(equality: Equality<Row>, deps: TestDeps<Row>): RowT
   const { bytes, wantsEqual, wordProblem, position } = equality
   const { purpose, isLiteral, earlier } = deps
   if (wordProblem !== undefined) {
-    if (wantsEqual) throw new UnsupportedFormatError(wordProblem)
+    if (wantsEqual) throw new SelectionError(wordProblem)
     deps.onMistake({ text: wordProblem, severity: 'likelyMistake' })
   }
   const evidence = deps.evidenceOf(position?.index ?? 0)

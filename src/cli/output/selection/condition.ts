@@ -45,7 +45,7 @@ interface ConditionDeps<Row> {
   readonly isLiteral: boolean
 }
 
-/** Throws `UnsupportedFormatError` for a malformed condition or an unknown column. */
+/** Throws `SelectionError` for a malformed condition or an unknown column. */
 export function parseCondition<Row>(
   argument: Buffer,
   { columns, findColumn, nowMs, isLiteral }: ConditionDeps<Row>,

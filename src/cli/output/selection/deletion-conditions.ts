@@ -3,7 +3,6 @@
 import { JsonText } from '../../../data/values/json-text.js'
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import type { Finding } from '../columns/query-types.js'
-import { UnsupportedFormatError } from '../result.js'
 import { type Equality, isWord } from './condition.js'
 import { itemsOf } from './field-items.js'
 import { fieldText } from './field-text.js'
@@ -11,6 +10,7 @@ import { type Match, searchedTexts } from './match.js'
 import { offerCondition } from './offered-condition.js'
 import { booleanSynonyms, isMistyped, isSameWord } from './other-spelling.js'
 import type { Evidence, RowTest } from './row-tests.js'
+import { SelectionError } from './selection-error.js'
 import { separatorPattern } from './text-readings.js'
 
 interface ExclusionDeps<Row> {
@@ -27,7 +27,7 @@ export function guardExclusion<Row>(
   const { column, bytes, position } = equality
   const text = `${bytes}`
   const problem = describeImpossibleText(equality) ?? (!isLiteral && describeVariable(text))
-  if (problem) throw new UnsupportedFormatError(`nothing deleted: ${problem}`)
+  if (problem) throw new SelectionError(`nothing deleted: ${problem}`)
   // The quotes of an item show that its spaces and punctuation are meant.
   const isQuoted = position?.list[position.index]?.isQuoted
   if (!isQuoted && (/\s/.test(text) || separatorPattern.test(text)))
@@ -74,7 +74,7 @@ export function guardMismatch<Row>(
   { test, evidenceOf, isLiteral }: MismatchDeps<Row>,
 ): RowTest<Row> {
   const problem = !isLiteral && describeVariable(expression.replace(/\\\$/g, ''))
-  if (problem) throw new UnsupportedFormatError(`nothing deleted: ${problem}`)
+  if (problem) throw new SelectionError(`nothing deleted: ${problem}`)
   const ignoresCase = /^\(\?[ms]*i/.test(expression)
   const fold = (text: string): string => (ignoresCase ? text.toLowerCase() : text)
   const words = wordsOf(fold(expression.replace(regexSyntaxPattern, ' '))).map((word, index) => ({

@@ -2,8 +2,8 @@
 import { bufferView, quoteGoString } from '../../../protocol/etcd/quote.js'
 import type { Column } from '../columns/column.js'
 import type { Finding } from '../columns/query-types.js'
-import { UnsupportedFormatError } from '../result.js'
 import { hasSegments, segmentNumberOf } from './field-names.js'
+import { SelectionError } from './selection-error.js'
 
 /** Reads the segments of keys for one run of a command. */
 export class SegmentReader {
@@ -22,7 +22,7 @@ export class SegmentReader {
     if (keyColumn === undefined || number === undefined) return undefined
     if (number === 0) {
       const rule = 'key.1 is the first segment of a key, and key.-1 the last'
-      throw new UnsupportedFormatError(`there is no field ${quoteGoString(typedName)}; ${rule}`)
+      throw new SelectionError(`there is no field ${quoteGoString(typedName)}; ${rule}`)
     }
     const name = `key.${number}`
     const value = (row: Row): Uint8Array | undefined => {

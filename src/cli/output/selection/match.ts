@@ -21,7 +21,7 @@ export interface Match<Row> {
 /** An expression such as `"state":"done"` has further quotes, and is meant as it is. */
 const quotedPattern = /^(?:"[^"]*"|'[^']*'|“[^“”]*”|‘[^‘’]*’)$/
 
-/** Throws `UnsupportedFormatError` for an expression that is empty, quoted or invalid. */
+/** Throws `SelectionError` for an expression that is empty, quoted or invalid. */
 export function createMatch<Row>(
   column: Column<Row>,
   { typed, isNegated }: ConditionParts,

@@ -4,10 +4,10 @@ import { JsonText } from '../../../data/values/json-text.js'
 import { type Column, countKind } from '../columns/column.js'
 import type { RowQuery, UnjudgedRows } from '../columns/query-types.js'
 import type { Value } from '../columns/value.js'
-import { UnsupportedFormatError } from '../result.js'
 import { findTitleProblem } from './column-titles.js'
 import { fieldText, isEmptyField } from './field-text.js'
 import { keyReaderOf, type SelectionSettings, selectRows } from './select-rows.js'
+import { SelectionError } from './selection-error.js'
 import { RowSorter } from './sort-rows.js'
 
 export interface RowGroup {
@@ -33,7 +33,7 @@ export const groupColumns = (fields: readonly Column<never>[]): readonly Column<
 /** Throws for a title or an order that the groups cannot have. */
 export function checkGroups(fields: readonly Column<never>[], { sort }: SelectionSettings): void {
   const problem = findTitleProblem(selectRows(groupColumns(fields), { sort }).columns)
-  if (problem !== undefined) throw new UnsupportedFormatError(problem)
+  if (problem !== undefined) throw new SelectionError(problem)
 }
 
 export class RowGrouper<Row> {

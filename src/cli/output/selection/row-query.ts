@@ -4,7 +4,6 @@ import { formatCount } from '../../../platform/plural.js'
 import type { Column } from '../columns/column.js'
 import type { FieldUse, Finding, RowQuery, UnjudgedRows } from '../columns/query-types.js'
 import type { Decode } from '../columns/value.js'
-import { UnsupportedFormatError } from '../result.js'
 import { decodeValue } from '../text/decode.js'
 import { displayText } from '../text/display-text.js'
 import { type Equality, parseCondition } from './condition.js'
@@ -14,6 +13,7 @@ import { SegmentReader } from './key-segments.js'
 import { addUnjudged, createFilter, type RowCounts } from './row-filter.js'
 import { type Evidence, findingOf } from './row-tests.js'
 import { findColumn } from './select-rows.js'
+import { SelectionError } from './selection-error.js'
 import { type DocumentParsers, loadYamlReader } from './value-document.js'
 import { FieldReader } from './value-fields.js'
 
@@ -71,7 +71,7 @@ export function createRowQuery(
     reported.add(text)
     const start = purpose === 'deletion' ? 'nothing deleted: ' : ''
     const end = severity === 'impossible' ? '' : '; --literal accepts the line as it is'
-    throw new UnsupportedFormatError(start + text + end)
+    throw new SelectionError(start + text + end)
   }
 
   const listFindings = (): Finding[] => [
@@ -150,7 +150,7 @@ export function createRowQuery(
         counts.hasJudgedRow && !counts.isLaterStageEmpty
           ? 'exclude such rows with another --where, or add --allow-unjudged'
           : 'no row could be judged, so correct the command or the values'
-      throw new UnsupportedFormatError(`${describeUnjudged(counts.unjudged)}; ${advice}`)
+      throw new SelectionError(`${describeUnjudged(counts.unjudged)}; ${advice}`)
     },
     describeUnmet() {
       const { selected, failed, firstUnjudgedFailure: first } = counts

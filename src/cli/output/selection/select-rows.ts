@@ -4,7 +4,7 @@
 import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import { type Column, columnTitle, defaultColumns } from '../columns/column.js'
 import type { RowFilter, RowQuery, UnjudgedRows } from '../columns/query-types.js'
-import { type FormatSettings, UnknownColumnError, UnsupportedFormatError } from '../result.js'
+import type { FormatSettings } from '../result.js'
 import { findTitleProblem, splitTitle } from './column-titles.js'
 import {
   hasSegments,
@@ -13,6 +13,7 @@ import {
   segmentNumberOf,
   splitFieldName,
 } from './field-names.js'
+import { SelectionError, UnknownColumnError } from './selection-error.js'
 
 export interface RowOrder<Row> {
   /** Each field orders the rows that the fields before it leave equal. */
@@ -45,7 +46,7 @@ export type SelectionSettings = Pick<
 /**
  * Selects the named columns in the order of their names, or the default columns if there are no
  * names. --where compares the `comparable` columns, and is not applied if that is `'none'`. Throws
- * `UnsupportedFormatError` for an unknown name, an invalid title or a malformed condition.
+ * `SelectionError` for an unknown name, an invalid title or a malformed condition.
  */
 export function selectRows<Row>(
   offered: readonly Column<Row>[],
@@ -138,11 +139,11 @@ function findNamedColumns<Row>(
     const isPath = offered.some((column) => isPathOf(column, item))
     const { title, field } = isPath ? { field: item } : splitTitle(item)
     if (normalizeName(field) === '')
-      throw new UnsupportedFormatError(`${quoteGoString(item)} has no field; write TITLE:FIELD`)
+      throw new SelectionError(`${quoteGoString(item)} has no field; write TITLE:FIELD`)
     const found =
       query?.findField(offered, field, { expandsStar: true }) ?? findColumn(offered, field)
     if (found.expand && title !== undefined)
-      throw new UnsupportedFormatError(`${found.name} is many columns, so it takes no title`)
+      throw new SelectionError(`${found.name} is many columns, so it takes no title`)
     // A column that was requested explicitly is shown even if it is empty.
     const column = { ...found, isOptional: false }
     if (title !== undefined) columns.push({ ...column, customTitle: title })
@@ -150,7 +151,7 @@ function findNamedColumns<Row>(
       columns.push(column)
   }
   const problem = findTitleProblem(columns)
-  if (problem !== undefined) throw new UnsupportedFormatError(problem)
+  if (problem !== undefined) throw new SelectionError(problem)
   return columns
 }
 

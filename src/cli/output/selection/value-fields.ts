@@ -7,7 +7,6 @@ import { quoteGoString } from '../../../protocol/etcd/quote.js'
 import type { Column, StoredValue } from '../columns/column.js'
 import type { FieldUse, Finding } from '../columns/query-types.js'
 import { formatJson, type Value } from '../columns/value.js'
-import { UnsupportedFormatError } from '../result.js'
 import { displayText } from '../text/display-text.js'
 import { escapeName, splitFieldName } from './field-names.js'
 import {
@@ -19,6 +18,7 @@ import {
 } from './field-path.js'
 import { describeAmbiguousPath, describeMissingFields, MissingField } from './missing-field.js'
 import { isPathOf } from './select-rows.js'
+import { SelectionError } from './selection-error.js'
 import {
   type DocumentParsers,
   type DocumentReading,
@@ -65,7 +65,7 @@ export class FieldReader {
     const path = parseFieldPath(pathText)
     if (path.includes('')) {
       const rule = 'dots separate names, as in value.db.host, and \\. is a dot in a name'
-      throw new UnsupportedFormatError(`${quoteGoString(name)} has an empty name; ${rule}`)
+      throw new SelectionError(`${quoteGoString(name)} has an empty name; ${rule}`)
     }
     const column = this.#createColumn(name, path, source)
     const isStar = use.expandsStar === true && path.at(-1) === '*' && name.endsWith('.*')
@@ -157,7 +157,7 @@ export class FieldReader {
         names.add(name)
       if (names.size > expandedColumnsMax) {
         const problem = `the values have more than ${expandedColumnsMax} different fields`
-        throw new UnsupportedFormatError(`${problem}; name those that you need in --columns`)
+        throw new SelectionError(`${problem}; name those that you need in --columns`)
       }
     }
     return [...names]

@@ -21,10 +21,11 @@ import {
   planOutput,
   throwIfRefused,
 } from '../../output/plan.js'
-import { type FormatSettings, UnsupportedFormatError } from '../../output/result.js'
+import type { FormatSettings } from '../../output/result.js'
 import { withoutTitle } from '../../output/selection/column-titles.js'
 import type { RowQueryOptions } from '../../output/selection/row-query.js'
 import { type RowSelection, selectRows } from '../../output/selection/select-rows.js'
+import { SelectionError } from '../../output/selection/selection-error.js'
 import { loadPaint } from '../../output/text/colors.js'
 import type { ValueDecoder } from '../../output/text/decode.js'
 import { isTsctl, shouldUseColor, tableWidth, terminalWidth } from './appearance.js'
@@ -70,7 +71,7 @@ export class PlannedOutput {
     const expanded = columns.find(({ expand }) => expand)
     if (expanded && (this.#declared.followsChanges || settings.isGrouped)) {
       const user = settings.isGrouped ? '--count-by' : 'a command that keeps running'
-      throw new UnsupportedFormatError(`${user} cannot expand ${expanded.name}; name the fields`)
+      throw new SelectionError(`${user} cannot expand ${expanded.name}; name the fields`)
     }
     if (settings.isGrouped)
       (await import('../../output/selection/row-groups.js')).checkGroups(columns, settings)

@@ -15,6 +15,7 @@ import { memberColumns } from '../../../../src/cli/output/columns/member-columns
 import { healthColumns } from '../../../../src/cli/output/columns/result-columns.js'
 import { type FormatName, formatNames } from '../../../../src/cli/output/format-traits.js'
 import { type Result, UnsupportedFormatError } from '../../../../src/cli/output/result.js'
+import { SelectionError } from '../../../../src/cli/output/selection/selection-error.js'
 import { loadFormat } from '../planned.js'
 import { samples } from '../samples.js'
 
@@ -32,7 +33,8 @@ async function print(result: Result, name: FormatName, columns: string[] = []): 
   try {
     return `${format.print(result).stdout}${format.end?.().stdout ?? ''}`
   } catch (error) {
-    if (error instanceof UnsupportedFormatError) return error.message
+    if (error instanceof UnsupportedFormatError || error instanceof SelectionError)
+      return error.message
     throw error
   }
 }
