@@ -146,7 +146,8 @@ function sink(chunks: Buffer[], all: Buffer[]): Writable {
 }
 
 /** Returns the last line of standard error, which is the one that scripts inspect. */
-export const lastLine = ({ stderr }: Run): string => stderr.trimEnd().split('\n').at(-1) ?? ''
+export const lastLine = ({ stderr }: Pick<Run, 'stderr'>): string =>
+  stderr.trimEnd().split('\n').at(-1) ?? ''
 
 /** Returns a stub method that rejects with `error`. */
 export const failing = (error: Error) => async (): Promise<never> => {
