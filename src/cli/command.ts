@@ -53,6 +53,11 @@ export interface CommandContext extends HostDeps {
    */
   connectTo(cluster: SecondCluster, overrides?: ConnectOverrides): Promise<Connection>
   /**
+   * If the shared connection has failed to open, lets the next call try again, and read the
+   * password again if it was rejected. Otherwise the failure is kept, so that advice costs no login.
+   */
+  forgetFailedLogin(cluster?: SecondCluster): void
+  /**
    * Returns the longest round trip that a connection to `cluster`, by default the command's own,
    * has measured. It is undefined until a server has responded.
    */

@@ -78,7 +78,7 @@ export function createCommandRun(
 
   const input = new StandardInput(io, { ...options, audience })
   const printer: Printer = new Printer(io, { ...options, audience, globals, mistake })
-  const { resolve, ...clusters } = createClusterOptions(io, {
+  const { resolve, forget, ...clusters } = createClusterOptions(io, {
     parsed,
     settings,
     promptPassword: input.promptPassword,
@@ -93,6 +93,7 @@ export function createCommandRun(
       await printer.prepare()
       return resolve(cluster)
     },
+    forgetOptions: forget,
     loadProgress: once(async () => {
       if (options.printsData || env.TERM === 'dumb' || !audience.gets('screenDetail'))
         return undefined

@@ -15,6 +15,7 @@ export async function contextForCluster(
   const settings = await ctx.settingsOf(target)
   const overrides = {
     connect: (changes) => ctx.connectTo(target, changes),
+    forgetFailedLogin: (cluster = target) => ctx.forgetFailedLogin(cluster),
     endpoints: (cluster = target) => ctx.endpoints(cluster),
     roundTripMs: (cluster = target) => ctx.roundTripMs(cluster),
     isPasswordMissing: (cluster = target) => ctx.isPasswordMissing(cluster),

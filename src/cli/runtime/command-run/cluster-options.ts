@@ -27,6 +27,8 @@ export interface ClusterOptions
   extends Pick<CommandContext, 'endpoints' | 'hasContext' | 'isPasswordMissing' | 'settingsOf'> {
   /** Returns the options of `cluster`, or those of the current cluster if it is undefined. */
   resolve(cluster: SecondCluster | undefined): Promise<ConnectOptions>
+  /** Makes the next `resolve` read the password again. */
+  forget(cluster: SecondCluster | undefined): void
 }
 
 export function createClusterOptions(
@@ -122,6 +124,10 @@ export function createClusterOptions(
 
   return {
     resolve,
+    forget(cluster) {
+      resolve.forget(cluster)
+      if (cluster === undefined) resolveCurrent.forget()
+    },
     endpoints: endpointsOf,
     settingsOf,
     hasContext: async (name) => (await loadContextSupport()).hasContext(name, env),

@@ -7,7 +7,7 @@ import {
 } from '../../../connection/channel/single-cluster-channel.js'
 import type { Connection } from '../../../connection/connect.js'
 import { onceForEach } from '../../../platform/once.js'
-import { OperatingError } from '../../../platform/operating-error.js'
+import { causeChain, hasErrorCode, OperatingError } from '../../../platform/operating-error.js'
 import type { CommandContext, ConnectOverrides, SecondCluster } from '../../command.js'
 import { CommandError } from '../../errors.js'
 import { withFastPathResult } from '../streams/fast-path-result.js'
@@ -19,17 +19,19 @@ import { RoundTrips } from './round-trips.js'
 interface RunConnectionsDeps {
   readonly signal: AbortSignal
   readonly resolveOptions: ClusterOptions['resolve']
+  readonly forgetOptions: ClusterOptions['forget']
   /** Returns undefined if the run shows no progress line for a connection that fails. */
   loadProgress(): Promise<ConnectProgress | undefined>
 }
 
-interface RunConnections extends Pick<CommandContext, 'connect' | 'connectTo' | 'roundTripMs'> {
+interface RunConnections
+  extends Pick<CommandContext, 'connect' | 'connectTo' | 'roundTripMs' | 'forgetFailedLogin'> {
   closeAll(): Promise<void>
 }
 
 export function createRunConnections(
   io: Io,
-  { signal, resolveOptions, loadProgress }: RunConnectionsDeps,
+  { signal, resolveOptions, forgetOptions, loadProgress }: RunConnectionsDeps,
 ): RunConnections {
   const { env, clock, random, lookup } = io
   const openConnections = new Set<Promise<Connection>>()
@@ -93,13 +95,28 @@ export function createRunConnections(
     }
   }
 
-  const sharedConnection = onceForEach(openConnection)
+  /** The failure of each cluster's shared connection. */
+  const failureOf = onceForEach((_cluster: SecondCluster | undefined): { error?: unknown } => ({}))
+  const sharedConnection = onceForEach((cluster: SecondCluster | undefined) =>
+    openConnection(cluster).catch((error) => {
+      failureOf(cluster).error = error
+      throw error
+    }),
+  )
   const connectTo = (cluster: SecondCluster | undefined, overrides?: ConnectOverrides) =>
     overrides === undefined ? sharedConnection(cluster) : openConnection(cluster, overrides)
 
   return {
     connect: (overrides) => connectTo(undefined, overrides),
     connectTo,
+    forgetFailedLogin(cluster) {
+      const { error } = failureOf(cluster)
+      if (error === undefined) return
+      failureOf.forget(cluster)
+      sharedConnection.forget(cluster)
+      // After an outage the password may be right, so the user is not prompted again.
+      if (causeChain(error).some((each) => hasErrorCode(each, 'authFailed'))) forgetOptions(cluster)
+    },
     roundTripMs: (cluster) => roundTripsOf(cluster).longestMs,
     async closeAll() {
       for (const connection of await Promise.allSettled(openConnections)) {

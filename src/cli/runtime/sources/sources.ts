@@ -18,6 +18,9 @@ export function parseSeparator(text: string): Buffer {
   return argToBytes(text)
 }
 
+/** Provides the connection through which a source reads the cluster of `ctx`. */
+export type Connector = (ctx: CommandContext) => ReturnType<CommandContext['connect']>
+
 /**
  * Opens a source, which the caller must close. If the cluster's context has a backup, a point in
  * time or a compacted revision is read from that backup.
@@ -25,6 +28,7 @@ export function parseSeparator(text: string): Buffer {
 export async function openCommandSource(
   ctx: CommandContext,
   spec: SourceSpec | Location | undefined,
+  connect: Connector = (clusterCtx) => clusterCtx.connect(),
 ): Promise<Source> {
   const location = await resolveLocation(ctx, spec)
   const { clock, files, openBucket } = ctx
@@ -38,7 +42,7 @@ export async function openCommandSource(
     const call = clusterCtx.commandTimeout()
     const warn = (text: string): void => ctx.warning(text)
     const cluster = await openClusterSource(
-      { ...deps, call, connection: await clusterCtx.connect() },
+      { ...deps, call, connection: await connect(clusterCtx) },
       {
         name: await clusterName(clusterCtx),
         revision,

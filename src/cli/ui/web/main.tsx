@@ -376,8 +376,12 @@ function SessionLoader({
     return <App sessionInfo={firstResult.current} openSource={openSource} />
   if (error === undefined) {
     const sourceName = source === undefined ? 'the cluster' : escapeInvisible(source)
-    const waitingText = `Waiting for ${sourceName}…`
-    return <main class="blank">{isSlow && <p class="dim">{waitingText}</p>}</main>
+    return (
+      <main class="blank dim">
+        {isSlow && <p>Waiting for {sourceName}…</p>}
+        {isSlow && <p>If it needs a password, type it in the terminal in which tsctl ui runs.</p>}
+      </main>
+    )
   }
   return <UnavailablePage source={source} error={error} openSource={openSource} />
 }

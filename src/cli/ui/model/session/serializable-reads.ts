@@ -1,20 +1,12 @@
-// This module wraps a `CommandContext` so that its reads are serializable. A cluster without a
-// quorum cannot serve linearizable reads, but each member can still respond from its local state.
+// This module provides a connector whose reads are serializable. A cluster without a quorum cannot
+// serve linearizable reads, but each member can still respond from its local state.
 
-import type { Connection } from '../../../../connection/connect.js'
-import type { CommandContext } from '../../../command.js'
-
-export const withSerializableReads = (ctx: CommandContext): CommandContext =>
-  Object.create(ctx, {
-    connect: {
-      value: async (changes?: Parameters<CommandContext['connect']>[0]) =>
-        serializableConnection(await ctx.connect(changes)),
-    },
-  })
+import type { Connector } from '../../../runtime/sources/sources.js'
 
 const serializableOption = { serializable: true }
 
-function serializableConnection(connection: Connection): Connection {
+export const connectSerializably: Connector = async (ctx) => {
+  const connection = await ctx.connect()
   return {
     ...connection,
     rangeRaw: (request, options) =>

@@ -15,7 +15,7 @@ import { ignoreDenial } from '../keys/locate.js'
 import type { Moment } from '../protocol.js'
 import { ScreenError } from '../screen-error.js'
 import type { LiveFeed } from './live-feed.js'
-import { withSerializableReads } from './serializable-reads.js'
+import { connectSerializably } from './serializable-reads.js'
 
 /**
  * The maximum number of moments at which the source stays open: the latest state, one past moment,
@@ -136,10 +136,10 @@ export class SourceCache {
   }
 
   async #open(moment: Moment): Promise<Source> {
-    const ctx = this.#usesSerializableReads ? withSerializableReads(this.#deps.ctx) : this.#deps.ctx
-    const { spec } = this.#deps
+    const { ctx, spec } = this.#deps
+    const connect = this.#usesSerializableReads ? connectSerializably : undefined
     const readablePath = spec === undefined ? this.#deps.readablePath() : ''
-    const source = await openCommandSource(ctx, specAtMoment(spec, moment))
+    const source = await openCommandSource(ctx, specAtMoment(spec, moment), connect)
     // A cluster source takes its revision from the first response that it receives. Left to itself,
     // it would request a key that the user may not be allowed to read, so a permitted key is read
     // first.

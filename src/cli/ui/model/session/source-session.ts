@@ -51,7 +51,6 @@ import { ScreenError } from '../screen-error.js'
 import type { Handlers } from './handler-types.js'
 import { LiveFeed } from './live-feed.js'
 import { findReadablePaths, findReadableRanges, singleKeyRange } from './readable-paths.js'
-import { withReconnection } from './reconnection.js'
 import { SourceCache } from './source-cache.js'
 
 export interface SessionDeps extends ClusterDeps, EditingDeps {
@@ -98,8 +97,7 @@ const initialRowCount = 100
  * Creates a session without waiting for the source, because a cluster that is unreachable now may
  * respond later.
  */
-export function createSourceSession(givenDeps: SessionDeps): SourceSession {
-  const deps = { ...givenDeps, ctx: withReconnection(givenDeps.ctx) }
+export function createSourceSession(deps: SessionDeps): SourceSession {
   const { ctx, file } = deps
   const isCluster = file === undefined
   const live = new LiveFeed(ctx.clock)
@@ -115,6 +113,7 @@ export function createSourceSession(givenDeps: SessionDeps): SourceSession {
   const timeline = new TimelineLoader(ctx, { isCluster, folder, live, readablePath })
   let initialInfo: Promise<InitialInfo> | undefined
   const start = async (): Promise<SessionInfo> => {
+    ctx.forgetFailedLogin()
     await cache.refreshIfBackupChanged()
     // Roles may have changed since the last call, but they cannot be read without a quorum.
     const paths = isCluster && !hasNoQuorum() ? await findReadablePaths(ctx) : readablePaths
