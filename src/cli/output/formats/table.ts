@@ -52,7 +52,9 @@ export async function createTableFormat(settings: FormatSettings): Promise<Resul
   const drawing = await loadDrawing(settings)
   const { appearance, terminal } = drawing
   let watchTable: StreamingTable | undefined
-  const isSelection = Boolean(settings.columns?.length || settings.query?.hasConditions)
+  const hasNamedColumns = Boolean(settings.columns?.length)
+  // etcdctl prints a user's details as text around its roles, which has no rows to select from.
+  const needsRows = hasNamedColumns || Boolean(settings.query?.hasConditions)
 
   function draw(result: RowResult, table: ResultTable): Iterable<string | Buffer> {
     if (settings.imitatesEtcdctl && isSingleRowKind(result.kind))
@@ -65,7 +67,7 @@ export async function createTableFormat(settings: FormatSettings): Promise<Resul
     if (result.kind === 'watch' && terminal !== undefined) {
       watchTable ??= createStreamingTable(table.columns, {
         hex: settings.hex,
-        isSelection: Boolean(settings.columns?.length),
+        hasNamedColumns,
         appearance,
         terminal,
         onNotice: settings.onNotice,
@@ -81,7 +83,7 @@ export async function createTableFormat(settings: FormatSettings): Promise<Resul
   const printChunks = (result: RowResult, table: ResultTable) => out.stream(draw(result, table))
   // Each chunk is copied, because the next one reuses its memory.
   const print: ResultRowsFormat['print'] = (result, table) =>
-    result.kind === 'userDetail' && !isSelection
+    result.kind === 'userDetail' && !needsRows
       ? formatUserDetail(result, (role) => print(role, tableOf(role, settings)))
       : { stdout: Buffer.concat(Array.from(printChunks(result, table), (it) => Buffer.from(it))) }
   return { print, printChunks }
@@ -184,10 +186,10 @@ function drawFitted(
   terminal: Terminal,
   { appearance, settings }: Drawing,
 ): Iterable<string | Buffer> {
-  const isSelection = Boolean(settings.columns?.length)
+  const hasNamedColumns = Boolean(settings.columns?.length)
   const { isOnScreen } = terminal
   const space = spaceInBox(terminal.width)
-  const options = { ...space, isSelection, isOnScreen }
+  const options = { ...space, hasNamedColumns, isOnScreen }
   const [key, ...fields] = columns
   const hasChosenFields = fields.some(({ fit }) => fit.fieldUse)
   // A single row is better shown whole, as a record.
@@ -197,7 +199,7 @@ function drawFitted(
       : terminal.fitTable(columns, options)
   if (fitted === undefined) return drawRecords(columns, appearance, terminal)
   const format = hasChosenFields ? 'yaml --decode' : 'yaml'
-  const advice = { isOnScreen, format, suggestsColumns: !isSelection } as const
+  const advice = { isOnScreen, format, suggestsColumns: !hasNamedColumns } as const
   const notice = terminal.describeOmissions(fitted.omissions, advice)
   if (notice !== undefined) settings.onNotice?.(notice)
   return drawTable(toTableText(fitted.columns), appearance)

@@ -21,8 +21,8 @@ export interface StreamingTable {
 }
 
 interface StreamingOptions extends Pick<FormatSettings, 'hex' | 'onNotice'> {
-  /** Whether the user has selected the columns, so that none may be hidden. */
-  readonly isSelection: boolean
+  /** Whether the user has named the columns, so that none may be hidden. */
+  readonly hasNamedColumns: boolean
   readonly appearance: TableAppearance
   readonly terminal: Terminal
 }
@@ -66,12 +66,12 @@ export function createStreamingTable(
 
 function fitFirstRows(
   columns: readonly TextColumn[],
-  { terminal, isSelection }: StreamingOptions,
+  { terminal, hasNamedColumns }: StreamingOptions,
 ): FittedTable | undefined {
   const { isOnScreen } = terminal
   const widths = isOnScreen ? reservedScreenWidths : reservedWidths
   const reservedWidth = ({ name }: TextColumn): number => widths[name] ?? reservedNumberWidth
-  const options = { ...spaceInBox(terminal.width), isSelection, isOnScreen, reservedWidth }
+  const options = { ...spaceInBox(terminal.width), hasNamedColumns, isOnScreen, reservedWidth }
   const fitted = terminal.fitTable(columns, options)
   const valueWidth = fitted?.columns.find(({ name }) => name === 'value')?.width ?? Infinity
   if (!isOnScreen || valueWidth >= terminal.readableTextWidth) return fitted

@@ -29,8 +29,8 @@ export interface FitOptions {
   readonly width: number
   /** The width between two columns. */
   readonly gap: number
-  /** Whether the user has selected the columns, so that none may be hidden. */
-  readonly isSelection?: boolean
+  /** Whether the user has named the columns, so that none may be hidden. */
+  readonly hasNamedColumns?: boolean
   /** See `Terminal.isOnScreen`. Only there do values lose a shared start, and titles stay whole. */
   readonly isOnScreen?: boolean
   /**
@@ -58,9 +58,9 @@ interface TextDemand extends ColumnDemand {
 /** Returns undefined if the columns that must be shown do not fit. */
 export function fitTable(
   columns: readonly TextColumn[],
-  { width, gap, isSelection = false, isOnScreen = false, reservedWidth }: FitOptions,
+  { width, gap, hasNamedColumns = false, isOnScreen = false, reservedWidth }: FitOptions,
 ): FittedTable | undefined {
-  const hideable = isSelection ? [] : columns.slice(1).filter(({ fit }) => !fit.isRequested)
+  const hideable = hasNamedColumns ? [] : columns.slice(1).filter(({ fit }) => !fit.isRequested)
   const demands = columns.map((column): TextDemand => {
     const { title, cells, fit } = column
     const isNarrowable = narrowingOf(column) !== 'none'

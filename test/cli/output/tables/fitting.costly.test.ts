@@ -270,7 +270,7 @@ test('a streaming table keeps its widths, wraps later keys and reports truncatio
   const notices: string[] = []
   const table = createStreamingTable(columns, {
     hex: false,
-    isSelection: false,
+    hasNamedColumns: false,
     appearance,
     terminal,
     onNotice: ({ text }) => notices.push(text),
@@ -320,7 +320,7 @@ test.each([
     const notices: string[] = []
     const table = createStreamingTable(defaultColumns(watchColumns({ withPrevious: false })), {
       hex: false,
-      isSelection: false,
+      hasNamedColumns: false,
       appearance: { tableStyle: 'ascii', paint: noPaint },
       terminal,
       onNotice: ({ text }) => notices.push(text),

@@ -61,7 +61,7 @@ type Generated = typeof tables extends fc.Arbitrary<infer Table> ? Table : never
 
 const titleOf = (index: number): string => `T${String.fromCharCode(65 + index)}`
 
-async function print(table: Generated, width: number, isSelection: boolean) {
+async function print(table: Generated, width: number, hasNamedColumns: boolean) {
   const columns = table.map(
     ({ kind, rank, cells }, index): Column<number> => ({
       name: `c${index}`,
@@ -79,7 +79,7 @@ async function print(table: Generated, width: number, isSelection: boolean) {
     color: false,
     tableStyle: 'ascii',
     width,
-    columns: isSelection ? columns.map(({ name }) => name) : [],
+    columns: hasNamedColumns ? columns.map(({ name }) => name) : [],
     onNotice: (notice) => notices.push(notice.text),
   })) {
     output += chunk
@@ -100,7 +100,7 @@ test('on a screen, a title is broken only if shortened text cannot give way', ()
     columnOf('value.ready', 'true'),
   ]
   const layoutAt = (width: number) =>
-    fitTable(columns, { width, gap: 0, isSelection: true, isOnScreen: true })
+    fitTable(columns, { width, gap: 0, hasNamedColumns: true, isOnScreen: true })
       ?.columns.map((column) => `${column.wrappedTitle?.replace('\n', '|')} ${column.width}`)
       .join(', ')
   expect([61, 53, 50].map(layoutAt)).toEqual([
@@ -117,8 +117,8 @@ test('a table fits the terminal, and announces every value that it hides or shor
     tables,
     widths,
     fc.boolean(),
-    async (table, width, isSelection) => {
-      const { lines, notices } = await print(table, width, isSelection)
+    async (table, width, hasNamedColumns) => {
+      const { lines, notices } = await print(table, width, hasNamedColumns)
       expect(lines.filter((line) => stringWidth(line) > width)).toEqual([])
       expect(notices.length).toBeLessThanOrEqual(1)
       if (!lines[0]?.startsWith('+')) {
@@ -146,7 +146,7 @@ test('a table fits the terminal, and announces every value that it hides or shor
         expect(announced(/^empty or default/).includes(title)).toBe(isHidden && isUnused)
         if (isHidden) {
           outcomes.add(isUnused ? 'unused' : 'hidden')
-          expect(isSelection || index === 0 || (kind === 'error' && !isUnused)).toBe(false)
+          expect(hasNamedColumns || index === 0 || (kind === 'error' && !isUnused)).toBe(false)
           return
         }
         const shown = rows.map((row) => row[position]).join('')
