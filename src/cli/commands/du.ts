@@ -5,24 +5,25 @@
 import { childPrefix } from '../../data/keyspace/key-directory.js'
 import {
   type EntryUsage,
-  entriesMaxDefault,
-  measureDirectory,
+  measureEntries,
   totalBytes,
 } from '../../data/keyspace/listing/directory-usage.js'
 import { defineCommand, UsageError } from '../command.js'
 import { parseWholeNumber } from '../command-line/arguments/flag-values.js'
 import { sortByFlag } from '../command-line/flags/sort-flags.js'
 import { separatorFlag } from '../command-line/flags/source-flag.js'
-import { bytesKind, type Column, countKind } from '../output/columns/column.js'
+import { bytesKind, type Column, countKind, idKind } from '../output/columns/column.js'
 import { findWord } from '../output/plan.js'
-import type { RowOrder } from '../output/selection/select-rows.js'
-import { loadSorting } from '../output/stages.js'
+import { filterBatches } from '../output/row-list.js'
 import { humanSize } from '../output/text/numbers.js'
 import { reportNoKeys } from '../runtime/guards/keys-below.js'
 import { folderPrefixFlag, parseFolder } from '../runtime/sources/folder-flags.js'
 import { fromFlag, withSource } from '../runtime/sources/sources.js'
 
 const sortWords = ['size', 'keys'] as const
+
+/** More entries than a user would read. A directory may have more than a sort can hold. */
+const listedEntriesMax = 100_000
 
 export const duCommand = defineCommand({
   declareArgs: (command) =>
@@ -45,25 +46,21 @@ export const duCommand = defineCommand({
   sorting: { words: sortWords, defaultField: 'size', ownFlags: ['sort-by'] },
   async run(ctx, options) {
     const { directory, depthMax, word } = options
-    const { limit, direction } = ctx.out.plan
+    const { direction, isCountOnly, isGrouped } = ctx.out.plan
     const prefix = childPrefix(directory)
     const selection = await ctx.out.selectRows(usageColumns({ hasOldRevisions: true, prefix }))
-    const order = selection.order ?? orderOfWord(word, { isDescending: direction !== 'ascend' })
-    const compare = order && (await loadSorting()).compareRows(order)
-    const isLimited = limit > 0 && limit <= entriesMaxDefault
+    const order = selection.order ?? {
+      columns: [word === 'keys' ? countColumn : totalColumn],
+      isDescending: direction !== 'ascend',
+    }
     await withSource(ctx, options.from, async (source) => {
-      const { entries, omittedCount, total } = await measureDirectory(source, directory, {
-        depthMax,
-        entriesMax: isLimited ? limit : entriesMaxDefault,
-        compare,
-        isWanted: selection.matches,
-      })
+      const { batches, total } = await measureEntries(source, directory, depthMax)
       const hasOldRevisions = total.pastBytes !== undefined
       const columns = usageColumns({ hasOldRevisions, prefix })
       const header = `    SIZE ${hasOldRevisions ? '     OLD ' : ''}    KEYS  NAME`
-      await ctx.out.printRows(
+      const count = await ctx.out.printRows(
         columns,
-        [entries],
+        filterBatches(batches, selection),
         (out, { path, keyCount, ...sizes }) => {
           const cells = [
             formatOptionalSize(sizes.bytes),
@@ -73,26 +70,26 @@ export const duCommand = defineCommand({
           for (const cell of cells) if (cell !== undefined) out.text(`${cell.padStart(8)} `)
           out.text(' ').line(path)
         },
-        { header, omittedCount, order: 'none', isFiltered: true },
+        { header, order: { ...order, tieBreakers }, sortedMax: listedEntriesMax, isFiltered: true },
       )
-      if (total.keyCount === 0 && !total.pastBytes && entries.length === 0)
+      if (total.keyCount === 0 && !total.pastBytes && count === 0)
         return reportNoKeys(ctx, source, directory)
       if (ctx.out.isTerminal && ctx.out.format.isForTerminal)
         await ctx.out.write(`${formatTotal(total)}\n`)
-      if (omittedCount > 0 && !isLimited)
-        ctx.warning(`${omittedCount} ${order ? 'further' : 'smaller'} entries are not listed`)
+      if (count <= listedEntriesMax || isCountOnly || isGrouped) return
+      const kind = order.columns[0] === totalColumn && order.isDescending ? 'smaller' : 'further'
+      ctx.warning(`${count - listedEntriesMax} ${kind} entries are not listed`)
     })
   },
 })
 
-/** Returns undefined for the order that `measureDirectory()` has by itself. */
-function orderOfWord(
-  word: (typeof sortWords)[number] | undefined,
-  { isDescending }: { isDescending: boolean },
-): RowOrder<EntryUsage> | undefined {
-  if (word === 'keys') return { columns: [countColumn], isDescending }
-  return isDescending ? undefined : { columns: [{ name: 'size', value: totalBytes }], isDescending }
-}
+const totalColumn: Column<EntryUsage> = { name: 'size', value: totalBytes }
+
+/** Of equal entries the largest comes first, and then the first path by its bytes. */
+const tieBreakers: readonly Column<EntryUsage>[] = [
+  { name: 'size', value: (usage) => -totalBytes(usage) },
+  { name: 'name', kind: idKind, value: ({ path }) => path },
+]
 
 const formatOptionalSize = (value: number | undefined): string | undefined =>
   value === undefined ? undefined : humanSize(value)

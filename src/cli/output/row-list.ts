@@ -43,8 +43,8 @@ export interface RowList<Row> {
   retention?: RowRetention<Row>
   /** It replaces the limit of the plan, for a command that has its own --limit. */
   limit?: number | undefined
-  /** The number of further matching rows, which are counted but too many to list. */
-  omittedCount?: number
+  /** A sort prints at most this many rows, whatever the limit. The others are still counted. */
+  sortedMax?: number
   /** Whether a compaction would end the batches, which must then not wait for a slow reader. */
   isExpiring?: boolean
 }
@@ -72,22 +72,27 @@ export async function printRowList<Row>(list: RowList<Row>, deps: RowListDeps): 
     plan.isCountOnly || list.order === 'none' ? undefined : (list.order ?? selection.order)
   const isExpanded = selection.columns.some(({ expand }) => expand)
   // The widths of a table and the header of Markdown depend on the rows.
-  const sortsBytes = limit === 0 && !isExpanded && !plan.format.hasCells
+  const heldLimit = order && list.sortedMax ? Math.min(limit || Infinity, list.sortedMax) : limit
+  const sortsBytes = heldLimit === 0 && !isExpanded && !plan.format.hasCells
   const holdsRows = isExpanded || (order !== undefined && !sortsBytes)
-  const held = holdsRows ? await holdMatches(list, selection, { order, limit }) : undefined
-  const columns = held ? expandColumns(selection.columns, held) : selection.columns
+  const held = holdsRows
+    ? await holdMatches(list, selection, { order, limit: heldLimit })
+    : undefined
+  const columns = held ? expandColumns(selection.columns, held.rows) : selection.columns
   const writer = await loadRowWriter(list, columns, { plan, settings })
   const output = { writer, out, write, limit, matches: selection.matches }
   let count: number
-  if (held) count = await writeRows([held], { ...output, matches: () => true })
-  else if (order) {
+  if (held) {
+    await writeRows([held.rows], { ...output, matches: () => true })
+    count = held.count
+  } else if (order) {
     const { writeSortedRows } = await import('./sort-printed.js')
     count = await writeSortedRows(list.batches, { ...output, order })
   } else {
     const writeBatch = (list.isExpiring && deps.enqueue) || write
     count = await writeRows(list.batches, { ...output, write: writeBatch })
   }
-  const rowCount = Math.min(count + (list.omittedCount ?? 0), limit > 0 ? limit : Infinity)
+  const rowCount = Math.min(count, limit > 0 ? limit : Infinity)
   writer.end(out, { rowCount, emptyReport: list.emptyReport })
   await writeChunks(out.stream(writer.drawBuffered?.() ?? []), write)
   return rowCount
@@ -106,12 +111,12 @@ async function writeRows<Row>(
   return choice.count()
 }
 
-/** Returns the rows to print. Without an order, it reads no more of them than the limit needs. */
+/** Returns the rows to print, and counts the matches. Without an order, it stops at the limit. */
 async function holdMatches<Row>(
   { batches, retention }: RowList<Row>,
   selection: RowSelection<Row>,
   { order, limit }: { order: RowOrder<Row> | undefined; limit: number },
-): Promise<readonly Row[]> {
+): Promise<{ rows: readonly Row[]; count: number }> {
   const { RowSorter } = await loadSorting()
   const sorter = new RowSorter(order ?? { columns: [], isDescending: false }, { limit, retention })
   const choice = chooseRows(selection, order ? 0 : limit)
@@ -119,7 +124,7 @@ async function holdMatches<Row>(
     sorter.addBatch(batch, (row) => !choice.isComplete() && choice.accepts(row))
     if (choice.isComplete()) break
   }
-  return sorter.finish()
+  return { rows: sorter.finish(), count: choice.count() }
 }
 
 /** The groups of --count-by are a list of their own, which passes the stages after the first. */

@@ -19,6 +19,8 @@ export interface RowOrder<Row> {
   /** Each field orders the rows that the fields before it leave equal. */
   readonly columns: readonly Column<Row>[]
   readonly isDescending: boolean
+  /** They order the rows that `columns` leave equal, and always ascend. */
+  readonly tieBreakers?: readonly Column<Row>[]
   keyOf?(row: Row): Uint8Array | undefined
   /** Receives the rows of another kind than the others. `isCut` is whether --limit dropped rows. */
   onMixedKinds?(rows: UnjudgedRows, options: { isCut: boolean }): void

@@ -54,11 +54,15 @@ function padNumbers(dotted: string): string {
   return `${padded[0]}\xff${parts[1]?.padEnd(digitsMax, '0')}`
 }
 
-/** Compares the keys of two rows. `direction` is 1 if the order ascends, and -1 if it descends. */
-export function compareKeys(a: readonly SortKey[], b: readonly SortKey[], direction: number) {
+/** Compares the keys of two rows. A field's direction is 1 if it ascends, and -1 otherwise. */
+export function compareKeys(
+  a: readonly SortKey[],
+  b: readonly SortKey[],
+  directions: readonly number[],
+) {
   let result = 0
   for (let index = 0; index < a.length && result === 0; index++)
-    result = compareKey(a[index], b[index], direction)
+    result = compareKey(a[index], b[index], directions[index] ?? 1)
   return result
 }
 

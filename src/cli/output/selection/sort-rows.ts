@@ -5,10 +5,20 @@ import type { RowOrder } from './select-rows.js'
 import { amountOf, compareKeys, createSortField, type SortKey, toSortKey } from './sort-field.js'
 
 /** Returns the comparison of two rows, for a command that ranks rows while it computes them. */
-export function compareRows<Row>({ columns, isDescending }: RowOrder<Row>) {
+export function compareRows<Row>(order: RowOrder<Row>) {
+  const columns = columnsOf(order)
+  const directions = directionsOf(order)
   const keysOf = (row: Row) => columns.map((column) => toSortKey(column.value(row), column))
-  return (a: Row, b: Row): number => compareKeys(keysOf(a), keysOf(b), isDescending ? -1 : 1)
+  return (a: Row, b: Row): number => compareKeys(keysOf(a), keysOf(b), directions)
 }
+
+const columnsOf = <Row>({ columns, tieBreakers = [] }: RowOrder<Row>) => [
+  ...columns,
+  ...tieBreakers,
+]
+
+const directionsOf = <Row>(order: RowOrder<Row>): number[] =>
+  columnsOf(order).map((_, index) => (order.isDescending && index < order.columns.length ? -1 : 1))
 
 /** Says how a row is held until all rows have arrived. Only `detach` can change its type. */
 export interface RowRetention<Row, Held = Row> {
@@ -46,7 +56,7 @@ export class RowSorter<Row, Held = Row> {
   readonly #order: RowOrder<Row>
   readonly #options: SortOptions<Row, Held>
   readonly #fields: readonly ReturnType<typeof createSortField<Row>>[]
-  readonly #direction: number
+  readonly #directions: readonly number[]
   /** Equal rows are in the order of their arrival. */
   #held: HeldRow<Held>[] = []
   #heldBytes = 0
@@ -59,8 +69,8 @@ export class RowSorter<Row, Held = Row> {
   constructor(order: RowOrder<Row>, options: SortOptions<Row, Held>) {
     this.#order = order
     this.#options = options
-    this.#fields = order.columns.map((column) => createSortField(column, order))
-    this.#direction = order.isDescending ? -1 : 1
+    this.#fields = columnsOf(order).map((column) => createSortField(column, order))
+    this.#directions = directionsOf(order)
   }
 
   /** Adds the rows that `matches` accepts. Throws if the held rows exceed the memory limit. */
@@ -73,7 +83,7 @@ export class RowSorter<Row, Held = Row> {
       this.#addedCount++
       let index = 0
       for (const field of this.#fields) keys[index++] = field.read(row)
-      if (this.#lastKept && compareKeys(keys, this.#lastKept.keys, this.#direction) >= 0) continue
+      if (this.#lastKept && compareKeys(keys, this.#lastKept.keys, this.#directions) >= 0) continue
       const held = retention?.detach ? retention.detach(row) : (row as Row & Held)
       this.#held.push({ keys: keys.slice(), row: held, sizeBytes: 0 })
       if (this.#held.length === 2 * limit) this.#discard()
@@ -93,7 +103,8 @@ export class RowSorter<Row, Held = Row> {
 
   #firstRows(): HeldRow<Held>[] {
     const held = this.#held
-    const direction = this.#direction
+    const directions = this.#directions
+    const [direction = 1] = directions
     // Most comparisons need only the amounts of the first field, which are adjacent in memory.
     const sample = held.find(({ keys }) => typeof keys[0] === 'object')?.keys[0]
     const amounts = new Float64Array(held.map(({ keys }) => amountOf(keys[0], sample)))
@@ -101,7 +112,7 @@ export class RowSorter<Row, Held = Row> {
     indexes.sort(
       (a, b) =>
         direction * ((amounts[a] ?? 0) - (amounts[b] ?? 0)) ||
-        compareKeys(held[a]?.keys ?? [], held[b]?.keys ?? [], direction),
+        compareKeys(held[a]?.keys ?? [], held[b]?.keys ?? [], directions),
     )
     const first = indexes.slice(0, this.#options.limit || undefined)
     // The indexes are those of `held`.

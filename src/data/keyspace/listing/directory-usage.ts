@@ -21,46 +21,62 @@ export interface EntryUsage {
   pastBytes: number | undefined
 }
 
-interface DirectoryUsage {
-  /** The entries, by default largest first. */
-  readonly entries: readonly EntryUsage[]
-  /** The number of later entries that were omitted to stay within the limit. */
-  readonly omittedCount: number
-  readonly total: EntryUsage
-}
-
-/**
- * The default limit on entries, more than a user would read. A directory may have millions, and
- * each one takes memory.
- */
-export const entriesMaxDefault = 100_000
-
 /** The size by which entries are ordered. */
 export const totalBytes = ({ bytes, pastBytes = 0 }: EntryUsage): number => bytes + pastBytes
 
-interface UsageOptions {
-  readonly depthMax: number
-  readonly entriesMax?: number
-  /** An order that takes precedence over the size. */
-  readonly compare?: ((a: EntryUsage, b: EntryUsage) => number) | undefined
-  /** Selects the entries before the limit applies. The total includes all of them. */
-  readonly isWanted?: ((entry: EntryUsage) => boolean) | undefined
+type UsageSource = Pick<Source, 'usage'>
+
+/**
+ * Sums the space used by the keys below `directory`, for each entry down to `depthMax`. `total` is
+ * final after the last batch, but shows at once whether the source has `pastBytes`.
+ */
+export async function measureEntries(
+  source: UsageSource,
+  directory: KeyDirectory,
+  depthMax: number,
+) {
+  const total = emptyUsage(childPrefix(directory), { nameOffset: 0, isDirectory: true })
+  const rest = sumEntries(source, directory, { depthMax, total })
+  const first = await rest.next()
+  async function* batches(): AsyncGenerator<readonly EntryUsage[]> {
+    try {
+      if (!first.done) yield first.value
+      yield* rest
+    } finally {
+      await rest.return()
+    }
+  }
+  return { batches: batches(), total }
 }
 
-/** Sums the space used by the keys below `directory`, for each entry down to `depthMax`. */
+/** Like `measureEntries`, but returns only the `entriesMax` largest entries, largest first. */
 export async function measureDirectory(
-  source: Pick<Source, 'usage'>,
+  source: UsageSource,
   directory: KeyDirectory,
-  { depthMax, entriesMax = entriesMaxDefault, compare, isWanted }: UsageOptions,
-): Promise<DirectoryUsage> {
+  { depthMax, entriesMax = Infinity }: { depthMax: number; entriesMax?: number },
+): Promise<{ entries: readonly EntryUsage[]; total: EntryUsage }> {
+  const { batches, total } = await measureEntries(source, directory, depthMax)
+  const largest = (all: EntryUsage[]) =>
+    all.sort((a, b) => totalBytes(b) - totalBytes(a) || a.path.compare(b.path)).slice(0, entriesMax)
+  let entries: EntryUsage[] = []
+  for await (const batch of batches)
+    for (const entry of batch) if (entries.push(entry) >= 2 * entriesMax) entries = largest(entries)
+  return { entries: largest(entries), total }
+}
+
+/** Yields the entries as they become final, so a directory follows its contents. */
+async function* sumEntries(
+  source: UsageSource,
+  directory: KeyDirectory,
+  { depthMax, total }: { depthMax: number; total: EntryUsage },
+): AsyncGenerator<readonly EntryUsage[], void> {
   const base = childPrefix(directory)
-  const total = emptyUsage(base, { nameOffset: 0, isDirectory: true })
-  const largest = new LargestEntries(entriesMax, { compare, isWanted })
   /**
    * The subdirectories that contain the last key, outermost first, each with its full key prefix.
    */
   const ancestors: { usage: EntryUsage; prefix: Buffer }[] = []
   for await (const keys of source.usage(prefixRange(base))) {
+    const entries: EntryUsage[] = []
     for (let from = 0; from < keys.length; ) {
       const key = keys[from]?.key ?? base
       for (
@@ -68,7 +84,7 @@ export async function measureDirectory(
         last && !startsWith(key, last.prefix);
         last = ancestors.at(-1)
       ) {
-        largest.add(last.usage)
+        entries.push(last.usage)
         ancestors.pop()
       }
       let to = from + 1
@@ -80,7 +96,7 @@ export async function measureDirectory(
           isDirectory: end !== undefined,
         })
         if (end === undefined) {
-          largest.add(addUsage(usage, keys, from, to))
+          entries.push(addUsage(usage, keys, from, to))
           break
         }
         ancestors.push({ usage, prefix: Buffer.from(key.subarray(0, end)) })
@@ -92,9 +108,9 @@ export async function measureDirectory(
       addUsage(total, keys, from, to)
       from = to
     }
+    if (keys.length > 0) yield entries
   }
-  for (const { usage } of ancestors) largest.add(usage)
-  return { ...largest.sorted(), total }
+  yield ancestors.map(({ usage }) => usage)
 }
 
 /**
@@ -138,35 +154,4 @@ function addUsage(
     if (usage.pastBytes !== undefined) entry.pastBytes = (entry.pastBytes ?? 0) + usage.pastBytes
   }
   return entry
-}
-
-/**
- * Keeps the largest entries. It collects up to twice the limit and then discards the smaller half.
- */
-class LargestEntries {
-  readonly #max: number
-  readonly #selection: Pick<UsageOptions, 'compare' | 'isWanted'>
-  #entries: EntryUsage[] = []
-  #omittedCount = 0
-
-  constructor(max: number, selection: Pick<UsageOptions, 'compare' | 'isWanted'>) {
-    this.#max = max
-    this.#selection = selection
-  }
-
-  add(entry: EntryUsage): void {
-    if (this.#selection.isWanted?.(entry) === false) return
-    this.#entries.push(entry)
-    if (this.#entries.length >= 2 * this.#max) this.sorted()
-  }
-
-  sorted(): Omit<DirectoryUsage, 'total'> {
-    const { compare } = this.#selection
-    this.#entries.sort(
-      (a, b) => compare?.(a, b) || totalBytes(b) - totalBytes(a) || Buffer.compare(a.path, b.path),
-    )
-    this.#omittedCount += Math.max(0, this.#entries.length - this.#max)
-    this.#entries = this.#entries.slice(0, this.#max)
-    return { entries: this.#entries, omittedCount: this.#omittedCount }
-  }
 }

@@ -213,5 +213,5 @@ test('only the largest names are kept if there are too many', async () => {
   const source = listedKeys(['a/1', 'a/2', 'b', 'c/1', 'c/2', 'c/3', 'd', 'e', 'f'])
   const usage = await measureDirectory(source, levelAt(''), { depthMax: 1, entriesMax: 2 })
   expect(usage.entries.map(({ path }) => path.toString())).toEqual(['c/', 'a/'])
-  expect([usage.omittedCount, usage.total.keyCount]).toEqual([4, 9])
+  expect(usage.total.keyCount).toBe(9)
 })
