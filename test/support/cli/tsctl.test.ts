@@ -29,3 +29,8 @@ test('a result equals its exit code and its two texts', async () => {
   expect(result).toMatchObject({ shown: 'OK\n', stdoutBytes: Buffer.from('OK\n') })
   expect(result).not.toMatchObject({ dialled: [] })
 })
+
+test('only the first string is split', async () => {
+  await tsctl.ok('put --', 'c d', ['e f'])
+  expect(await tsctl.ok(['get', 'c d'], { server: server.endpoint })).toBe('c d\ne f\n')
+})

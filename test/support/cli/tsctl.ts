@@ -2,18 +2,26 @@
 // as text.
 import { lastLine, type Run, type RunOptions, run } from './run.js'
 
-/** A list of arguments, or a line that `splitLine` turns into one. */
-export type Command = string | readonly string[]
-
 export interface TsctlOptions extends RunOptions {
-  /** Sets ETCDCTL_ENDPOINTS. Without it, the command, `env` or a context must name the server. */
-  server?: { readonly endpoint: string }
+  /**
+   * A server or its endpoint, which becomes ETCDCTL_ENDPOINTS. Without it, the command, `env` or a
+   * context must name the server.
+   */
+  server?: string | { readonly endpoint: string }
   /**
    * Names that stand for a value in the command, such as `{ DIR: dir }`. They are replaced after
    * the line is split, so a value may contain spaces.
    */
   placeholders?: Readonly<Record<string, string>>
 }
+
+/**
+ * A command and optionally its options, as in `('import --force', file, { stdin })`. Only a string
+ * in the first position is split, by `splitLine`. Any other string is one argument, and an array
+ * is a list of arguments.
+ */
+type Call = Args | [...Args, TsctlOptions]
+type Args = (string | readonly string[])[]
 
 /** `toEqual` compares the three fields and ignores the getters. */
 export class TsctlResult {
@@ -46,14 +54,14 @@ export class TsctlResult {
 }
 
 export interface Tsctl {
-  (command: Command, options?: TsctlOptions): Promise<TsctlResult>
+  (...call: Call): Promise<TsctlResult>
   /** Returns the standard output of a command that must exit with 0, and throws otherwise. */
-  ok(command: Command, options?: TsctlOptions): Promise<string>
+  ok(...call: Call): Promise<string>
   /**
    * Returns the exit code, standard output and the last line of standard error as one text to
    * compare, such as `0 | OK`. Empty parts are omitted.
    */
-  summary(command: Command, options?: TsctlOptions): Promise<string>
+  summary(...call: Call): Promise<string>
 }
 
 /**
@@ -61,32 +69,44 @@ export interface Tsctl {
  * hook has run. The options of a call replace the defaults, except that `env` adds to them.
  */
 export function createTsctl(defaults: TsctlOptions | (() => TsctlOptions) = {}): Tsctl {
-  async function tsctl(command: Command, options: TsctlOptions = {}): Promise<TsctlResult> {
+  async function tsctl(...call: Call): Promise<TsctlResult> {
+    const { args, options } = parseCall(call)
     const shared = typeof defaults === 'function' ? defaults() : defaults
     const { server, placeholders = {}, ...runOptions } = { ...shared, ...options }
+    const endpoint = typeof server === 'string' ? server : server?.endpoint
     const env = {
-      ...(server && { ETCDCTL_ENDPOINTS: server.endpoint }),
+      ...(endpoint !== undefined && { ETCDCTL_ENDPOINTS: endpoint }),
       ...shared.env,
       ...options.env,
     }
-    const args = typeof command === 'string' ? splitLine(command) : command
     const argv = args.map((arg) => fillPlaceholders(arg, placeholders))
     return new TsctlResult(await run(argv, { connection: 'real', ...runOptions, env }))
   }
 
-  async function ok(command: Command, options?: TsctlOptions): Promise<string> {
-    const { code, stdout, stderr } = await tsctl(command, options)
+  async function ok(...call: Call): Promise<string> {
+    const { code, stdout, stderr } = await tsctl(...call)
     if (code === 0) return stdout
-    throw new Error(`\`tsctl ${[command].flat().join(' ')}\` exited with ${code}: ${stderr}`)
+    throw new Error(`\`tsctl ${parseCall(call).args.join(' ')}\` exited with ${code}: ${stderr}`)
   }
 
-  async function summary(command: Command, options?: TsctlOptions): Promise<string> {
-    const result = await tsctl(command, options)
+  async function summary(...call: Call): Promise<string> {
+    const result = await tsctl(...call)
     const parts = [result.code, result.stdout.trimEnd(), lastLine(result)]
     return parts.filter((part) => part !== '').join(' | ')
   }
 
   return Object.assign(tsctl, { ok, summary })
+}
+
+function parseCall(call: Call): { args: string[]; options: TsctlOptions } {
+  const args: string[] = []
+  let options: TsctlOptions = {}
+  for (const [index, part] of call.entries()) {
+    if (typeof part === 'string') args.push(...(index === 0 ? splitLine(part) : [part]))
+    else if (Array.isArray(part)) args.push(...part)
+    else options = { ...options, ...(part as TsctlOptions) } // `isArray` keeps readonly arrays.
+  }
+  return { args, options }
 }
 
 /**
