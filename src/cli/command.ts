@@ -54,7 +54,7 @@ export interface CommandContext extends HostDeps {
   connectTo(cluster: SecondCluster, overrides?: ConnectOverrides): Promise<Connection>
   /**
    * If the shared connection has failed to open, lets the next call try again, and read the
-   * password again if it was rejected. Otherwise the failure is kept, so that advice costs no login.
+   * password again if it was rejected. Until then the failure is kept, so advice costs no login.
    */
   forgetFailedLogin(cluster?: SecondCluster): void
   /**
