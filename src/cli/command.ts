@@ -1,10 +1,7 @@
 // This module defines what a command is. A command declares its arguments and flags, validates them
-// in a pure `options()`, and does its work in `run()`. `run()` reaches connections, streams and the
-// clock only through a `CommandContext`, so tests can supply their own.
+// in a pure `options()`, and does its work in `run()`. `command-line/` calls the first two, and
+// `runtime/` supplies the context of the last.
 
-import type { ConnectDeps, Connection, ConnectOptions } from '../connection/connect.js'
-import type { Bucket } from '../data/s3/bucket.js'
-import type { ClusterName } from '../platform/operating-error.js'
 import { goQuote } from './command-line/arguments/argument.js'
 import {
   type ArgsDeclaration,
@@ -12,7 +9,7 @@ import {
   toArgsDeclarer,
 } from './command-line/arguments/declaration.js'
 import { describeIdForm } from './command-line/arguments/id-form.js'
-import type { TypedFlag } from './command-line/arguments/parse.js'
+import type { ParsedArgs } from './command-line/arguments/parse.js'
 import type { Environment, ProgramName } from './command-line/arguments/program.js'
 import {
   allCountFlags,
@@ -20,130 +17,21 @@ import {
   declareCountFlags,
   declareWhereFlags,
 } from './command-line/flags/check-flags.js'
-import type { GlobalOptions, Settings } from './command-line/flags/global-flags.js'
 import type { DeclaredRows } from './command-line/flags/row-flags.js'
 import { declareSortFlags } from './command-line/flags/sort-flags.js'
 import type { SupportedFormats } from './command-line/flags/supported-formats.js'
+import { etcdctl, type Origin } from './command-line/origin.js'
 import { UsageError } from './errors.js'
-import type { Audience } from './output/audience.js'
 import { findFormat, type OutputFormat } from './output/format-traits.js'
-import type { Notice } from './output/notice.js'
-import type { CountFlag, OutputFlags, SortDeclaration } from './output/plan.js'
-import type { HostDeps } from './runtime/streams/io.js'
-import type { CommandOutput } from './runtime/streams/printer.js'
-import type { CommandInput } from './runtime/streams/standard-input.js'
+import type { CountFlag, OutputFlags, OutputPlan, SortDeclaration } from './output/plan.js'
+import type { CommandContext } from './runtime/command-context.js'
 
 export { argToBytes, bytesToArg, goQuote } from './command-line/arguments/argument.js'
 export type { Environment } from './command-line/arguments/program.js'
+export { etcdctl, etcdutl } from './command-line/origin.js'
 export { CommandError, CommandExit, UsageError } from './errors.js'
+export type { CommandContext, ConnectOverrides, SecondCluster } from './runtime/command-context.js'
 export type { HostDeps } from './runtime/streams/io.js'
-
-export type ConnectOverrides = Partial<ConnectOptions> & Pick<ConnectDeps, 'logsInLazily'>
-
-/** Everything that a running command may use: connections, output, input, signals and settings. */
-export interface CommandContext extends HostDeps {
-  /**
-   * Returns the shared connection that the global flags describe, opening it on first use. With
-   * `overrides`, opens a separate connection. All connections are closed when the command ends.
-   */
-  connect(overrides?: ConnectOverrides): Promise<Connection>
-  /**
-   * Returns a shared connection to another cluster, which may have its own credentials. With
-   * `overrides`, opens a separate connection.
-   */
-  connectTo(cluster: SecondCluster, overrides?: ConnectOverrides): Promise<Connection>
-  /**
-   * If the shared connection has failed to open, lets the next call try again, and read the
-   * password again if it was rejected. Until then the failure is kept, so advice costs no login.
-   */
-  forgetFailedLogin(cluster?: SecondCluster): void
-  /**
-   * Returns the longest round trip that a connection to `cluster`, by default the command's own,
-   * has measured. It is undefined until a server has responded.
-   */
-  roundTripMs(cluster?: SecondCluster): number | undefined
-  /** Returns the settings that a command would have if `cluster` were its own. */
-  settingsOf(cluster: SecondCluster): Promise<CommandContext['settings']>
-  /** Returns the endpoints of `cluster`, or by default of --endpoints or --discovery-srv. */
-  endpoints(cluster?: SecondCluster): Promise<readonly string[]>
-  /**
-   * Opens an S3 bucket without sending a request. The server's URL is the first of these that is
-   * set: (1) the --s3-endpoint flag, (2) the `endpoint` argument, (3) ETCDCTL_S3_ENDPOINT or the
-   * user's context (a saved cluster configuration), (4) the AWS environment variables.
-   */
-  openBucket(name: string, endpoint?: string): Promise<Bucket>
-  /** Returns whether the user has a context (a saved cluster configuration) with this name. */
-  hasContext(name: string): Promise<boolean>
-  /**
-   * Starts the --command-timeout timer and returns a function that gives call options with the
-   * remaining time. Call it before `connect()` to include connecting and authenticating in the
-   * timeout, or after it to cover only the RPCs.
-   */
-  startCommandTimeout(): () => { deadlineMs: number }
-  /** Returns the call options that give one RPC all of --command-timeout. */
-  commandTimeout(): { deadlineMs: number }
-  /** Standard output: its format, and the ways to print to it. */
-  readonly out: CommandOutput
-  /** Says which hints and other messages for people this run prints. */
-  readonly audience: Audience
-  /** Standard input: its data, and the prompts. */
-  readonly input: CommandInput
-  /**
-   * Writes text to standard error without a label: etcdctl's own texts, logs, reports and the parts
-   * of a prompt. The caller supplies the newline.
-   */
-  writeStderr(text: string): void
-  /** Prints a caution or an outage. See `Notice` for the rules of `text` and `command`. */
-  warning(text: string, command?: string): void
-  /** Prints progress or a next step. See `Notice` for the rules of `text` and `command`. */
-  hint(text: string, command?: string): void
-  /**
-   * Prints a likely mistake: a notice which says that the result is probably not what the user
-   * meant. Under --strict it then throws, so call it before writing or starting a child wherever
-   * that is possible. A line that is certainly wrong gets a `UsageError` instead.
-   */
-  mistake(text: string, options?: Partial<Pick<Notice, 'kind' | 'command'>>): void
-  /** Whether --strict is on, so that `mistake()` throws. */
-  readonly isStrict: boolean
-  /**
-   * Whether the line must behave as in etcdctl, even if that gives a wrong result: the program has
-   * that name, etcdctl accepts the line, and --strict is off.
-   */
-  readonly isDropIn: boolean
-  /**
-   * Whether a user was named, but the command connected without logging in because the password was
-   * empty. etcdctl does the same, and it works while authentication is off.
-   */
-  isPasswordMissing(cluster?: SecondCluster): boolean
-  /**
-   * Whether standard input, output and error are all terminals, so that the user can be prompted.
-   */
-  readonly isInteractive: boolean
-  /** Whether standard output and standard error go to the same destination. */
-  readonly isOneOutput: boolean
-  /** A hook that a command with a log sets. It takes the warnings of connections and buckets. */
-  logWarning?: (text: string) => void
-  /** The standard error stream, for progress displays. Check `isTTY` before drawing on it. */
-  readonly stderr: NodeJS.WritableStream & {
-    readonly isTTY?: boolean
-    readonly columns?: number
-    readonly rows?: number
-  }
-  /**
-   * A signal that is aborted when the reader of standard output closes the pipe. After a call to
-   * `catchInterrupts()`, the first SIGINT or SIGTERM aborts it too. Without that call, SIGINT and
-   * SIGTERM terminate the process immediately.
-   */
-  readonly signal: AbortSignal
-  /** Makes the first SIGINT or SIGTERM abort `signal` instead of terminating the process. */
-  catchInterrupts(): void
-  /** The effective values of the global flags. */
-  readonly globals: GlobalOptions
-  /** The value and origin of each global flag. */
-  readonly settings: Settings
-  /** The name under which the CLI was invoked. */
-  readonly program: ProgramName
-}
 
 /** The description of --decode, which is shared by the commands that have that flag. */
 export const decodeFlagHelp =
@@ -153,25 +41,15 @@ export const decodeFlagHelp =
  * The parts of the command line that `CommandSpec.options()` may use besides its flags and
  * positional arguments.
  */
-export interface CommandLine {
+export interface CommandLine extends ParsedArgs {
   /** All arguments after the program name, as typed. */
   readonly argv: readonly string[]
-  /** The number of positional arguments before the first `--`, or undefined if there is no `--`. */
-  readonly positionalsBeforeSeparator: number | undefined
-  /**
-   * The long names (such as `prev-kv`) of the flags that were set explicitly, including global
-   * flags.
-   */
-  readonly explicitFlags: ReadonlySet<string>
-  /** The values of the flags that were set explicitly, by `Flag.key`. */
-  readonly values: Readonly<Record<string, unknown>>
-  /** Each occurrence of a flag, for flags whose order matters. */
-  readonly typedFlags: readonly TypedFlag[]
   readonly env: Environment
-  /** The name under which the CLI was invoked. */
   readonly program: ProgramName
   /** See `CommandContext.isDropIn`. */
   readonly isDropIn: boolean
+  /** Returns how the output is printed. It throws if a variable or the context is invalid. */
+  plan(): OutputPlan
 }
 
 /**
@@ -188,6 +66,8 @@ export const explicitFormat = ({
  * declared flags by camel-case name, and `Options` is the input of `run()`.
  */
 export interface CommandSpec<Flags, Options> {
+  /** The program that has this command too. Omit it for a command that only tsctl has. */
+  readonly origin?: Origin
   /**
    * Whether to parse flags as the etcd server does (see `parseServerArgs`), without the global
    * flags.
@@ -208,6 +88,8 @@ export interface CommandSpec<Flags, Options> {
   readonly printsData?: boolean | ((options: Options) => boolean)
   /** Whether it takes more arguments than it declares, so that none of them is extra. */
   readonly hasHiddenArgs?: boolean
+  /** What to write in place of an extra argument, such as `pass a URL with --peer-urls`. */
+  readonly extraArgAdvice?: string
   /** What it does with its key or name, which selects the checks of `line-checks.ts`. */
   readonly effect?: KeyEffect
   /** Declares the positional arguments and flags. Omit it if the command has neither. */
@@ -248,29 +130,28 @@ type RowsDeclaration<Flags> =
   | DeclaredRows
   | ((flags: Flags) => DeclaredRows | undefined | Promise<DeclaredRows | undefined>)
 
-/**
- * A command with its type parameters erased. `prepare()` validates the arguments and returns the
- * function that runs the command.
- */
-export interface DefinedCommand extends Omit<OutputFlags, 'explicitFlags' | 'values'> {
+type Facts = 'origin' | 'isServer' | 'isPaged' | 'hasHiddenArgs' | 'extraArgAdvice' | 'effect'
+
+/** A command with its type parameters erased. */
+export interface DefinedCommand
+  extends Omit<OutputFlags, 'explicitFlags' | 'values'>,
+    Pick<CommandSpec<unknown, unknown>, Facts> {
   readonly kind: 'command'
-  readonly isServer: boolean
-  readonly isPaged: boolean
-  readonly hasHiddenArgs: boolean
-  readonly effect?: KeyEffect | undefined
   readonly declareArgs: ArgsDeclarer
   loadRows(flags: Readonly<Record<string, unknown>>): Promise<DeclaredRows | undefined>
-  prepare(
-    flags: Readonly<Record<string, unknown>>,
-    args: readonly string[],
-    line: CommandLine,
-  ): {
-    isLongRunning: boolean
-    startsChildren: boolean
-    endsWithReader: boolean
-    printsData: boolean
-    run(ctx: CommandContext): Promise<void>
-  }
+  /** Validates the flags and the arguments. */
+  prepare(flags: Readonly<Record<string, unknown>>, line: CommandLine): PreparedCommand
+}
+
+/** A command with its options, and with those parts of `CommandSpec` that depend on them. */
+export interface PreparedCommand {
+  readonly isLongRunning: boolean
+  readonly startsChildren: boolean
+  readonly endsWithReader: boolean
+  readonly printsData: boolean
+  readonly formats: SupportedFormats
+  readonly doFormatsDependOnFlags: boolean
+  run(ctx: CommandContext): Promise<void>
 }
 
 /**
@@ -279,6 +160,8 @@ export interface DefinedCommand extends Omit<OutputFlags, 'explicitFlags' | 'val
  */
 export interface DefinedGroup {
   readonly kind: 'group'
+  /** etcdctl has a group if it has one of its commands. */
+  readonly origin: Origin | undefined
   readonly declareArgs: ArgsDeclarer
   readonly commands: Readonly<Record<string, Subcommand>>
 }
@@ -287,10 +170,6 @@ export type CommandNode = DefinedCommand | DefinedGroup
 
 export interface Subcommand {
   readonly summary: string
-  /** Whether only tsctl has this subcommand, and etcdctl does not. */
-  readonly isTsctlOnly?: boolean | undefined
-  /** Whether etcdctl 3.7 lacks this subcommand because it belongs to etcdutl. */
-  readonly isFromEtcdutl?: boolean
   readonly command: DefinedCommand
 }
 
@@ -299,14 +178,11 @@ export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>)
   const countFlags = spec.rows ? (spec.countFlags ?? allCountFlags) : []
   const sorting = spec.rows && spec.sorting !== 'none' ? (spec.sorting ?? {}) : undefined
   return {
+    ...spec,
     kind: 'command',
     countFlags,
     sorting,
     filtersRows: spec.rows !== undefined,
-    isServer: spec.isServer === true,
-    isPaged: spec.isPaged === true,
-    hasHiddenArgs: spec.hasHiddenArgs === true,
-    effect: spec.effect,
     declareArgs: toArgsDeclarer((command) => {
       spec.declareArgs?.(command)
       if (spec.rows !== undefined) declareWhereFlags(command)
@@ -320,22 +196,15 @@ export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>)
       const rows = spec.rows ?? spec.outcome
       return typeof rows === 'function' ? rows(flags as Flags) : rows
     },
-    prepare(flags, args, line) {
-      const options = spec.options(flags as Flags, args, line)
-      const run = async (ctx: CommandContext): Promise<void> => {
-        const { formats } = spec
-        const format = explicitFormat(line)
-        if (formats !== undefined && format !== undefined) {
-          const { requireFormat } = await import('./command-line/flags/supported-formats.js')
-          const dependsOnFlags = typeof formats === 'function'
-          requireFormat(format, dependsOnFlags ? formats(options) : formats, { dependsOnFlags })
-        }
-        return spec.run(ctx, options)
-      }
+    prepare(flags, line) {
+      const options = spec.options(flags as Flags, line.positionals, line)
+      const { formats = 'etcdctl' } = spec
       const has = (need: typeof spec.isLongRunning = false): boolean =>
         typeof need === 'function' ? need(options) : need
       return {
-        run,
+        run: (ctx) => spec.run(ctx, options),
+        formats: typeof formats === 'function' ? formats(options) : formats,
+        doFormatsDependOnFlags: typeof formats === 'function',
         isLongRunning: has(spec.isLongRunning),
         startsChildren: has(spec.startsChildren),
         endsWithReader: has(spec.endsWithReader),
@@ -348,16 +217,9 @@ export function defineCommand<Flags, Options>(spec: CommandSpec<Flags, Options>)
 /** Defines a subcommand for `defineGroup`, in place or from a command that is defined elsewhere. */
 export function subcommand<Flags, Options>(
   summary: string,
-  definition: SubcommandSpec<Flags, Options> | DefinedCommand,
+  definition: (CommandSpec<Flags, Options> & { kind?: undefined }) | DefinedCommand,
 ): Subcommand {
-  if (definition.kind === 'command') return { summary, command: definition }
-  return { summary, isTsctlOnly: definition.isTsctlOnly, command: defineCommand(definition) }
-}
-
-interface SubcommandSpec<Flags, Options>
-  extends CommandSpec<Flags, Options>,
-    Pick<Subcommand, 'isTsctlOnly'> {
-  readonly kind?: undefined
+  return { summary, command: definition.kind ? definition : defineCommand(definition) }
 }
 
 /**
@@ -368,7 +230,9 @@ export function defineGroup(
   commands: Readonly<Record<string, Subcommand>>,
   declareArgs?: (command: ArgsDeclaration) => ArgsDeclaration,
 ): DefinedGroup {
-  return { kind: 'group', declareArgs: toArgsDeclarer(declareArgs), commands }
+  const origins = Object.values(commands).flatMap(({ command }) => command.origin ?? [])
+  const origin = origins.length > 0 ? etcdctl(...origins.flatMap((it) => it.flags)) : undefined
+  return { kind: 'group', origin, declareArgs: toArgsDeclarer(declareArgs), commands }
 }
 
 /** Returns the `options` function of a command that has no options, and refuses arguments. */
@@ -415,8 +279,3 @@ export function parseHex(text: string): bigint {
   const magnitude = BigInt(`0x${text.replace(/^[+-]/, '')}`)
   return text.startsWith('-') ? -magnitude : magnitude
 }
-
-/** A cluster besides the command's own. That of `make-mirror` has flags for its `access`. */
-export type SecondCluster =
-  | ClusterName
-  | { readonly endpoints: readonly string[]; readonly access: Pick<ConnectOptions, 'tls' | 'user'> }

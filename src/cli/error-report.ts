@@ -1,10 +1,10 @@
-// This module prints the error that has ended a command, with its hint and its explanation.
+// This module prints the error that has ended a command, with its hint and its explanation. If
+// `advice/` fails or is missing, the error is printed without its additions.
 
 import { errorMessage } from '../platform/error-message.js'
 import { causeChain, OperatingError } from '../platform/operating-error.js'
 import { terminalColumns } from '../platform/streams/terminal-size.js'
 import { formatFileError } from '../platform/system-error.js'
-import { explainEmptyFlag } from './advice/empty-flag.js'
 import { ParseError } from './command-line/arguments/parse.js'
 import { hideSecretArguments, shortenArguments } from './command-line/arguments/secret-arguments.js'
 import { type Program, UnknownCommandError } from './command-line/resolve-command.js'
@@ -30,7 +30,10 @@ export async function reportError(
 ): Promise<void> {
   const isInteractive = io.stderr.isTTY === true && isTsctl(io)
   const message = await formatError(error, argv, program, { ...output, isInteractive })
-  const text = hideSecretArguments((await explainEmptyFlag(error, argv, program)) + message, given)
+  const cause = await import('./advice/empty-flag.js')
+    .then(({ explainEmptyFlag }) => explainEmptyFlag(error, argv, program))
+    .catch(() => '')
+  const text = hideSecretArguments(cause + message, given)
   if (isInteractive) writeRawStderr(io, await colorizeError(wrapError(text, io), io, output))
   else output.writeStderr(text)
 }
@@ -42,9 +45,12 @@ async function formatError(
   { isDebug, explanation = '', isInteractive }: OutputState & { isInteractive: boolean },
 ): Promise<string> {
   if (error instanceof UnknownCommandError || error instanceof ParseError) {
-    const { formatCommandLineError } = await import('./advice/suggestions.js')
+    const { formatUsageError } = await import('./help/usage-error.js')
+    const advice = await import('./advice/suggestions.js')
+      .then(({ adviseOnUsage }) => adviseOnUsage(error, argv, program))
+      .catch(() => ({}))
     // The secrets are hidden first, because they are not recognized in a shortened argument.
-    const text = hideSecretArguments(await formatCommandLineError(error, argv, program), argv)
+    const text = hideSecretArguments(await formatUsageError(error, argv, program, advice), argv)
     return shortenArguments(text, argv)
   }
   const message = await describeError(error, argv, program)
@@ -61,8 +67,9 @@ async function formatError(
 async function describeError(error: unknown, argv: readonly string[], program: Program) {
   if (!(error instanceof UnknownColumnError || error instanceof NoRowsError))
     return formatFileError(error) ?? errorMessage(error)
-  const { describeColumnError } = await import('./advice/column-errors.js')
-  return describeColumnError(error, argv, program)
+  return import('./advice/column-errors.js')
+    .then(({ describeColumnError }) => describeColumnError(error, argv, program))
+    .catch(() => error.message)
 }
 
 /** Matches RPC and connection errors in the wording of the etcd server or Go's client. */

@@ -1,5 +1,5 @@
-// This module runs one invocation of tsctl: it finds the command, builds its context and runs it.
-// It is also where an error becomes an exit code.
+// This module runs one invocation of tsctl: it has the line decided, runs the command, and asks for
+// advice on its outcome. It is also where an error becomes an exit code.
 
 import { errorMessage } from '../platform/error-message.js'
 import { causeChain, hasErrorCode } from '../platform/operating-error.js'
@@ -7,43 +7,18 @@ import { ExitCode } from '../platform/process/exit-codes.js'
 import { originalError } from '../platform/system-error.js'
 import { setLocalZone } from '../platform/time/local-time.js'
 import { loadTimeZone } from '../platform/time/time-zone.js'
-import {
-  type CommandContext,
-  type CommandLine,
-  type DefinedCommand,
-  type Environment,
-  UsageError,
-} from './command.js'
-import {
-  checkConflicts,
-  checkEmptyArgs,
-  checkEmptyValues,
-} from './command-line/arguments/declaration.js'
-import {
-  type ParsedArgs,
-  parseCommandLine,
-  parseServerArgs,
-} from './command-line/arguments/parse.js'
+import type { PreparedCommand } from './command.js'
 import type { ProgramName } from './command-line/arguments/program.js'
 import { hideSecretArguments } from './command-line/arguments/secret-arguments.js'
-import type { DeclaredLine } from './command-line/checks/declared-line.js'
-import { isLineOfOriginal } from './command-line/checks/etcdctl-lines.js'
-import { findExtraArgs } from './command-line/checks/extra-arguments.js'
-import { checkLine, findFlagAfterChild } from './command-line/checks/line-checks.js'
-import {
-  endsWithChildCommand,
-  type Program,
-  type ResolvedCommand,
-  resolveCommand,
-  UnknownCommandError,
-} from './command-line/resolve-command.js'
+import { decideLine } from './command-line/decide-line.js'
+import type { Invocation } from './command-line/invocation.js'
+import type { Program } from './command-line/resolve-command.js'
 import { registry } from './commands/registry.js'
-import { exitCodeOf } from './errors.js'
-import { planAudience } from './output/audience.js'
+import { exitCodeOf, UsageError } from './errors.js'
 import { hasCheckFlag } from './output/plan.js'
-import { findStrictOrigin } from './runtime/command-run/strict-mode.js'
+import type { CommandContext } from './runtime/command-context.js'
+import { loadSettings } from './runtime/command-run/run-settings.js'
 import { createCommandRun } from './runtime/command-run.js'
-import { loadCurrentContext } from './runtime/contexts/current.js'
 import { createOutput, flushOutput, pageOutput } from './runtime/host/output.js'
 import {
   type EntryPointIo,
@@ -53,6 +28,7 @@ import {
   processIo,
 } from './runtime/host/process-io.js'
 import { interruptSignal } from './runtime/host/signals.js'
+import type { Outcome } from './runtime/outcome.js'
 import { terminalWidth } from './runtime/streams/appearance.js'
 import type { OutputState } from './runtime/streams/io.js'
 import { createOutputWriter, OutputClosed, OutputError } from './runtime/streams/output-writer.js'
@@ -104,207 +80,101 @@ async function loadProgram(name: ProgramName): Promise<Program> {
 
 async function runCommandLine(
   argv: readonly string[],
-  { name, registry }: Program,
+  program: Program,
   io: ProcessIo,
   output: OutputState,
 ): Promise<void> {
-  const resolved = await resolveCommand(argv, registry, name)
-  const isServer = resolved.node?.kind === 'command' && resolved.node.isServer
-  const parsed = (isServer ? parseServerArgs : parseCommandLine)(
-    resolved.remainingArgs,
-    resolved.flags,
-  )
-  const action = chooseAction(resolved, parsed, io.env)
-  if (action.kind === 'version') {
-    const { formatFullVersion } = await import('./commands/version.js')
-    const isTerminal = io.stdout.isTTY === true
-    return output.writer.write(formatFullVersion(io.program ?? 'tsctl', { isTerminal }))
+  const { env, program: name = 'tsctl' } = io
+  const decision = await decideLine(argv, program, {
+    host: io,
+    loadSettings: (parsed, { isServer }) =>
+      loadSettings({ parsed, env, program: name, isServer }, output),
+    notify: output.notify,
+  })
+  if (decision.isPaged) await pageOutput(io, output)
+  switch (decision.kind) {
+    case 'version': {
+      const { formatFullVersion } = await import('./commands/version.js')
+      return output.writer.write(formatFullVersion(name, { isTerminal: io.stdout.isTTY === true }))
+    }
+    case 'help': {
+      const { formatHelp } = await import('./help/help.js')
+      const text = await formatHelp(decision.resolved, program.registry, terminalWidth(io))
+      return output.writer.write(text)
+    }
+    case 'run':
+      await prepareStreams({ ...decision, io, output })
+      return runCommand({ ...decision, io, output })
   }
-  const isLong = action.kind === 'help' || action.command.isPaged
-  if (isLong && name === 'tsctl' && parsed.values.noPager !== true) await pageOutput(io, output)
-  if (action.kind === 'help') {
-    const { formatHelp } = await import('./help/help.js')
-    return output.writer.write(await formatHelp(resolved, registry, terminalWidth(io)))
-  }
-  const typed = { argv, resolved, parsed, command: action.command }
-  const invocation = { ...typed, ...decideStrictness(typed, io), io, output }
-  const prepared = await prepareCommand(invocation)
-  await prepareStreams(invocation, prepared)
-  await runCommand(invocation, prepared)
 }
 
-type Action = { kind: 'version' } | { kind: 'help' } | { kind: 'run'; command: DefinedCommand }
-
-function chooseAction(resolved: ResolvedCommand, parsed: ParsedArgs, env: Environment): Action {
-  const { values, positionals } = parsed
-  const { node, program } = resolved
-  if (node === undefined) return values.version === true ? { kind: 'version' } : { kind: 'help' }
-  if (values.help === true) {
-    // In `lock job df -h`, the help would be printed in place of running the command.
-    const line = { ...resolved, ...parsed }
-    const problem = findFlagAfterChild(line)
-    if (problem && (!isLineOfOriginal(line, program) || findStrictOrigin(resolved, parsed, env)))
-      throw new UsageError(problem)
-    return { kind: 'help' }
-  }
-  if (node.kind === 'command') return { kind: 'run', command: node }
-  // etcdctl prints the help of a group for a subcommand that it does not know.
-  const [subcommand] = positionals
-  if (subcommand === undefined || program !== 'tsctl') return { kind: 'help' }
-  throw new UnknownCommandError(subcommand, resolved)
-}
-
-/** A command line that names a command. */
-interface TypedLine {
-  readonly argv: readonly string[]
-  readonly resolved: ResolvedCommand
-  readonly parsed: ParsedArgs
-  readonly command: DefinedCommand
-}
-
-function decideStrictness(line: TypedLine, { env, program = 'tsctl' }: ProcessIo) {
-  const { resolved, parsed, command } = line
-  const strictOrigin = command.isServer ? undefined : findStrictOrigin(resolved, parsed, env)
-  return { strictOrigin, isDropIn: !strictOrigin && isLineOfOriginal(declaredLine(line), program) }
-}
-
-/** A command line, how strictly it is checked, and the streams that it runs with. */
-interface Invocation extends TypedLine, Readonly<ReturnType<typeof decideStrictness>> {
+interface Run {
+  readonly invocation: Invocation
+  readonly prepared: PreparedCommand
   readonly io: ProcessIo
   readonly output: OutputState
 }
 
-const declaredLine = ({ argv, resolved, command, parsed }: TypedLine): DeclaredLine => ({
-  ...resolved,
-  ...command,
-  ...parsed,
-  argv,
-})
-
-type PreparedCommand = ReturnType<DefinedCommand['prepare']>
-
-/** Validates the flags and arguments. */
-async function prepareCommand(invocation: Invocation): Promise<PreparedCommand> {
-  const { argv, resolved, parsed, command, io, output } = invocation
-  const { explicitFlags, values, typedFlags, positionalsBeforeSeparator, positionals } = parsed
-  const { env, program = 'tsctl' } = io
-  const line: CommandLine = {
-    argv,
-    explicitFlags,
-    values,
-    typedFlags,
-    positionalsBeforeSeparator,
-    env,
-    program,
-    isDropIn: invocation.isDropIn,
-  }
-  checkConflicts(resolved.declaredFlags, values)
-  // The server follows etcd, where an empty value switches a setting off.
-  if (!command.isServer) checkEmptyValues(resolved.declaredFlags, values)
-  checkEmptyArgs(resolved, positionals)
-  try {
-    return command.prepare(localFlags(resolved, values), positionals, line)
-  } catch (error) {
-    // etcdctl has one message for every wrong number, which often says that an argument is missing.
-    const text =
-      error instanceof UsageError ? findExtraArgs(declaredLine(invocation), line) : undefined
-    if (text !== undefined && planAudience(io).gets('remedy')) output.notify({ kind: 'hint', text })
-    throw error
-  }
-}
-
-async function prepareStreams(
-  { resolved, parsed, io, output }: Invocation,
-  { isLongRunning, startsChildren, endsWithReader }: PreparedCommand,
-): Promise<void> {
-  if (isLongRunning || startsChildren || endsWithChildCommand(resolved, parsed))
-    await io.recordInheritance?.()
+async function prepareStreams({ invocation, prepared, io, output }: Run): Promise<void> {
+  const { isLongRunning, startsChildren, endsWithReader } = prepared
+  if (isLongRunning || startsChildren) await io.recordInheritance?.()
   if (isLongRunning) await io.useNonBlockingOutput?.()
   // The exit code is then the result, which `| head` must not turn into 0.
-  if (hasCheckFlag(parsed.values) && !output.isPaged)
+  if (hasCheckFlag(invocation.parsed.values) && !output.isPaged)
     output.writer = createOutputWriter(io.stdout, { outlastsReader: true })
   if (endsWithReader)
     output.observeReader = (listener) => io.onReaderGone?.(() => listener(output.writer.markClosed))
 }
 
-async function openCommandRun(
-  invocation: Invocation,
-  { printsData, startsChildren }: PreparedCommand,
-) {
-  const { resolved, parsed, command, strictOrigin, isDropIn, io, output } = invocation
-  const { env, program = 'tsctl' } = io
-  const { isServer, countFlags, filtersRows, sorting } = command
-  const getCurrentContext = isServer
-    ? () => undefined
-    : await loadCurrentContext({ parsed, env, program })
-  return createCommandRun(parsed, io, {
-    output,
-    getCurrentContext,
-    isTsctlOnly: resolved.isTsctlOnly,
-    // What a child prints is unknown.
-    printsData: printsData || startsChildren || endsWithChildCommand(resolved, parsed),
-    strictOrigin,
-    isDropIn,
-    flags: { ...parsed, countFlags, filtersRows, sorting },
-    loadRows: () => command.loadRows(localFlags(resolved, parsed.values)),
-  })
-}
-
-async function runCommand(invocation: Invocation, prepared: PreparedCommand): Promise<void> {
-  const { run } = prepared
-  const { argv, command, io } = invocation
-  const { context: ctx, printer, close } = await openCommandRun(invocation, prepared)
+async function runCommand({ invocation, prepared, io, output }: Run): Promise<void> {
+  // What a child prints is unknown.
+  const printsData = prepared.printsData || prepared.startsChildren
+  const run = createCommandRun(invocation, io, { output, printsData, advise })
+  const { context: ctx, printer } = run
   const stopKeepingAlive = io.stayAwake()
   let hasFailed = false
   try {
-    await printer.checkRowFlags(argv)
-    if (!command.isServer) checkLine(ctx, declaredLine(invocation))
-    await runJudged(ctx, run)
+    printer.printNotices()
+    await prepared.run(ctx).catch((error: unknown) => {
+      // Code 7 must not come from rows that were misjudged.
+      if (exitCodeOf(error) === ExitCode.conditionNotMet) printer.refuseDoubtfulResult()
+      throw error
+    })
     await printer.finish()
   } catch (thrown) {
     const error = originalError(thrown)
     hasFailed = exitCodeOf(error) !== ExitCode.conditionNotMet
-    await explainError(error, ctx, invocation)
+    await explainError(error, ctx, { invocation, output })
     throw error
   } finally {
-    await close({ hasFailed }).finally(stopKeepingAlive)
+    await run.close({ hasFailed }).finally(stopKeepingAlive)
   }
+}
+
+/** Advice is optional, so neither its failure nor its absence changes the result of a command. */
+async function advise(outcome: Outcome, ctx: CommandContext): Promise<void> {
+  const advice = await import('./advice/outcomes.js')
+    .then(({ adviseOn }) => adviseOn(outcome, ctx))
+    .catch(() => undefined)
+  if (typeof advice === 'string') ctx.writeStderr(advice)
+  else for (const { text, command } of advice ?? []) ctx.hint(text, command)
 }
 
 /** Looks for the cause of an error, or else for a remedy, while the connections are still open. */
 async function explainError(
   error: unknown,
   ctx: CommandContext,
-  { argv, resolved, parsed, output }: Invocation,
+  { invocation, output }: Pick<Run, 'invocation' | 'output'>,
 ): Promise<void> {
   if (!(error instanceof Error) || error instanceof UsageError || output.strictError) return
   if (output.writer.isReaderGone() || interruptSignal !== undefined) return
-  const { explainFailure, printRemedy } = await import('./advice/explain-error.js')
-  output.explanation = await explainFailure(error, ctx, argv)
-  const failed = { name: resolved.path.join(' '), args: parsed.positionals, values: parsed.values }
-  if (output.explanation === '') await printRemedy(error, ctx, failed)
-}
-
-/** Runs a command whose code 7 must not come from rows that were misjudged. */
-const runJudged = (ctx: CommandContext, run: PreparedCommand['run']): Promise<void> =>
-  run(ctx).catch((error: unknown) => {
-    if (exitCodeOf(error) === ExitCode.conditionNotMet) ctx.out.refuseDoubtfulResult()
-    throw error
-  })
-
-/**
- * Returns the values of the command's own flags, with defaults applied and without the global
- * flags.
- */
-function localFlags(
-  { declaredFlags }: ResolvedCommand,
-  values: Readonly<Record<string, unknown>>,
-): Record<string, unknown> {
-  const flags: Record<string, unknown> = {}
-  for (const { key, defaultValue } of declaredFlags) {
-    flags[key] = Object.hasOwn(values, key) ? values[key] : defaultValue
-  }
-  return flags
+  const { describeOutcome } = await import('./runtime/plans/unknown-outcome.js')
+  const cause = await import('./advice/explain-error.js')
+    .then(({ explainFailure }) => explainFailure(error, ctx, invocation))
+    .catch(() => '')
+  output.explanation = cause + describeOutcome(error)
+  if (output.explanation === '' && ctx.audience.gets('remedy'))
+    await ctx.advise({ kind: 'error', error, invocation })
 }
 
 /**

@@ -121,6 +121,11 @@ describe('command lookup', () => {
     expect(await run([group, subcommand, '--help'])).toMatchObject({ code: 0, stderr: '' })
   })
 
+  test.each(['member frob --strict', 'backup frob'])('etcdctl %s is an error', async (line) => {
+    const { code, stderr } = await run(line.split(' '), { program: 'etcdctl' })
+    expect([code, stderr]).toEqual([1, expect.stringContaining('unknown command "frob"')])
+  })
+
   test('prints the group help for an unknown subcommand when invoked as etcdctl', async () => {
     const { code, stdout, stderr } = await run(['member', 'foo'], { program: 'etcdctl' })
     expect({ code, stderr }).toEqual({ code: 0, stderr: '' })

@@ -52,9 +52,19 @@ const finerRules: readonly FinerRule[] = [
     reason: 'only an entry point imports the fast path',
   },
   {
+    from: /^cli\/command-line\//,
+    forbidden: /^cli\/(runtime|help)\//,
+    reason: 'a line is decided before anything runs',
+  },
+  {
     from: /^cli\/(command-line|runtime|advice|help|fast-path)\//,
     forbidden: /^cli\/(commands|ui)\//,
     reason: 'shared code depends on no command',
+  },
+  {
+    from: /^(?!cli\/(advice\/|main\.ts|error-report\.ts|runtime\/agents\/agent-log|ui\/|commands\/(doctor|top)\b))/,
+    forbidden: /^cli\/advice\//,
+    reason: 'advice can be deleted, so a command reaches it through `ctx.advise()`',
   },
   {
     from: /^cli\/(?!commands\/(server|run)\b)/,
@@ -136,32 +146,27 @@ function violatedConnectionOrder(...files: [string, string]): string | undefined
   return isAllowed ? undefined : 'the imported file has a higher level in connection/'
 }
 
-/** The parts of two folders, from the lowest level to the highest. A file may be a part too. */
-const levelsByFolder: Readonly<Record<string, readonly string[]>> = {
-  'data/': [
-    'claim s3 kubernetes',
-    'snapshot values',
-    'documents salvage',
-    'access examination',
-    'backup',
-    'keyspace recovery',
-    'mirror',
-  ],
-}
+/** The folders of src/data/, from the lowest level to the highest. */
+const dataLevels = [
+  'claim s3 kubernetes',
+  'snapshot values',
+  'documents salvage',
+  'access examination',
+  'backup',
+  'keyspace recovery',
+  'mirror',
+]
 
-/** Two parts of one level may not import each other either, so no parts can form a cycle. */
-function violatedPartOrder(...files: [string, string]): string | undefined {
-  const folder = Object.keys(levelsByFolder).find((it) =>
-    files.every((file) => file.startsWith(it)),
+/** Two folders of one level may not import each other either, so none can form a cycle. */
+function violatedDataOrder(...files: [string, string]): string | undefined {
+  if (!files.every((file) => file.startsWith('data/'))) return undefined
+  const folders = files.map((file) => file.split('/')[1])
+  const [from = -1, to = -1] = folders.map((folder) =>
+    dataLevels.findIndex((level) => level.split(' ').includes(folder)),
   )
-  if (folder === undefined) return undefined
-  const parts = files.map((file) => file.slice(folder.length).replace(/[/.].*/, ''))
-  const [from = -1, to = -1] = parts.map((part) =>
-    levelsByFolder[folder].findIndex((level) => level.split(' ').includes(part)),
-  )
-  if (from < 0 || to < 0) return 'one of the parts has no level in this test'
-  const isAllowed = to < from || parts[0] === parts[1]
-  return isAllowed ? undefined : `the imported part has no lower level in ${folder}`
+  if (from < 0 || to < 0) return 'one of the folders has no level in this test'
+  const isAllowed = to < from || folders[0] === folders[1]
+  return isAllowed ? undefined : 'the imported folder has no lower level in data/'
 }
 
 /** Each package, with the folders of src/ that may import it. */
@@ -193,7 +198,7 @@ const packages: Readonly<Record<string, readonly string[]>> = {
   'get-east-asian-width': ['cli/output'],
   vitest: ['sdk/test-server'],
   ws: ['server/http'],
-  yaml: ['cli/runtime', 'cli/commands', 'data/documents', 'data/keyspace'],
+  yaml: ['cli/command-line', 'cli/runtime', 'cli/commands', 'data/documents', 'data/keyspace'],
 }
 
 const layerOf = (name: string): string => name.split('/')[0] ?? ''
@@ -212,7 +217,7 @@ function violatedRule(from: string, to: string): string | undefined {
     return `${layerOf(from)} may not import ${layerOf(target)}`
   }
   const rule = finerRules.find((it) => it.from.test(from) && it.forbidden.test(target))
-  return rule?.reason ?? violatedConnectionOrder(from, target) ?? violatedPartOrder(from, target)
+  return rule?.reason ?? violatedConnectionOrder(from, target) ?? violatedDataOrder(from, target)
 }
 
 function importViolations(file: SourceFile): string[] {
@@ -261,6 +266,9 @@ describe('the checks', () => {
     ['src/data/access/a.ts', "import type { X } from '../keyspace/a.js'"],
     ['src/data/values/a.ts', "const x = await import('../snapshot/a.js')"],
     ['src/data/new/a.ts', "import { x } from '../claim/a.js'"],
+    ['src/cli/command-line/a.ts', "import type { X } from '../runtime/a.js'"],
+    ['src/cli/runtime/a.ts', "import { x } from '../commands/get.js'"],
+    ['src/cli/commands/get.ts', "const x = await import('../advice/a.js')"],
     ['src/health/a.ts', "import { x } from '../data/backup/a.js'"],
     ['src/storage/a.ts', "export { x } from '../server/node.js'"],
     ['src/server/raft/a.ts', "import type { Clock } from '../../platform/clock.js'"],

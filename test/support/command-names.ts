@@ -1,21 +1,22 @@
 // This module lists the commands, for tests that must have a case for each.
 import { expect } from 'vitest'
+import type { Origin } from '../../src/cli/command-line/origin.js'
 import { registry } from '../../src/cli/commands/registry.js'
 
 interface ListedCommand {
   /** The name with its group, such as `get` or `member add`. */
   readonly name: string
-  readonly isTsctlOnly: boolean
+  readonly origin: Origin | undefined
 }
 
 export async function listCommands(): Promise<ListedCommand[]> {
   const commands: ListedCommand[] = []
-  for (const { name, isTsctlOnly = false, load } of registry) {
+  for (const { name, load } of registry) {
     const node = await load()
-    if (node.kind === 'command') commands.push({ name, isTsctlOnly })
+    if (node.kind === 'command') commands.push({ name, origin: node.origin })
     else {
-      for (const [child, entry] of Object.entries(node.commands))
-        commands.push({ name: `${name} ${child}`, isTsctlOnly: entry.isTsctlOnly ?? isTsctlOnly })
+      for (const [child, { command }] of Object.entries(node.commands))
+        commands.push({ name: `${name} ${child}`, origin: command.origin })
     }
   }
   return commands
@@ -26,7 +27,7 @@ export const listCommandNames = async (): Promise<string[]> =>
 
 /** Returns the names of the commands that etcdctl lacks. */
 export const listOwnCommandNames = async (): Promise<string[]> =>
-  (await listCommands()).filter(({ isTsctlOnly }) => isTsctlOnly).map(({ name }) => name)
+  (await listCommands()).filter(({ origin }) => origin === undefined).map(({ name }) => name)
 
 export const commandsWithoutCluster: readonly string[] = [
   ...['version', 'options', 'help', 'completion'],

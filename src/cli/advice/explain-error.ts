@@ -29,6 +29,7 @@ import { CorruptionError } from '../../storage/errors.js'
 import { type CommandContext, CommandExit } from '../command.js'
 import { hideSecretArguments } from '../command-line/arguments/secret-arguments.js'
 import { describeOrigin, originOf } from '../command-line/flags/settings.js'
+import type { Invocation } from '../command-line/invocation.js'
 import { findDiagnosedUser } from '../runtime/cluster/caller.js'
 import { contextForCluster } from '../runtime/cluster/cluster-context.js'
 import {
@@ -38,7 +39,6 @@ import {
 } from '../runtime/cluster/connect-options.js'
 import { readMemberMetrics } from '../runtime/cluster/member-metrics.js'
 import { memberAccessOf, memberTimeoutMs } from '../runtime/cluster/member-timeout.js'
-import { describeOutcome } from '../runtime/plans/unknown-outcome.js'
 import type { ClusterSettings } from '../runtime/suggested/cluster-args.js'
 import {
   formatCommandAtEndpoint,
@@ -48,7 +48,6 @@ import {
 } from '../runtime/suggested/suggested-command.js'
 import { rootCommand, withGrantCommands } from './grant-commands.js'
 import { readOnlyPrecondition } from './maintenance-commands.js'
-import type { FailedCommand } from './remedies/remedy.js'
 import { withRouteNotes } from './route-notes.js'
 import { explainForSecondCluster } from './second-cluster.js'
 import { withStreamNote } from './stream-note.js'
@@ -79,15 +78,20 @@ const explanationLinesMax = 3
 
 /**
  * Returns the lines that explain `error`, or '' if there is nothing to add. An error with an empty
- * message has already been reported, and is explained only if it is a timeout.
+ * message has already been reported, and is explained only if it is a timeout. `mayStream` is for a
+ * command that lacks its flag --stream.
  */
-export async function explainError(error: unknown, ctx: CommandContext): Promise<string> {
+export async function explainError(
+  error: unknown,
+  ctx: CommandContext,
+  { mayStream = false } = {},
+): Promise<string> {
   if (error instanceof CommandExit && error.message === '' && !hasCode(error, deadlineCodes))
     return ''
   if (error instanceof CorruptionError) return explainDamage(error, ctx)
   const cluster = clusterOf(error)
   const target = cluster === undefined ? ctx : await contextForCluster(ctx, cluster)
-  const symptoms = await findSymptoms(error, target)
+  const symptoms = await findSymptoms(error, target, { mayStream })
   const format = (list: readonly Observation[]): string => formatLines(list, target)
   return cluster === undefined
     ? format(symptoms)
@@ -104,7 +108,11 @@ function explainDamage(error: CorruptionError, { program }: CommandContext): str
 }
 
 /** Diagnoses an error of the cluster of `ctx`. */
-async function findSymptoms(error: unknown, ctx: CommandContext): Promise<Observation[]> {
+async function findSymptoms(
+  error: unknown,
+  ctx: CommandContext,
+  { mayStream }: Pick<Failure, 'mayStream'>,
+): Promise<Observation[]> {
   const { commandTimeoutMs } = ctx.globals
   const endpoints = await ctx.endpoints().catch(() => [])
   const facts = { where: endpoints.join(', '), user: await findDiagnosedUser(ctx) }
@@ -119,7 +127,7 @@ async function findSymptoms(error: unknown, ctx: CommandContext): Promise<Observ
   const tokenSymptoms = needsProbe ? await diagnoseToken(ctx, facts) : []
   if (tokenSymptoms.length > 0) return [...tokenSymptoms]
   const symptoms = needsProbe
-    ? await diagnoseMembers(ctx, { endpoints, facts, error, errorSymptoms })
+    ? await diagnoseMembers(ctx, { endpoints, facts, error, errorSymptoms, mayStream })
     : errorSymptoms
   const detailedSymptoms = await Promise.all(
     symptoms.map((symptom) => addDetails(symptom, endpoints, ctx)),
@@ -295,12 +303,13 @@ interface Failure {
   readonly error: unknown
   /** The symptoms that were derived from the error alone. */
   readonly errorSymptoms: readonly Observation[]
+  readonly mayStream: boolean
 }
 
 /** Queries the members to find out why a request to a reachable endpoint got no response. */
 async function diagnoseMembers(
   ctx: CommandContext,
-  { endpoints, facts, error, errorSymptoms }: Failure,
+  { endpoints, facts, error, errorSymptoms, mayStream }: Failure,
 ): Promise<readonly Observation[]> {
   const probeDeps = probeDepsOf(ctx)
   const endpointProbes = queryEndpoints(endpoints, probeDeps)
@@ -326,7 +335,8 @@ async function diagnoseMembers(
   if (reason !== undefined) return [{ ...reason, facts: { ...facts, ...reason.facts } }]
   // If the error was "no leader", the cluster has elected one since, because it now has a quorum.
   // That error then needs no explanation.
-  return hasCode(error, noLeaderCodes) ? [] : [withStreamNote(slowness, error, members)]
+  if (hasCode(error, noLeaderCodes)) return []
+  return [mayStream ? withStreamNote(slowness, error, members) : slowness]
 }
 
 /** Returns the ID of the member for which a transfer of leadership has waited in vain. */
@@ -384,20 +394,12 @@ export function withCommandFacts(observation: Observation, ctx: ClusterSettings)
 }
 
 /** Returns the explanation of the error that has ended a command, or '' if there is none. */
-export async function explainFailure(error: Error, ctx: CommandContext, argv: readonly string[]) {
+export async function explainFailure(error: Error, ctx: CommandContext, invocation: Invocation) {
+  const { argv, path, parsed } = invocation
   if (hasErrorCode(error, 'ambiguousSource', 'invalidSource') && 'choices' in error) {
     const { formatSourceChoices } = await import('./source-choices.js')
     const args = argv.map((arg) => hideSecretArguments(arg, argv))
     return formatSourceChoices(error, args, ctx)
   }
-  // A failure here must not hide the original error.
-  return (await explainError(error, ctx).catch(() => '')) + describeOutcome(error)
-}
-
-/** Prints the remedy for an error that has no explanation, if a person reads it. */
-export async function printRemedy(error: Error, ctx: CommandContext, command: FailedCommand) {
-  if (!ctx.audience.gets('remedy')) return
-  const { findRemedy } = await import('./remedies/find-remedy.js')
-  const remedy = await findRemedy(error, ctx, command).catch(() => undefined)
-  if (remedy !== undefined) ctx.hint(remedy.text, remedy.command)
+  return explainError(error, ctx, { mayStream: path[0] === 'get' && !parsed.values.stream })
 }

@@ -10,36 +10,24 @@ import { isOpenEnd, openEnd } from '../../protocol/etcd/key-order.js'
 import { type KeyRange, prefixRange } from '../../protocol/etcd/key-range.js'
 import { isEtcdError } from '../../protocol/etcd/rpc-errors.js'
 import type { CommandContext } from '../command.js'
-import { findCaller, readCertificateUser } from '../runtime/cluster/caller.js'
+import { findCaller, lookupOptions, readCertificateUser } from '../runtime/cluster/caller.js'
 import type { ClusterSettings } from '../runtime/suggested/cluster-args.js'
+import {
+  describeRange,
+  grantArgs,
+  type SuggestedGrant,
+} from '../runtime/suggested/range-notation.js'
 import {
   formatSuggestedCommand,
   type SuggestedArg,
   settingsAsUser,
 } from '../runtime/suggested/suggested-command.js'
-import { describeRange, rangeArgs } from './range-notation.js'
 
 export const rootCommand = (ctx: ClusterSettings, args: readonly SuggestedArg[] = []): string =>
   formatSuggestedCommand(args, settingsAsUser('root', ctx))
 
-/** The options of a lookup that only improves a message. */
-export const lookupOptions = { deadlineMs: 1000 }
-
-interface SuggestedGrant {
-  readonly type: string
-  /** Without a range, the user names a prefix in a shell variable. */
-  readonly range?: KeyRange | undefined
-}
-
 const scopeOf = ({ range }: SuggestedGrant): string =>
   range === undefined ? ', with the prefix of its keys in the shell variable PREFIX' : ''
-
-/** Returns the arguments of the `role grant-permission` command for a grant. */
-export function grantArgs(role: string, { type, range }: SuggestedGrant): readonly SuggestedArg[] {
-  const command = ['role', 'grant-permission']
-  if (range === undefined) return [...command, role, type, '--prefix', { variable: 'PREFIX' }]
-  return rangeArgs(command, [role, type], range)
-}
 
 type Roles = ReadonlyMap<string, readonly Permission[]>
 

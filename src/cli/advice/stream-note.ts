@@ -2,18 +2,10 @@
 // request as a stream. They then send the first keys while they read the next ones.
 
 import type { Observation } from '../../connection/diagnosis/diagnosis.js'
+import { failedCallOf } from '../../connection/errors.js'
 import type { MemberView } from '../../health/cluster-view.js'
-import type { DeepPartial, RangeRequest } from '../../protocol/etcd/gen/rpc.js'
+import { type DeepPartial, RangeRequest } from '../../protocol/etcd/gen/rpc.js'
 import { compareVersions } from '../../protocol/etcd/version-numbers.js'
-
-/** The errors of a `get` whose request could have been streamed. */
-const streamableFailures = new WeakSet<Error>()
-
-/** Records that `error` has ended a `get` without --stream. */
-export function recordUnstreamedFailure(error: unknown, request: DeepPartial<RangeRequest>): void {
-  if (error instanceof Error && mayBeLarge(request) && isStreamable(request))
-    streamableFailures.add(error)
-}
 
 /** The response to a request with this limit or a lower one is taken to be small. */
 const smallLimit = 1000
@@ -39,7 +31,9 @@ export function withStreamNote(
   error: unknown,
   members: readonly MemberView[],
 ): Observation {
-  if (!(error instanceof Error && streamableFailures.has(error))) return observation
+  const call = error instanceof Error ? failedCallOf(error) : undefined
+  const request = call?.path.endsWith('/Range') && RangeRequest.decode(call.request)
+  if (!request || !mayBeLarge(request) || !isStreamable(request)) return observation
   const versions = members.flatMap(({ result }) => result?.status.version ?? [])
   if (versions.length === 0 || !versions.every(hasRangeStream)) return observation
   const note = 'if the range is large, add --stream and a longer timeout'

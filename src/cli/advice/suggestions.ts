@@ -1,10 +1,8 @@
-// This module formats the error for a command line that cannot be parsed: the message, "Did you
-// mean this?" suggestions, and a pointer to help. It is loaded only after such an error. When the
-// CLI is invoked as etcdctl or etcdutl, it prints what they print: the full usage, and no
-// suggestions based on other tools.
+// This module finds what was meant by a command line that cannot be parsed, and writes the "Did you
+// mean this?" suggestions. Under the name etcdctl or etcdutl, it suggests only similar commands, as
+// those programs do.
 
 import { ownValue } from '../../platform/own-value.js'
-import { goQuote } from '../command.js'
 import { kindOf } from '../command-line/arguments/declaration.js'
 import {
   describeDetachedValue,
@@ -25,7 +23,7 @@ import {
   resolveCommand,
   UnknownCommandError,
 } from '../command-line/resolve-command.js'
-import { formatUsage } from '../help/help.js'
+import { describeUnknownCommand, type UsageAdvice } from '../help/usage-error.js'
 import { formatNames } from '../output/format-traits.js'
 import { explainQuotes } from '../output/selection/foreign-paths.js'
 import { adviseOnRecursiveFlag } from './recursive-flag.js'
@@ -141,31 +139,23 @@ export const counterparts: Readonly<Record<string, Readonly<Record<string, strin
   watch: { once: '--count 1', 'after-index': '--rev' },
 }
 
-/** Returns the complete text for standard error. */
-export async function formatCommandLineError(
+export async function adviseOnUsage(
   error: UnknownCommandError | ParseError,
   argv: readonly string[],
   program: Program,
-): Promise<string> {
+): Promise<UsageAdvice> {
   const { registry, name } = program
-  const isTsctl = name === 'tsctl'
-  if (error instanceof UnknownCommandError) {
-    const { cause, message, hint } = describeUnknownCommand(error, argv, program)
-    const command = [name, ...(error.group?.path ?? [])].join(' ')
-    return `${cause}Error: ${message}\n${hint}Run '${command} --help' for usage.\n`
-  }
+  if (error instanceof UnknownCommandError) return adviseOnCommand(error, argv, program)
+  if (name !== 'tsctl' && !(error.cause instanceof ColumnListError)) return {}
   const resolved = await resolveCommand(argv, registry, name)
-  const quoting =
+  const inMessage =
     error.cause instanceof ColumnListError ? `; ${explainQuotes(error.cause.list)}` : ''
-  const errorLine = error.message === '' ? '' : `Error: ${error.message}${quoting}\n`
-  if (!isTsctl) return `${errorLine}${formatUsage(resolved, registry)}\n`
   const { unknownFlag } = error
-  const command = [name, ...resolved.path].join(' ')
-  const helpHint = `Run '${command} --help' for its flags.\n`
   const unknownSubcommand = unknownFlag && findUnknownSubcommand(unknownFlag, resolved)
   if (unknownSubcommand !== undefined) {
-    const { cause, message, hint } = describeUnknownCommand(unknownSubcommand, argv, program)
-    return `${cause}${message}\n${hint}${errorLine}${helpHint}`
+    const { before = '', after = '' } = adviseOnCommand(unknownSubcommand, argv, program)
+    const message = describeUnknownCommand(unknownSubcommand, name)
+    return { before: `${before}${message}\n${after}`, replacesUsage: true }
   }
   const isBackupGroup = resolved.path.join() === 'backup'
   const advice = unknownFlag && adviseOnRecursiveFlag(unknownFlag, resolved)
@@ -173,12 +163,10 @@ export async function formatCommandLineError(
     advice?.suggestions ?? (unknownFlag && (await flagSuggestions(unknownFlag, resolved, program)))
   const explanation = unknownFlag && explainFlag(unknownFlag, resolved, forFlag?.length !== 0)
   const suggestions = isBackupGroup ? backupSuggestions('') : explanation ? [] : (forFlag ?? [])
-  const usage =
-    suggestions.length > 0 ? '' : `${formatUsage(resolved, registry).split('\n\n')[0]}\n\n`
   const reason = unknownFlag?.name === 'where' ? `${whereRefusal}\n` : ''
-  const hint =
-    explanation ?? advice?.explanation ?? explainDash(error, resolved, suggestions.length > 0)
-  return `${hint}${errorLine}${reason}${formatSuggestions(suggestions)}${usage}${helpHint}`
+  const replacesUsage = suggestions.length > 0
+  const before = explanation ?? advice?.explanation ?? explainDash(error, resolved, replacesUsage)
+  return { before, inMessage, after: reason + formatSuggestions(suggestions), replacesUsage }
 }
 
 const whereRefusal = '--where only selects rows to print, or the keys that `del` deletes.'
@@ -194,29 +182,26 @@ function findUnknownSubcommand(
   return name === undefined ? undefined : new UnknownCommandError(name, resolved)
 }
 
-/** Returns the message, with the lines that precede it (`cause`) and that follow it (`hint`). */
-function describeUnknownCommand(
+function adviseOnCommand(
   { commandName: input, group }: UnknownCommandError,
   argv: readonly string[],
   { name, registry }: Program,
-): { cause: string; message: string; hint: string } {
+): UsageAdvice {
   const names =
     group?.node?.kind === 'group'
       ? Object.keys(group.node.commands)
       : registry.map((entry) => entry.name).filter((it) => it !== 'help')
-  const command = [name, ...(group?.path ?? [])].join(' ')
-  const message = `unknown command ${goQuote(input)} for "${command}"`
   // A flag's value was taken for the command if the real command follows it.
   const detached = findDetachedValues(argv).find(
     ({ index }) => argv[index] === input && argv.slice(index).some((arg) => names.includes(arg)),
   )
   if (name === 'tsctl' && detached !== undefined)
-    return { cause: `${describeDetachedValue(detached)}\n`, message, hint: '' }
-  const hint =
+    return { before: `${describeDetachedValue(detached)}\n` }
+  const after =
     group === undefined
       ? suggestCommands(input, names, name)
       : suggestSubcommands(input, names, group.path)
-  return { cause: '', message, hint }
+  return { after }
 }
 
 function suggestCommands(
@@ -305,8 +290,8 @@ function explainFlag(
     return `${command} reads a file from standard input; use \`put KEY < FILE\`\n`
   if (formattingFlags.includes(flag.name))
     return `there is no --${flag.name}; \`tsctl help formatting\` shows how to print fields\n`
-  if (flag.name !== 'prefix') return undefined
-  if (!resolved.declaredArgs[0]?.name().endsWith('prefix')) return undefined
+  const [argument] = resolved.declaredArgs
+  if (flag.name !== 'prefix' || !argument || kindOf(argument) !== 'prefix') return undefined
   const meaning = 'its argument already is a prefix, so /app selects all keys under /app/'
   return `${command} needs no --prefix: ${meaning}\n`
 }

@@ -3,7 +3,7 @@
 // value. The name of a command that etcdctl also has may be abbreviated to an unambiguous prefix.
 import { type Argument, Command } from 'commander'
 import { OperatingError } from '../../platform/operating-error.js'
-import type { CommandNode, DefinedCommand, DefinedGroup, Subcommand } from '../command.js'
+import type { CommandNode, DefinedCommand, DefinedGroup } from '../command.js'
 import {
   type ArgsDeclarer,
   type DeclaredFlag,
@@ -26,8 +26,6 @@ export interface ResolvedCommand {
    */
   readonly path: readonly string[]
   readonly summary: string
-  /** Whether only tsctl has this command, so that its output need not match etcdctl's. */
-  readonly isTsctlOnly?: boolean | undefined
   /** The command or group, or undefined for the root command. */
   readonly node: CommandNode | undefined
   /** The group that contains the command, if any. */
@@ -104,17 +102,15 @@ export async function resolveCommand(
     const flags = [...rootFlags, versionFlag]
     return { ...root, program, declaredFlags: programFlags, flags, remainingArgs: args }
   }
-  const entry = findByName(commandName, registry, program)
+  const entry = await findByName(commandName, registry, program)
   if (entry === undefined) throw new UnknownCommandError(commandName)
   const node = await entry.load()
-  const { options, registeredArguments: declaredArgs } = node.declareArgs(new Command())
-  const ownFlags = options.map(toDeclaredFlag)
+  const { declaredArgs, ownFlags } = readDeclaration(node.declareArgs)
   const isServer = node.kind === 'command' && node.isServer
   const resolved: ResolvedCommand = {
     program,
     path: [entry.name],
     summary: entry.summary,
-    isTsctlOnly: entry.isTsctlOnly,
     node,
     group: undefined,
     declaredArgs,
@@ -131,21 +127,26 @@ export async function resolveCommand(
  * Resolves the next argument as a subcommand of the group. Returns the group itself if there is no
  * such subcommand.
  */
-function resolveSubcommand(resolvedGroup: ResolvedCommand, node: DefinedGroup): ResolvedCommand {
+async function resolveSubcommand(
+  resolvedGroup: ResolvedCommand,
+  node: DefinedGroup,
+): Promise<ResolvedCommand> {
   const index = findCommandIndex(resolvedGroup.remainingArgs, resolvedGroup.flags)
   const commandName = index === undefined ? undefined : resolvedGroup.remainingArgs[index]
   if (index === undefined || commandName === undefined) return resolvedGroup
-  const entries = Object.entries(node.commands).map(([name, entry]) => ({ name, ...entry }))
-  const entry = findByName(commandName, entries, resolvedGroup.program)
+  const entries = Object.entries(node.commands).map(([name, entry]) => ({
+    name,
+    ...entry,
+    load: async () => entry.command,
+  }))
+  const entry = await findByName(commandName, entries, resolvedGroup.program)
   if (entry === undefined) return resolvedGroup
   const command: DefinedCommand = entry.command
-  const { options, registeredArguments: declaredArgs } = command.declareArgs(new Command())
-  const ownFlags = options.map(toDeclaredFlag)
+  const { declaredArgs, ownFlags } = readDeclaration(command.declareArgs)
   return {
     program: resolvedGroup.program,
     path: [...resolvedGroup.path, entry.name],
     summary: entry.summary,
-    isTsctlOnly: resolvedGroup.isTsctlOnly || entry.isTsctlOnly,
     node: command,
     group: node,
     declaredArgs,
@@ -185,7 +186,12 @@ export function findCommandIndex(
 
 /** Returns the declared flags in the form that `parseCommandLine` needs. */
 export const collectFlags = (declareArgs: ArgsDeclarer): readonly DeclaredFlag[] =>
-  declareArgs(new Command()).options.map(toDeclaredFlag)
+  readDeclaration(declareArgs).ownFlags
+
+export function readDeclaration(declareArgs: ArgsDeclarer) {
+  const { options, registeredArguments: declaredArgs } = declareArgs(new Command())
+  return { declaredArgs, ownFlags: options.map(toDeclaredFlag) }
+}
 
 /** Returns whether the last positional argument belongs to a command for a child process. */
 export function endsWithChildCommand(
@@ -203,24 +209,24 @@ export function endsWithChildCommand(
 }
 
 /** Finds an entry by its exact name, or else by an unambiguous prefix. */
-function findByName<T extends { name: string } & Pick<Subcommand, 'isTsctlOnly' | 'isFromEtcdutl'>>(
+async function findByName<Entry extends Pick<CommandEntry, 'name' | 'load'>>(
   commandName: string,
-  entries: readonly T[],
+  entries: readonly Entry[],
   program: ProgramName,
-): T | undefined {
+): Promise<Entry | undefined> {
   const exact = entries.find(({ name }) => name === commandName)
   if (exact !== undefined) return exact
+  const candidates = entries.filter(({ name }) => name.startsWith(commandName))
+  const origins = await Promise.all(candidates.map(async ({ load }) => (await load()).origin))
   // Commands that only tsctl has cannot be abbreviated, because they could make an abbreviation
   // that works with etcdctl ambiguous.
-  const prefixMatches = entries.filter(
-    ({ name, isTsctlOnly }) => !isTsctlOnly && name.startsWith(commandName),
-  )
+  const original = candidates.filter((_, index) => origins[index] !== undefined)
   // In etcdctl, `snapshot s` means `save`, because `status` has moved to etcdutl. Under the name
   // tsctl it stays ambiguous, so that it cannot overwrite a file that the user meant to inspect.
   const matches =
-    program === 'etcdctl' && prefixMatches.length > 1
-      ? prefixMatches.filter(({ isFromEtcdutl }) => !isFromEtcdutl)
-      : prefixMatches
+    program === 'etcdctl' && original.length > 1
+      ? candidates.filter((_, index) => origins[index]?.program === 'etcdctl')
+      : original
   return matches.length === 1 ? matches[0] : undefined
 }
 
@@ -241,7 +247,5 @@ export interface CommandEntry {
   readonly name: string
   readonly summary: string
   readonly helpSection: (typeof helpSections)[number]
-  /** Whether only tsctl has this command, and etcdctl does not. */
-  readonly isTsctlOnly?: boolean
   load(): Promise<CommandNode>
 }

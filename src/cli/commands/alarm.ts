@@ -1,12 +1,13 @@
 // `alarm list` and `alarm disarm` show and clear the alarms that members have raised.
 
 import { AlarmRequest_AlarmAction as Action } from '../../protocol/etcd/gen/rpc_maintenance.js'
-import { defineGroup, refuseArgs, subcommand } from '../command.js'
+import { defineGroup, etcdctl, refuseArgs, subcommand } from '../command.js'
 import { requireSingleCluster } from '../runtime/cluster/single-cluster.js'
 import { disarmAlarms } from './alarm/disarm.js'
 
 export const alarmCommand = defineGroup({
   list: subcommand('Lists the active alarms', {
+    origin: etcdctl(),
     options: refuseArgs('alarm list command accepts no arguments'),
     rows: { kind: 'alarm' },
     async run(ctx) {
@@ -19,6 +20,7 @@ export const alarmCommand = defineGroup({
     },
   }),
   disarm: subcommand('Disarms all alarms', {
+    origin: etcdctl(),
     options: refuseArgs('alarm disarm command accepts no arguments'),
     outcome: { kind: 'alarm', isDisarmed: true },
     /** Disarms every active alarm and prints those that were disarmed. */

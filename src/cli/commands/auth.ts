@@ -4,7 +4,7 @@
 import type { Connection } from '../../connection/connect.js'
 import type { CallOptions } from '../../connection/contracts/calls.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
-import { defineGroup, refuseArgs, subcommand, UsageError } from '../command.js'
+import { defineGroup, etcdctl, refuseArgs, subcommand, UsageError } from '../command.js'
 import { requireOneArg } from '../command-line/arguments/text-argument.js'
 import { forceFlag } from '../command-line/flags/input-flags.js'
 import { parseSourceFlag } from '../command-line/flags/source-flag.js'
@@ -41,6 +41,7 @@ async function succeeds(code: EtcdError['code'], call: () => Promise<unknown>): 
 export const authCommand = defineGroup({
   'can-i': subcommand('Checks whether the current user may read or write a key', canICommand),
   disable: subcommand('Disables authentication', {
+    origin: etcdctl(),
     options: createNoArgsParser('disable'),
     async run(ctx) {
       await requireSingleCluster(ctx)
@@ -51,6 +52,7 @@ export const authCommand = defineGroup({
     },
   }),
   enable: subcommand('Enables authentication', {
+    origin: etcdctl(),
     options: createNoArgsParser('enable'),
     /**
      * Enables authentication, after granting the root role to the root user if the user lacks it.
@@ -70,7 +72,6 @@ export const authCommand = defineGroup({
   }),
   export: subcommand('Prints all users, roles and permissions for `auth import`', {
     printsData: true,
-    isTsctlOnly: true,
     declareArgs: (command) =>
       command.option(
         '--from <source>',
@@ -89,7 +90,6 @@ export const authCommand = defineGroup({
     run: async (ctx, from) => (await import('./auth/export.js')).exportAccess(ctx, from),
   }),
   import: subcommand('Makes users, roles and permissions match a file', {
-    isTsctlOnly: true,
     declareArgs: (command) =>
       command
         .argument('<file>', 'path')
@@ -109,6 +109,7 @@ export const authCommand = defineGroup({
     run: async (ctx, options) => (await import('./auth/import.js')).importAccess(ctx, options),
   }),
   status: subcommand('Prints whether authentication is enabled', {
+    origin: etcdctl(),
     options: createNoArgsParser('status'),
     rows: { kind: 'authStatus' },
     sorting: 'none',
@@ -120,11 +121,9 @@ export const authCommand = defineGroup({
   }),
   token: subcommand('Logs in and prints a token for ETCDCTL_AUTH_JWT_TOKEN', {
     printsData: true,
-    isTsctlOnly: true,
     options: createNoArgsParser('token'),
     formats: ['simple'],
     run: async (ctx) => (await import('./auth/token.js')).printToken(ctx),
   }),
-  // This and `can-i` lack `isTsctlOnly`, so they can be abbreviated.
   'who-can': subcommand('Prints which users and roles may read or write a key', whoCanCommand),
 })

@@ -12,7 +12,7 @@ import { openSessions, uiEncryptionConfigFlag, uiManagedFieldsFlag } from './ui/
 export const browseCommand = defineCommand({
   declareArgs: (command) =>
     command
-      .argument('[key|prefix]', 'key')
+      .argument('[key|prefix]', 'prefix')
       .option(...fromFlag)
       .option(...uiEncryptionConfigFlag)
       .option(...uiManagedFieldsFlag),

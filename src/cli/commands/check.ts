@@ -1,9 +1,9 @@
 // `check perf` and `check datascale` run load tests against a cluster and evaluate the results.
 
 import { ownValue } from '../../platform/own-value.js'
-import { defineGroup, subcommand } from '../command.js'
+import { defineGroup, etcdctl, subcommand } from '../command.js'
 import type { ArgsDeclaration, FlagsOf } from '../command-line/arguments/declaration.js'
-import { anyText } from '../command-line/arguments/flag-values.js'
+import { anyPrefix } from '../command-line/arguments/flag-values.js'
 import { etcdctlChoice } from '../command-line/flags/etcdctl-choice.js'
 import { type DatascaleOptions, runDatascale } from './check/datascale.js'
 import { type PerfOptions, runPerf } from './check/perf.js'
@@ -45,7 +45,7 @@ const declareCheckFlags = (prefix: string) => (command: ArgsDeclaration) =>
       loadSize,
       's',
     )
-    .option('--prefix <string>', 'prefix of the keys that the check writes', anyText, prefix)
+    .option('--prefix <string>', 'prefix of the keys that the check writes', anyPrefix, prefix)
     .option('--auto-compact', 'compact the history of the whole cluster afterwards', false)
     .option('--auto-defrag', 'defragment the endpoints afterwards', false)
 
@@ -59,11 +59,13 @@ export function parseDatascaleOptions({ load, ...checkOptions }: CheckFlags): Da
 
 export const checkCommand = defineGroup({
   datascale: subcommand('Checks how much memory the server needs for a number of keys', {
+    origin: etcdctl('auto-compact', 'auto-defrag', 'load', 'prefix'),
     declareArgs: declareCheckFlags('/etcdctl-check-datascale/'),
     options: parseDatascaleOptions,
     run: runDatascale,
   }),
   perf: subcommand('Checks the write throughput and latency of the cluster', {
+    origin: etcdctl('auto-compact', 'auto-defrag', 'load', 'prefix'),
     declareArgs: declareCheckFlags('/etcdctl-check-perf/'),
     options: parsePerfOptions,
     run: runPerf,

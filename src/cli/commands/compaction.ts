@@ -1,12 +1,13 @@
 // `compaction <revision>` discards the history of all keys before a revision.
 
-import { defineCommand, UsageError } from '../command.js'
+import { defineCommand, etcdctl, UsageError } from '../command.js'
 import { parseDecimalInt64, ValueError } from '../command-line/arguments/flag-values.js'
 import { requireOneArg } from '../command-line/arguments/text-argument.js'
 import { type CompactionOptions, compact } from './compaction/compact.js'
 import { checkKeep, parseKeep } from './compaction/keep.js'
 
 export const compactionCommand = defineCommand({
+  origin: etcdctl('physical'),
   declareArgs: (command) =>
     command
       .argument('[revision]')

@@ -1,7 +1,7 @@
 // `completion bash|zsh|fish|powershell` prints a shell completion script. To get its candidates,
 // the script calls the hidden subcommand `completion offers`; see `completion-scripts.ts`.
 
-import { defineCommand, goQuote } from '../command.js'
+import { defineCommand, etcdctl, goQuote } from '../command.js'
 import { ParseError } from '../command-line/arguments/parse.js'
 import type { CommandEntry } from '../command-line/resolve-command.js'
 import { bash, fish, powershell, zsh } from '../help/completion/completion-scripts.js'
@@ -13,6 +13,7 @@ const findShell = (text: string | undefined) => shellNames.find((name) => name =
 
 export const createCompletionCommand = (registry: readonly CommandEntry[]) =>
   defineCommand({
+    origin: etcdctl(),
     hasHiddenArgs: true,
     declareArgs: (command) => command.argument('<bash|zsh|fish|powershell>', shellNames),
     options(_flags: unknown, args, { program }) {

@@ -67,8 +67,8 @@ export const copyCommand = defineCommand({
   declareArgs: (command) =>
     declarePlanFlags(
       command
-        .argument('<prefix>', 'key')
-        .argument('[new-prefix]', 'key')
+        .argument('<prefix>', 'prefix')
+        .argument('[new-prefix]', 'prefix')
         .option(...fromFlag)
         .option('--to <cluster>', 'copy into this cluster (URL or context)', parseClusterFlag)
         .option('--move', 'rename the keys: delete each one as its copy is written', false)

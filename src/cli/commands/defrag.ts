@@ -5,7 +5,7 @@
 import { errorMessage } from '../../platform/error-message.js'
 import { ExitCode } from '../../platform/process/exit-codes.js'
 import { formatGoDuration } from '../../protocol/etcd/duration.js'
-import { type CommandContext, CommandExit, defineCommand, UsageError } from '../command.js'
+import { type CommandContext, CommandExit, defineCommand, etcdctl } from '../command.js'
 import {
   type EndpointTarget,
   elapsedNs,
@@ -24,6 +24,7 @@ import {
 import { declareDataDirFlag, runOfflineDefrag } from './defrag/offline.js'
 
 export const defragCommand = defineCommand({
+  origin: etcdctl('cluster'),
   declareArgs: (command) =>
     declareDataDirFlag(
       command
@@ -50,25 +51,19 @@ export const defragCommand = defineCommand({
           false,
         )
         .option('--disarm', 'with --cluster: afterwards disarm the alarm NOSPACE', false),
-    ),
+    )
+      .needs('rolling', 'cluster')
+      .needs('skip-unreachable', 'cluster')
+      .needs('disarm', 'cluster')
+      .needs('yes', 'compact')
+      .conflicts('skip-unreachable', ['rolling'])
+      .conflicts(
+        'data-dir',
+        ['rolling', 'skip-unreachable', 'min-free', 'compact', 'disarm'],
+        'is for a stopped member',
+      ),
   options(options) {
-    const { rolling, skipUnreachable, cluster, dataDir, minFree, compact, disarm } = options
-    if (rolling && (!cluster || dataDir !== '')) {
-      throw new UsageError('--rolling needs --cluster')
-    }
-    if (skipUnreachable && (!cluster || rolling || dataDir !== '')) {
-      throw new UsageError('--skip-unreachable needs --cluster, and cannot be used with --rolling')
-    }
-    const onlineFlag =
-      (minFree && '--min-free') || (compact !== undefined && '--compact') || (disarm && '--disarm')
-    if (onlineFlag && dataDir !== '') {
-      throw new UsageError(
-        `${onlineFlag} needs a running member, so it cannot be used with --data-dir`,
-      )
-    }
-    if (disarm && !cluster) throw new UsageError('--disarm needs --cluster')
-    if (compact !== undefined) checkKeep('--compact', compact)
-    else if (options.yes) throw new UsageError('--yes needs --compact')
+    if (options.compact !== undefined) checkKeep('--compact', options.compact)
     return options
   },
   async run(ctx, options) {
@@ -161,9 +156,8 @@ async function defragmentEach(
       await ctx.out.write(`Finished defragmenting etcd member[${endpoint}]. ${took}\n`)
     } else {
       failureCount++
-      const { explainEndpointError } = await import('../advice/explain-error.js')
+      await ctx.advise({ kind: 'endpointError', error: failure.error })
       const reason = errorMessage(failure.error)
-      ctx.writeStderr(await explainEndpointError(failure.error, ctx))
       ctx.writeStderr(`Failed to defragment etcd member[${endpoint}]. ${took}. (${reason})\n`)
     }
   }

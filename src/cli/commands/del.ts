@@ -4,14 +4,13 @@
 // A plain `del KEY` does not run this code: see `fast-path/commands.ts`.
 
 import type { KeyRange } from '../../protocol/etcd/key-range.js'
-import { type CommandContext, defineCommand, goQuote, UsageError } from '../command.js'
+import { type CommandContext, defineCommand, etcdctl, goQuote, UsageError } from '../command.js'
 import {
   type ArgsDeclaration,
   describeEmpty,
   type FlagsOf,
 } from '../command-line/arguments/declaration.js'
 import { onlyPattern, withKind } from '../command-line/arguments/flag-values.js'
-import { needsExplanation } from '../command-line/checks/key-checks.js'
 import { declareWhereFlags } from '../command-line/flags/check-flags.js'
 import {
   checkRangeFlags,
@@ -20,6 +19,7 @@ import {
   keyRangeFromArgs,
   toKeyArgs,
 } from '../command-line/flags/range-flags.js'
+import { checkNoKeys } from '../runtime/guards/no-keys.js'
 import { mayAsk } from '../runtime/terminal/may-ask.js'
 import type { Selectors } from './del/selection.js'
 
@@ -53,11 +53,13 @@ const declareArgs = (command: ArgsDeclaration) =>
     .option('--name <glob>', 'only keys whose last path segment matches, as in find', parsePattern)
     .option('--regex <re>', 'only keys that match this regular expression', parsePattern)
     .conflicts('prev-kv', ['where', 'name', 'regex'])
+    .acceptsNoKeys('where', 'name', 'regex')
 
 /** An empty pattern would select too many keys. */
 const parsePattern = withKind('name', onlyPattern)
 
 export const delCommand = defineCommand({
+  origin: etcdctl('from-key', 'prefix', 'prev-kv', 'range'),
   declareArgs,
   options: parseDelOptions,
   effect: 'delete',
@@ -76,12 +78,12 @@ export const delCommand = defineCommand({
     if (selectors !== undefined) {
       const { deleteSelected } = await import('./del/selected.js')
       const count = await deleteSelected(ctx, { ...options, selectors, prompts, isDoubtful })
-      return count === 0 ? explainNoDeletion(ctx, options) : undefined
+      return count === 0 ? checkNoDeletion(ctx, options) : undefined
     }
     if (isDryRun) {
       const { printKeys } = await import('./del/many-keys.js')
       const count = await printKeys(ctx, range)
-      return count === 0 ? explainNoDeletion(ctx, options) : undefined
+      return count === 0 ? checkNoDeletion(ctx, options) : undefined
     }
     if (prompts) {
       const { confirmDeletion } = await import('./del/many-keys.js')
@@ -91,7 +93,7 @@ export const delCommand = defineCommand({
     const { kv } = await ctx.connect()
     const response = await kv.deleteRange({ ...range, prev_kv: prevKv }, budget())
     await ctx.out.print({ kind: 'del', response })
-    if (response.deleted === '0') await explainNoDeletion(ctx, options)
+    if (response.deleted === '0') await checkNoDeletion(ctx, options)
     // After deleting several keys for an interactive user, save their old values and print the
     // command that restores them. The values are saved at once, because a later compaction would
     // discard them.
@@ -102,17 +104,12 @@ export const delCommand = defineCommand({
   },
 })
 
-async function explainNoDeletion(
-  ctx: CommandContext,
-  { keyArgs, isDryRun, selectors }: DelOptions,
-) {
+async function checkNoDeletion(ctx: CommandContext, { keyArgs, isDryRun, selectors }: DelOptions) {
   // `find` lists the keys below its argument, so scripts expect the same of these selectors.
   const isDecisive = selectors !== undefined
-  if (!needsExplanation(ctx, { ...keyArgs, isDecisive })) return
-  const { explainNoKeys } = await import('../runtime/guards/no-keys.js')
   // The hint for a plain `del` has a command that deletes the whole prefix.
   const command = isDryRun || selectors ? 'del with flags' : 'del'
-  await explainNoKeys(ctx, {
+  await checkNoKeys(ctx, {
     ...keyArgs,
     command,
     isUnchecked: isDecisive,

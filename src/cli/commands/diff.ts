@@ -16,7 +16,7 @@ import type { Source } from '../../data/keyspace/sources/source.js'
 import type { SourceSpec } from '../../data/keyspace/sources/source-spec.js'
 import { ExitCode } from '../../platform/process/exit-codes.js'
 import { argToBytes, CommandError, CommandExit, defineCommand, UsageError } from '../command.js'
-import { anyText } from '../command-line/arguments/flag-values.js'
+import { anyPrefix } from '../command-line/arguments/flag-values.js'
 import {
   encryptionConfigFlag,
   managedFieldsFlag,
@@ -56,8 +56,8 @@ export const diffCommand = defineCommand({
   isPaged: true,
   declareArgs: (command) =>
     command
-      .argument('[prefix]', 'key')
-      .argument('[other-prefix]', 'key')
+      .argument('[prefix]', 'prefix')
+      .argument('[other-prefix]', 'prefix')
       .option(
         '--from <source>',
         'state to compare from: a revision, a backup (FILE@REV), a file to import, or a cluster',
@@ -72,9 +72,9 @@ export const diffCommand = defineCommand({
       .option(
         '--file-prefix <prefix>',
         'prefix to add to the keys of a --from or --to file, like `import --to-prefix`',
-        anyText,
+        anyPrefix,
       )
-      .option('--to-prefix <prefix>', 'same as --file-prefix', anyText)
+      .option('--to-prefix <prefix>', 'same as --file-prefix', anyPrefix)
       .option(...inputFormatFlag)
       .option(...listsFlag)
       .option(...forceFlag)
@@ -126,6 +126,7 @@ export const diffCommand = defineCommand({
   },
   countFlags: ['count-only'],
   sorting: { defaultField: 'key' },
+  extraArgAdvice: 'pass a revision or a file with --from',
   async run(ctx, options) {
     const { keysOnly, failsOnDifference } = options
     const { decode, decodeForDisplay } = (await ctx.out.loadDecoder()) ?? {}

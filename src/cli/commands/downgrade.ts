@@ -1,6 +1,6 @@
 // `downgrade validate|enable|cancel` prepares a cluster for members of an older version.
 import { DowngradeRequest_DowngradeAction as Action } from '../../protocol/etcd/gen/rpc.js'
-import { type CommandContext, defineGroup, subcommand, UsageError } from '../command.js'
+import { type CommandContext, defineGroup, etcdctl, subcommand, UsageError } from '../command.js'
 import { requireUtf8 } from '../command-line/arguments/text-argument.js'
 
 export interface DowngradeOptions {
@@ -32,17 +32,20 @@ export async function runDowngrade(ctx: CommandContext, options: DowngradeOption
 
 export const downgradeCommand = defineGroup({
   cancel: subcommand('Cancels a downgrade that was enabled', {
+    origin: etcdctl(),
     options: (): DowngradeOptions => ({ action: 'cancel', version: '' }),
     outcome: { kind: 'downgrade' },
     run: runDowngrade,
   }),
   enable: subcommand('Starts a downgrade, so that members can run an older version', {
+    origin: etcdctl(),
     declareArgs: (command) => command.argument('<TARGET_VERSION>'),
     options: createDowngradeOptionsParser('enable'),
     outcome: { kind: 'downgrade' },
     run: runDowngrade,
   }),
   validate: subcommand('Checks whether the cluster can be downgraded to a version', {
+    origin: etcdctl(),
     declareArgs: (command) => command.argument('<TARGET_VERSION>'),
     options: createDowngradeOptionsParser('validate'),
     outcome: { kind: 'downgrade' },

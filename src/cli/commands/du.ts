@@ -28,7 +28,7 @@ const listedEntriesMax = 100_000
 export const duCommand = defineCommand({
   declareArgs: (command) =>
     command
-      .argument('[prefix]', 'key')
+      .argument('[prefix]', 'prefix')
       .option('--depth <int>', 'number of levels to print', parseWholeNumber, 1)
       .option(...sortByFlag('sort by size (the default) or keys, largest first, or by a field'))
       .option(...fromFlag)

@@ -16,6 +16,7 @@ import {
   type CommandContext,
   CommandError,
   defineCommand,
+  etcdctl,
   UsageError,
 } from '../command.js'
 import { anyText } from '../command-line/arguments/flag-values.js'
@@ -34,6 +35,7 @@ export interface ElectOptions {
 }
 
 export const electCommand = defineCommand({
+  origin: etcdctl('listen'),
   declareArgs: (command) =>
     command
       .argument('<election-name>', anyText)

@@ -23,6 +23,7 @@ import {
   type CommandLine,
   defineGroup,
   type Environment,
+  etcdctl,
   goQuote,
   subcommand,
   UsageError,
@@ -212,6 +213,7 @@ async function queryEachEndpoint<T extends { header?: ResponseHeader | undefined
 export const endpointCommand = defineGroup(
   {
     health: subcommand('Checks whether each endpoint can commit a request', {
+      origin: etcdctl('cluster'),
       declareArgs: (command) =>
         command
           .option(
@@ -240,6 +242,7 @@ export const endpointCommand = defineGroup(
       },
     }),
     status: subcommand('Prints version, size, leader and log position of each endpoint', {
+      origin: etcdctl('cluster'),
       options: (_flags, _args, line) => ({
         ...parseEndpointOptions(line),
         isLegacy: selectsLegacyColumns(line.env),
@@ -260,6 +263,7 @@ export const endpointCommand = defineGroup(
       },
     }),
     hashkv: subcommand('Prints the hash of the key-value history of each endpoint', {
+      origin: etcdctl('cluster', 'rev'),
       declareArgs: (command) =>
         command.option('--rev <int>', 'last revision to hash (0 means all)', parseInt64, 0n),
       options: ({ rev: revision }, _args, line) => ({ ...parseEndpointOptions(line), revision }),

@@ -15,7 +15,7 @@ export const envCommand = defineCommand({
   printsData: true,
   declareArgs: (command) =>
     command
-      .argument('<prefix>', 'key')
+      .argument('<prefix>', 'prefix')
       .argument('[-- command…]', 'childCommand')
       .option(...fromFlag)
       .option('--only <names>', 'set only these variables, separated by commas', appendNames)

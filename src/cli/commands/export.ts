@@ -32,7 +32,7 @@ export const exportCommand = defineCommand({
   printsData: true,
   declareArgs: (command) =>
     command
-      .argument('[prefix]', 'key')
+      .argument('[prefix]', 'prefix')
       .option(...fromFlag)
       .option(
         '--format <format>',

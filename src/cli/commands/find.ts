@@ -33,7 +33,7 @@ export const findCommand = defineCommand({
   isPaged: true,
   declareArgs: (command) =>
     command
-      .argument('[prefix]', 'key')
+      .argument('[prefix]', 'prefix')
       .option(
         '--name <glob>',
         'match the last path segment, or the whole key if the glob contains a /',

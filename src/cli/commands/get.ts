@@ -11,6 +11,7 @@ import {
   type CommandLine,
   decodeFlagHelp,
   defineCommand,
+  etcdctl,
   goQuote,
   UsageError,
 } from '../command.js'
@@ -27,29 +28,24 @@ import {
   allKeysHint,
   checkRangeFlags,
   keyRangeFromArgs,
+  prefixFlag,
   toKeyArgs,
 } from '../command-line/flags/range-flags.js'
 import { fromFlag } from '../command-line/flags/source-flag.js'
 import { withoutTitle } from '../output/selection/column-titles.js'
 import { isValuePath } from '../output/selection/field-names.js'
 import { checkExpectedCount } from '../runtime/guards/expected-count.js'
-import { type HintOptions, withHints } from './get/hints.js'
-import { checkRawFlags, printRawValue } from './get/raw.js'
-import {
-  countKeys,
-  hasKeys,
-  type Inspect,
-  type Request,
-  readInspected,
-  withRangeReader,
-} from './get/read.js'
-import type { RowOptions } from './get/rows.js'
+import { checkNoKeys } from '../runtime/guards/no-keys.js'
+import type { NoKeys } from '../runtime/outcome.js'
+import { type ChosenMode, chooseMode } from './get/mode.js'
+import { checkRawFlags, prepareRawValue } from './get/raw.js'
+import { type PrintKeys, type Request, readKeys } from './get/read.js'
 import { parseSortFields, sortOrder, sortWords, withTsctlOrder } from './get/sorting.js'
 
 const declareArgs = (command: ArgsDeclaration) =>
   declareCheckFlags(command)
     .argument('<key>', 'key')
-    .argument('[range_end]', 'key')
+    .argument('[range_end]', 'rangeEnd')
     .option(
       '--consistency <string>',
       'read consistency: l (linearizable) or s (serializable)',
@@ -64,11 +60,12 @@ const declareArgs = (command: ArgsDeclaration) =>
       '',
     )
     .option('--limit <int>', 'maximum number of keys (0 means no limit)', parseInt64, 0n)
-    .option('--prefix', 'select all keys with the given prefix')
+    .option(...prefixFlag('select all keys with the given prefix'))
     .option('--from-key', 'select all keys greater than or equal to the given key', false)
     .option('--rev <int>', 'read the keys at this revision', parseInt64, 0n)
     .option('--keys-only', 'print only the keys', false)
     .option('--count-only', 'print only the number of keys', false)
+    .acceptsNoKeys('count-only')
     .option('--print-value-only', 'print only values (simple format)', false)
     .option('--raw', 'print the exact bytes of one value; exit with code 7 if it is missing', false)
     .option('--default <text>', 'like --raw, but print this text if the key is missing', anyText)
@@ -107,75 +104,73 @@ const declareArgs = (command: ArgsDeclaration) =>
 
 export type GetFlags = FlagsOf<typeof declareArgs>
 
-interface GetOptions extends HintOptions, RowOptions {
-  hasRowFlags: boolean // Whether --where, --require or --columns is given.
-  exitCode: boolean
-  raw: boolean
-  defaultValue: Buffer | undefined
-}
+type GetOptions = ReturnType<typeof parseCommandOptions>
 
 export const getCommand = defineCommand({
+  origin: etcdctl(
+    ...['consistency', 'count-only', 'from-key', 'keys-only', 'limit', 'max-create-rev'],
+    ...['max-mod-rev', 'min-create-rev', 'min-mod-rev', 'order', 'prefix', 'print-value-only'],
+    ...['rev', 'sort-by', 'stream'],
+  ),
   declareArgs,
   options: parseCommandOptions,
-  formats: ({ raw }) => (raw ? ['simple'] : 'etcdctl'),
+  formats: ({ mode }) => (mode === 'raw' ? ['simple'] : 'etcdctl'),
   rows: async (flags) => (await import('./get/rows.js')).declareRows(flags),
   // The server counts for --count-only, unless `get/rows.ts` must count the matching rows.
   countFlags: [],
   countBy: { conflicts: ['keys-only', 'print-value-only'] },
   sorting: { words: sortWords, defaultField: 'KEY', ownFlags: ['sort-by', 'order', 'limit'] },
   async run(ctx, options) {
-    const mode = chooseMode(ctx, options)
-    const { exitCode, expectedCount } = options
-    const isEtcdctlLine = ctx.isDropIn && !exitCode && expectedCount === undefined
-    if (mode !== 'rows' && !isEtcdctlLine && options.countOnly && options.hasRevisionFilter) {
-      throw new UsageError(
-        "this format prints etcd's own count, which ignores a revision filter; use -w simple",
-      )
-    }
-    const get = { response: getResponse, rows: getRows, raw: printRawValue }[mode]
-    const count = await withHints(ctx, options, (inspect) =>
-      get(ctx, options, (response, request) => {
-        checkFormat(ctx, options)
-        inspect(response, request)
-      }),
-    )
+    const { mode, exitCode, expectedCount, defaultValue } = options
+    const print = await preparePrinting(ctx, options)
+    const { count, findings } = await readKeys(ctx, options, print)
+    if (findings.hasEncodedValues) await ctx.advise({ kind: 'encodedValues' })
+    if (count === 0 && !findings.hasKeys) await checkNoKeys(ctx, describeNoKeys(ctx, options))
     if (expectedCount !== undefined)
       return checkExpectedCount({ expected: expectedCount, found: count })
     if (count > 0) return
-    if (options.defaultValue !== undefined) return ctx.out.write(options.defaultValue)
+    if (defaultValue !== undefined) return ctx.out.write(defaultValue)
     if (exitCode || mode === 'raw') throw noMatchError(options)
   },
 })
 
-/** The mode is not part of the options, because a variable or a context may set the format. */
-function chooseMode(ctx: CommandContext, options: GetOptions): 'raw' | 'rows' | 'response' {
-  if (options.raw) return 'raw'
-  return ctx.out.plan.isRaw && !printsBareCount(ctx, options) ? 'response' : 'rows'
+async function preparePrinting(ctx: CommandContext, options: GetOptions): Promise<PrintKeys> {
+  const { mode, refusal, request, valuesOnly } = options
+  if (refusal !== undefined)
+    return async (reader) => {
+      for await (const _response of reader.read(request)) break
+      throw refusal
+    }
+  switch (mode) {
+    case 'response':
+      return async ({ read, findings }) => {
+        await ctx.out.printRange(read(request), { valuesOnly })
+        return findings.keyCount ?? Number(findings.hasKeys)
+      }
+    case 'raw':
+      return prepareRawValue(ctx, options)
+    case 'rows':
+      return (await import('./get/rows.js')).prepareRows(ctx, options)
+    case 'countRow':
+    case 'bareCount':
+      return (await import('./get/rows.js')).prepareCount(ctx, options)
+  }
 }
 
-/** Each mode returns the number of keys. This one counts past 1 only for --expect-count. */
-function getResponse(ctx: CommandContext, options: GetOptions, inspect: Inspect) {
-  return withRangeReader(ctx, options, async (reader) => {
-    let count = 0
-    const responses = readInspected(reader, options.request, (response, request) => {
-      inspect(response, request)
-      if (options.expectedCount !== undefined) count += countKeys(response, request)
-      else count ||= Number(hasKeys(response, request))
-    })
-    await ctx.out.printRange(responses, { valuesOnly: options.valuesOnly })
-    return count
-  })
+function describeNoKeys(ctx: CommandContext, options: GetOptions): NoKeys {
+  const { request, keyArgs, snapshot, hasRevisionFilter: isUnchecked, isPrefix } = options
+  const moment = request.revision === '0' ? undefined : { revision: Number(request.revision) }
+  const from: NoKeys['from'] =
+    snapshot === undefined
+      ? (options.from ?? (moment && { kind: 'cluster', ...moment }))
+      : { kind: 'path', path: snapshot, ...moment }
+  // A file would be read again, and a linearizable lookup would wait for a quorum.
+  const isLookupCheap = (from?.kind ?? 'cluster') === 'cluster' && !request.serializable
+  const mayLookUp = isLookupCheap && !isUnchecked && ctx.audience.gets('screenDetail')
+  const lookup = mayLookUp && { similarKeys: { isPrefix, revision: moment?.revision } }
+  const isDecisive = options.expectedCount === 0
+  return { ...keyArgs, ...lookup, command: 'get', from, isUnchecked, isDecisive }
 }
-
-async function getRows(ctx: CommandContext, options: GetOptions, inspect: Inspect) {
-  const { printKeyRows } = await import('./get/rows.js')
-  const isBareCount = printsBareCount(ctx, options)
-  return printKeyRows(ctx, { ...options, isBareCount }, inspect)
-}
-
-/** etcdctl refuses --count-only in these formats. With --columns or --where, a count is a row. */
-const printsBareCount = (ctx: CommandContext, { countOnly, hasRowFlags }: GetOptions): boolean =>
-  countOnly && !hasRowFlags && !ctx.isDropIn && ctx.out.format.isForTerminal
 
 /** With --exit-code, the caller expects that the key may be missing, so there is no message. */
 function noMatchError({ exitCode, request }: GetOptions): CommandError {
@@ -196,9 +191,26 @@ function parseCommandOptions(flags: GetFlags, args: readonly string[], line: Com
   if (options.valuesOnly && Array.isArray(columns) && !columns.map(withoutTitle).every(isValue))
     throw new UsageError('with --print-value-only, --columns may name only value and its fields')
   const hasRowFlags = ['where', 'require', 'columns'].some((name) => line.explicitFlags.has(name))
-  const selection = { keyArgs: toKeyArgs(flags, args), hasRowFlags }
-  const tests = { exitCode, expectedCount }
-  return { ...options, ...selection, ...tests, decode, raw, defaultValue } satisfies GetOptions
+  const { isDropIn } = line
+  const { mode, refusal }: ChosenMode = raw
+    ? { mode: 'raw' }
+    : chooseMode({ ...options, hasRowFlags, isDropIn }, line.plan())
+  // etcdctl reports it after the response, and a fault of the plan comes first.
+  if (refusal !== undefined && !isDropIn && line.plan().refusal === undefined) throw refusal
+  const isStaged = mode !== 'response' && mode !== 'raw'
+  return {
+    ...options,
+    mode,
+    refusal,
+    decode,
+    exitCode,
+    expectedCount,
+    defaultValue,
+    keyArgs: toKeyArgs(flags, args),
+    isPrefix: flags.prefix === true,
+    isBatched: isStaged && !(isDropIn || options.stream || options.hasRevisionFilter),
+    countsKeys: mode === 'response' && expectedCount !== undefined,
+  }
 }
 
 /** Returns the options that a `get` in a transaction has too. */
@@ -267,19 +279,3 @@ function checkRevisionBounds(name: string, min: bigint, max: bigint): void {
 
 /** Formats a revision for the request, where 0 means unset. Negative values become 0. */
 const revisionOrZero = (revision: bigint): string => (revision > 0n ? String(revision) : '0')
-
-/**
- * Checks that the flags suit the output format. As in etcdctl, this happens after the response has
- * arrived.
- */
-function checkFormat(ctx: CommandContext, options: GetOptions): void {
-  const { refusesCount, isForTerminal, isText, replacesText } = ctx.out.format
-  const { countOnly, hasRowFlags, valuesOnly } = options
-  if (countOnly && refusesCount && !hasRowFlags && !printsBareCount(ctx, options)) {
-    const hint = `to print the number, add --columns count${isForTerminal ? '' : ' with -w jsonl'}`
-    throw new UsageError('--count-only is only for `--write-out=fields`', 'invalidArguments', hint)
-  }
-  if (valuesOnly && !isText && !replacesText) {
-    throw new UsageError('print-value-only is only for `--write-out=simple`')
-  }
-}

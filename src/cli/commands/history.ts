@@ -31,7 +31,7 @@ import { type EventRow, eventColumns } from '../output/columns/key-value-columns
 import { eventRetention } from '../output/selection/key-retention.js'
 import { loadTerminal } from '../output/terminal.js'
 import { displayText } from '../output/text/display-text.js'
-import { describeKeysBelow, refuseKeysBelow, reportNoKeys } from '../runtime/guards/keys-below.js'
+import { refuseKeysBelow, reportNoKeys } from '../runtime/guards/keys-below.js'
 import {
   parsePeriodBound,
   refuseCheckAcrossGap,
@@ -53,7 +53,7 @@ export const historyCommand = defineCommand({
   isPaged: true,
   declareArgs: (command) =>
     command
-      .argument('<key|prefix/>', 'key')
+      .argument('<key|prefix/>', 'prefix')
       .option('--diff', 'print a diff of the value for each change', false)
       .option('--decode', decodeFlagHelp, false)
       .option(...encryptionConfigFlag)
@@ -138,15 +138,9 @@ export const historyCommand = defineCommand({
       if (!isPrefix && isEmpty && ctx.out.plan.expectedCount === 0 && !options.isLiteral)
         await refuseKeysBelow(source, directory, (prefix) => adviseOnPrefix(prefix, separator))
       if (!ctx.audience.gets('hint')) return
-      const key = displayText(name)
       if (isPeriodEmpty && !isEmpty)
-        ctx.hint(`${key} has no changes since revision ${afterRevision + 1}`)
-      if (isPrefix) return
-      if (isEmpty) ctx.hint(`the key ${key} has no history in ${source.name}`)
-      const keysBelow = await describeKeysBelow(source, directory)
-      if (keysBelow === undefined) return
-      const advice = `${keysBelow}; to see changes there, use ${key}${separator} instead of ${key}`
-      ctx.hint(advice)
+        ctx.hint(`${displayText(name)} has no changes since revision ${afterRevision + 1}`)
+      if (!isPrefix) await ctx.advise({ kind: 'keyHistory', source, directory, isEmpty })
     })
   },
 })

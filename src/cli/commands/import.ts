@@ -19,7 +19,7 @@ import {
   requirePrunableInput,
 } from '../../data/keyspace/import/prune-guards.js'
 import { argToBytes, type CommandContext, defineCommand, UsageError } from '../command.js'
-import { anyText } from '../command-line/arguments/flag-values.js'
+import { anyPrefix } from '../command-line/arguments/flag-values.js'
 import { requireOneArg } from '../command-line/arguments/text-argument.js'
 import { forceFlag, inputFormatFlag, listsFlag } from '../command-line/flags/input-flags.js'
 import { displayText } from '../output/text/display-text.js'
@@ -61,7 +61,7 @@ export const importCommand = defineCommand({
         .option(
           '--to-prefix <prefix>',
           'write the keys under this prefix instead of the original',
-          anyText,
+          anyPrefix,
         )
         .option('--if-absent', 'skip keys that already exist', false)
         .option('--prune', 'delete keys under the prefix that are not in the file', false)

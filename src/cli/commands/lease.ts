@@ -7,6 +7,7 @@ import {
   type CommandContext,
   CommandError,
   defineGroup,
+  etcdctl,
   parseLeaseId,
   subcommand,
   UsageError,
@@ -38,6 +39,7 @@ export function parseGrantOptions(args: readonly string[]): { ttlSeconds: string
 
 export const leaseCommand = defineGroup({
   grant: subcommand('Creates a lease', {
+    origin: etcdctl(),
     declareArgs: (command) => command.argument('<ttl>'),
     options: (_flags, args) => parseGrantOptions(args),
     outcome: { kind: 'leaseGrant' },
@@ -51,6 +53,7 @@ export const leaseCommand = defineGroup({
     },
   }),
   'keep-alive': subcommand('Keeps a lease alive by renewing it', {
+    origin: etcdctl('once'),
     declareArgs: (command) =>
       command
         .argument('<leaseID>', 'lease')
@@ -64,6 +67,7 @@ export const leaseCommand = defineGroup({
     run: runKeepAlive,
   }),
   list: subcommand('Prints the IDs of all leases', {
+    origin: etcdctl(),
     options: () => undefined,
     rows: { kind: 'leaseList' },
     async run(ctx) {
@@ -73,6 +77,7 @@ export const leaseCommand = defineGroup({
     },
   }),
   revoke: subcommand('Revokes a lease and deletes its keys', {
+    origin: etcdctl(),
     declareArgs: (command) => command.argument('<leaseID>', 'lease'),
     options: (_flags, args) => parseLeaseOptions(args, 'lease revoke command needs 1 argument'),
     outcome: { kind: 'leaseRevoke' },
@@ -86,6 +91,7 @@ export const leaseCommand = defineGroup({
     },
   }),
   timetolive: subcommand('Prints the remaining time to live of a lease', {
+    origin: etcdctl('keys'),
     declareArgs: (command) =>
       command
         .argument('<leaseID>', 'lease')

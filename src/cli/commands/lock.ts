@@ -25,6 +25,7 @@ import {
   CommandError,
   CommandExit,
   defineCommand,
+  etcdctl,
   goQuote,
   UsageError,
 } from '../command.js'
@@ -56,6 +57,7 @@ export interface LockOptions {
 }
 
 export const lockCommand = defineCommand({
+  origin: etcdctl('ttl'),
   declareArgs: (command) =>
     command
       .argument('<lockname>', anyText)

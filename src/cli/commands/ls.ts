@@ -3,12 +3,10 @@
 
 import { type DirectoryEntry, listDirectory } from '../../data/keyspace/listing/list-directory.js'
 import type { Source } from '../../data/keyspace/sources/source.js'
-import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
 import { defineCommand, UsageError } from '../command.js'
 import { parseWholeNumber } from '../command-line/arguments/flag-values.js'
 import { separatorFlag } from '../command-line/flags/source-flag.js'
 import { type Column, countKind, requestedColumn } from '../output/columns/column.js'
-import { displayText } from '../output/text/display-text.js'
 import { reportNoKeys } from '../runtime/guards/keys-below.js'
 import { folderPrefixFlag, parseFolder } from '../runtime/sources/folder-flags.js'
 import { fromFlag, withSource } from '../runtime/sources/sources.js'
@@ -20,7 +18,7 @@ interface ListingRow extends DirectoryEntry {
 export const lsCommand = defineCommand({
   declareArgs: (command) =>
     command
-      .argument('[prefix]', 'key')
+      .argument('[prefix]', 'prefix')
       .option('-l, --long', 'also print the number of keys under each entry', false)
       .option('--depth <int>', 'number of levels to print, as a tree', parseWholeNumber, 1)
       .option(...fromFlag)
@@ -63,27 +61,10 @@ export const lsCommand = defineCommand({
         },
         { header: withCounts ? '    KEYS NAME' : undefined },
       )
-      if (!isEmpty) return
-      if (ctx.audience.gets('hint') && (await isKey(source, directory.prefix))) {
-        const key = displayText(directory.prefix)
-        const text = `${key} is a key and has no keys under it; \`get\` prints its value`
-        ctx.hint(text)
-      } else await reportNoKeys(ctx, source, directory)
+      if (isEmpty) await reportNoKeys(ctx, source, directory, { mayBeKey: true })
     })
   },
 })
-
-async function isKey(source: Source, key: Buffer): Promise<boolean> {
-  if (key.length === 0) return false
-  const [count = 0] = await source
-    .countKeys([{ key, range_end: Buffer.alloc(0) }])
-    .catch((error) => {
-      // The user may be allowed to read only the keys under it.
-      if (error instanceof EtcdError) return []
-      throw error
-    })
-  return count > 0
-}
 
 const nameColumn: Column<ListingRow> = {
   name: 'name',

@@ -21,11 +21,12 @@ import {
   type CommandContext,
   CommandError,
   defineCommand,
+  etcdctl,
   UsageError,
 } from '../command.js'
 import type { ArgsDeclaration, FlagsOf } from '../command-line/arguments/declaration.js'
 import {
-  anyText,
+  anyPrefix,
   emptyMeans,
   optionalText,
   parseInt64,
@@ -67,7 +68,7 @@ export interface MakeMirrorOptions {
 const declareFlags = (command: ArgsDeclaration) =>
   command
     .argument('<destination>', 'urls')
-    .option('--prefix <string>', 'copy only keys with this prefix', anyText, '')
+    .option('--prefix <string>', 'copy only keys with this prefix', anyPrefix, '')
     .option('--rev <int>', 'copy only changes, starting at this revision', parseInt64, 0n)
     .option(
       '--max-txn-ops <uint>',
@@ -110,6 +111,17 @@ const declareFlags = (command: ArgsDeclaration) =>
     )
 
 export const makeMirrorCommand = defineCommand({
+  origin: etcdctl(
+    ...[
+      'dest-cacert',
+      'dest-cert',
+      'dest-insecure-transport',
+      'dest-key',
+      'dest-password',
+      'dest-prefix',
+    ],
+    ...['dest-user', 'max-txn-ops', 'no-dest-prefix', 'prefix', 'rev'],
+  ),
   declareArgs: declareFlags,
   options: parseMakeMirrorOptions,
   async run(ctx, options) {

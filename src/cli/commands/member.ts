@@ -10,6 +10,7 @@ import {
   CommandError,
   type CommandLine,
   defineGroup,
+  etcdctl,
   subcommand,
   UsageError,
 } from '../command.js'
@@ -34,6 +35,7 @@ const urlsFlag = ['--peer-urls <string>', 'comma-separated peer URLs of the memb
 
 export const memberCommand = defineGroup({
   add: subcommand('Adds a member to the cluster', {
+    origin: etcdctl('learner', 'peer-urls'),
     declareArgs: (command) =>
       command
         .argument('<memberName>', anyText)
@@ -54,6 +56,7 @@ export const memberCommand = defineGroup({
       return { name, peerUrls, peerUrlList, isLearner, ifAbsent, skipConfirmation }
     },
     outcome: { kind: 'memberAdd' },
+    extraArgAdvice: 'pass a URL with --peer-urls',
     async run(ctx, options) {
       await requireSingleCluster(ctx)
       const { name, peerUrls, peerUrlList, isLearner } = options
@@ -71,6 +74,7 @@ export const memberCommand = defineGroup({
     },
   }),
   list: subcommand('Prints the members of the cluster', {
+    origin: etcdctl('consistency'),
     declareArgs: (command) =>
       command.option(
         '--consistency <string>',
@@ -89,6 +93,7 @@ export const memberCommand = defineGroup({
     },
   }),
   promote: subcommand('Promotes a learner to a voting member', {
+    origin: etcdctl(),
     declareArgs: (command) => command.argument('<memberID>', 'member'),
     options: parseMemberOptions,
     outcome: { kind: 'memberPromote' },
@@ -106,7 +111,6 @@ export const memberCommand = defineGroup({
     },
   }),
   replace: subcommand('Replaces a failed member with a new one', {
-    isTsctlOnly: true,
     declareArgs: (command) =>
       command
         .argument('<memberID>', 'member')
@@ -141,6 +145,7 @@ export const memberCommand = defineGroup({
     },
     formats: 'etcdctl',
     outcome: { kind: 'memberAdd' },
+    extraArgAdvice: 'pass a URL with --peer-urls',
     async run(ctx, options) {
       const { repeatNextSteps, replaceMember } = await import('./member/replace.js')
       const { name, dirs } = options
@@ -154,6 +159,7 @@ export const memberCommand = defineGroup({
     },
   }),
   remove: subcommand('Removes a member from the cluster', {
+    origin: etcdctl(),
     declareArgs: (command) =>
       command
         .argument('<memberID>', 'member')
@@ -184,12 +190,14 @@ export const memberCommand = defineGroup({
     },
   }),
   update: subcommand('Changes the peer URLs of a member', {
+    origin: etcdctl('peer-urls'),
     declareArgs: (command) => command.argument('<memberID>', 'member').option(...urlsFlag),
     options: (flags, args, line) => ({
       ...parseMemberOptions(flags, args, line),
       peerURLs: [...parsePeerUrls(flags.peerUrls)],
     }),
     outcome: { kind: 'memberUpdate' },
+    extraArgAdvice: 'pass a URL with --peer-urls',
     async run(ctx, options) {
       const { memberId } = await resolveTargetMember(ctx, options)
       const budget = ctx.startCommandTimeout()

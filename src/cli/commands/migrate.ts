@@ -4,7 +4,7 @@
 
 import { createEtcdutlLog } from '../../data/snapshot/etcdutl-log.js'
 import { type MigrateOptions, migrateMember } from '../../data/snapshot/member/migrate.js'
-import { defineCommand, UsageError } from '../command.js'
+import { defineCommand, etcdutl, UsageError } from '../command.js'
 import { parseDecimalInt64, ValueError } from '../command-line/arguments/flag-values.js'
 import {
   checkRequiredFlags,
@@ -15,6 +15,7 @@ import {
 } from './defrag/offline.js'
 
 export const migrateCommand = defineCommand({
+  origin: etcdutl('data-dir', 'target-version', 'force'),
   declareArgs: (command) =>
     declareDataDirFlag(command)
       .option('--target-version <string>', 'target etcd version: 3.5, 3.6 or 3.7', '')

@@ -11,7 +11,7 @@ import {
 } from '../../connection/reach-member.js'
 import { isLeaderStatus } from '../../protocol/etcd/leader-status.js'
 import { EtcdError, isEtcdError } from '../../protocol/etcd/rpc-errors.js'
-import { type CommandContext, CommandError, defineCommand } from '../command.js'
+import { type CommandContext, CommandError, defineCommand, etcdctl } from '../command.js'
 import { requireOneArg } from '../command-line/arguments/text-argument.js'
 import { withEndpoint } from '../runtime/cluster/endpoints.js'
 import { connectToMember, listMemberEndpoints } from '../runtime/cluster/member-endpoints.js'
@@ -20,6 +20,7 @@ import { parseMemberRef, resolveMember } from './member/member-ref.js'
 import { connectToLeader } from './move-leader/cluster-leader.js'
 
 export const moveLeaderCommand = defineCommand({
+  origin: etcdctl(),
   declareArgs: (command) =>
     command
       .argument('<transferee-member-id>', 'member')

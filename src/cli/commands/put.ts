@@ -10,6 +10,7 @@ import {
   type CommandContext,
   type CommandLine,
   defineCommand,
+  etcdctl,
   goQuote,
   parseLeaseId,
   UsageError,
@@ -83,6 +84,7 @@ type PutOptions =
   | (PutArgs & { mode: 'while' } & PutWhileOptions)
 
 export const putCommand = defineCommand({
+  origin: etcdctl('ignore-lease', 'ignore-value', 'lease', 'prev-kv'),
   declareArgs: declareFlags,
   options: parsePutOptions,
   effect: 'store',

@@ -3,7 +3,7 @@
 import { Permission_Type } from '../../protocol/etcd/gen/auth.js'
 import { openEnd } from '../../protocol/etcd/key-order.js'
 import { fromKeyRange, type KeyRange, prefixRange } from '../../protocol/etcd/key-range.js'
-import { argToBytes, defineGroup, refuseArgs, subcommand, UsageError } from '../command.js'
+import { argToBytes, defineGroup, etcdctl, refuseArgs, subcommand, UsageError } from '../command.js'
 import { requireNameArg, requireUtf8 } from '../command-line/arguments/text-argument.js'
 import { declareRangeArgs, type RangeFlags } from '../command-line/flags/range-flags.js'
 import { requireSingleCluster } from '../runtime/cluster/single-cluster.js'
@@ -71,6 +71,7 @@ function parsePermissionRange(flags: RangeFlags, key: string, end: string | unde
 
 export const roleCommand = defineGroup({
   add: subcommand('Creates a role', {
+    origin: etcdctl(),
     declareArgs: (command) => command.argument('<role name>'),
     options: createRoleOptionsParser('add'),
     outcome: { kind: 'roleAdd' },
@@ -82,6 +83,7 @@ export const roleCommand = defineGroup({
     },
   }),
   delete: subcommand('Deletes a role', {
+    origin: etcdctl(),
     declareArgs: (command) => command.argument('<role name>'),
     options: createRoleOptionsParser('delete'),
     outcome: { kind: 'roleDelete' },
@@ -93,6 +95,7 @@ export const roleCommand = defineGroup({
     },
   }),
   get: subcommand('Prints the permissions of a role', {
+    origin: etcdctl(),
     declareArgs: (command) => command.argument('<role name>'),
     options: createRoleOptionsParser('get'),
     rows: { kind: 'roleGet', isSimpleText: true },
@@ -103,6 +106,7 @@ export const roleCommand = defineGroup({
     },
   }),
   'grant-permission': subcommand('Allows a role to read or write a key, or a range of keys', {
+    origin: etcdctl('from-key', 'prefix'),
     declareArgs: (command) =>
       declareRangeArgs(
         command.argument('<role name>').argument('<permission type>', [...permissionTypes.keys()]),
@@ -117,7 +121,7 @@ export const roleCommand = defineGroup({
       const request = { name: role, perm: { permType, ...range } }
       // A script does not wait for the lookup.
       const hints = ctx.audience.gets('remedy')
-        ? await import('../advice/replaced-permission.js')
+        ? await import('../runtime/guards/replaced-permission.js')
         : undefined
       const loss = await hints?.describeLoss(ctx, role, request.perm)
       const response = await auth.roleGrantPermission(request, ctx.commandTimeout())
@@ -126,6 +130,7 @@ export const roleCommand = defineGroup({
     },
   }),
   list: subcommand('Prints the names of all roles', {
+    origin: etcdctl(),
     options: refuseArgs('role list command requires no arguments'),
     rows: { kind: 'roleList' },
     async run(ctx) {
@@ -137,6 +142,7 @@ export const roleCommand = defineGroup({
     },
   }),
   'revoke-permission': subcommand('Removes a permission from a role', {
+    origin: etcdctl('from-key', 'prefix'),
     declareArgs: (command) => declareRangeArgs(command.argument('<role name>'), '[endkey]'),
     options: parseRevokePermissionOptions,
     effect: 'revoke',

@@ -47,7 +47,7 @@ export const rollbackCommand = defineCommand({
   declareArgs: (command) =>
     declarePlanFlags(
       command
-        .argument('[prefix]', 'key')
+        .argument('[prefix]', 'prefix')
         .option(...fromFlag)
         .option(
           '--changes <revisions>',

@@ -214,7 +214,7 @@ async function runServer(ctx: CommandContext, options: ServerOptions, opened: Op
   for (const warning of warnings) platform.log.warn(warning)
   const { signal } = ctx
   disableParallelScavenge(ctx)
-  const embedOptions = { signal, allowsPlainPorts: ctx.program === 'etcd' }
+  const embedOptions = { signal, allowsPlainPorts: ctx.isDropIn }
   const server = await startServer(config, platform, embedOptions).catch((error: unknown) => {
     // A signal can interrupt a member that is still waiting for its peers, which is not an error.
     if (!signal.aborted) throw error

@@ -3,13 +3,21 @@
 
 import { snapshotHashKv } from '../../data/snapshot/checks/hashkv.js'
 import { withUnpackedSnapshot } from '../../data/snapshot/file/compressed.js'
-import { type CommandLine, defineCommand, defineGroup, subcommand, UsageError } from '../command.js'
+import {
+  type CommandLine,
+  defineCommand,
+  defineGroup,
+  etcdutl,
+  subcommand,
+  UsageError,
+} from '../command.js'
 import { parseInt64 } from '../command-line/arguments/flag-values.js'
 import { requireOneArg } from '../command-line/arguments/text-argument.js'
 import { restoreCommand } from './snapshot/restore.js'
 import { saveCommand } from './snapshot/save.js'
 
 export const hashKvCommand = defineCommand({
+  origin: etcdutl('rev'),
   declareArgs: (command) =>
     command
       .argument('<filename>', 'path')
@@ -32,8 +40,8 @@ export const hashKvCommand = defineCommand({
 })
 
 /** etcdctl and etcdutl take one file, and scripts may match their message. */
-const parseFiles = (name: string, args: readonly string[], { program }: CommandLine) =>
-  program === 'tsctl' && args.length > 1
+const parseFiles = (name: string, args: readonly string[], { isDropIn }: CommandLine) =>
+  !isDropIn && args.length > 1
     ? args
     : [requireOneArg(args, `snapshot ${name} requires exactly one argument`)]
 
@@ -41,6 +49,7 @@ const loadInspect = () => import('./snapshot/inspect.js')
 
 const offlineCommands = {
   status: subcommand('Prints the hash, revision, key count, size and version of a snapshot file', {
+    origin: etcdutl(),
     declareArgs: (command) => command.argument('<filename...>', 'path'),
     options: (_flags, args, line) => parseFiles('status', args, line),
     rows: { kind: 'snapshotStatus' },
@@ -55,6 +64,7 @@ const offlineCommands = {
     hashKvCommand,
   ),
   verify: subcommand('Verifies the digest, pages and records of a snapshot file', {
+    origin: etcdutl('skip-hash-check'),
     declareArgs: (command) =>
       command
         .argument('<filename...>', 'path')
@@ -70,9 +80,7 @@ const offlineCommands = {
 
 export const snapshotCommand = defineGroup({
   save: subcommand('Saves a snapshot of the database of one endpoint to a file', saveCommand),
-  ...Object.fromEntries(
-    Object.entries(offlineCommands).map(([name, it]) => [name, { ...it, isFromEtcdutl: true }]),
-  ),
+  ...offlineCommands,
 })
 
 /** The subcommands that need no server, which make up `etcdutl snapshot`. */

@@ -21,7 +21,7 @@ import { checkReportFormat, flatColumns, loadPrefixOrder, printReport } from './
 export const topCommand = defineCommand({
   declareArgs: (command) =>
     command
-      .argument('[prefix]', 'key')
+      .argument('[prefix]', 'prefix')
       .option('--for <duration>', 'measure for this long and print one report', parseDurationMs)
       .option('--depth <int>', 'group keys by this many path segments', parseSafeInt, 2)
       .option(...sortByFlag('sort by bytes (the default) or writes, most first, or by a field'))

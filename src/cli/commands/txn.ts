@@ -10,7 +10,7 @@
 //   put key2 "some extra key"
 
 import { ExitCode } from '../../platform/process/exit-codes.js'
-import { type CommandContext, CommandExit, defineCommand, UsageError } from '../command.js'
+import { type CommandContext, CommandExit, defineCommand, etcdctl, UsageError } from '../command.js'
 import type { ArgsDeclaration, FlagsOf } from '../command-line/arguments/declaration.js'
 import { parseCompare, parseCompareFlag } from './txn/compare.js'
 import { TxnInput } from './txn/input.js'
@@ -48,6 +48,7 @@ const declareFlags = (command: ArgsDeclaration) =>
     )
 
 export const txnCommand = defineCommand({
+  origin: etcdctl('interactive'),
   declareArgs: declareFlags,
   options: parseTxnOptions,
   outcome: { kind: 'txn' },

@@ -15,7 +15,7 @@ export const uiCommand = defineCommand({
   printsData: true,
   declareArgs: (command) =>
     command
-      .argument('[key|prefix]', 'key')
+      .argument('[key|prefix]', 'prefix')
       .option(...fromFlag)
       .option('--write', 'allow editing keys in the web UI, always with a preview', false)
       .conflicts('write', ['from'])

@@ -1,7 +1,14 @@
 // `tsctl user` manages users, their passwords and their roles.
 
 import { noSecret, Secret } from '../../platform/secret.js'
-import { type CommandContext, defineGroup, refuseArgs, subcommand, UsageError } from '../command.js'
+import {
+  type CommandContext,
+  defineGroup,
+  etcdctl,
+  refuseArgs,
+  subcommand,
+  UsageError,
+} from '../command.js'
 import { type ArgsDeclaration, describeEmpty } from '../command-line/arguments/declaration.js'
 import { optionalText, parseLocalPath } from '../command-line/arguments/flag-values.js'
 import { requireNameArg, requireUtf8 } from '../command-line/arguments/text-argument.js'
@@ -108,12 +115,14 @@ const withInteractiveFlag = <Flags>(command: ArgsDeclaration<Flags>) =>
 
 export const userCommand = defineGroup({
   add: subcommand('Creates a user', {
+    origin: etcdctl('interactive', 'new-user-password', 'no-password'),
     declareArgs: (command) =>
       withInteractiveFlag(command.argument('<user name or user:password>'))
         .option('--new-user-password <string>', 'the password of the new user', optionalText, '')
         .option('--no-password', 'create a user without a password (certificate login)', false),
     options: parseUserAddOptions,
     outcome: { kind: 'userAdd' },
+    extraArgAdvice: 'pass a password with --new-user-password',
     async run(ctx, options) {
       await requireSingleCluster(ctx)
       const { user } = options
@@ -126,6 +135,7 @@ export const userCommand = defineGroup({
     },
   }),
   delete: subcommand('Deletes a user', {
+    origin: etcdctl(),
     declareArgs: withUserNameArg,
     options: createUserOptionsParser('delete'),
     outcome: { kind: 'userDelete' },
@@ -137,6 +147,7 @@ export const userCommand = defineGroup({
     },
   }),
   get: subcommand('Prints the roles of a user', {
+    origin: etcdctl('detail'),
     declareArgs: (command) =>
       withUserNameArg(command).option('--detail', 'print the permissions of each role', false),
     options({ detail }, args) {
@@ -157,6 +168,7 @@ export const userCommand = defineGroup({
     },
   }),
   'grant-role': subcommand('Grants a role to a user', {
+    origin: etcdctl(),
     declareArgs: (command) => withUserNameArg(command).argument('<role name>'),
     options: createUserRoleOptionsParser(
       'user grant command requires user name and role name as its argument',
@@ -171,11 +183,13 @@ export const userCommand = defineGroup({
     },
   }),
   list: subcommand('Prints the names of all users', {
+    origin: etcdctl(),
     options: refuseArgs('user list command requires no arguments'),
     rows: { kind: 'userList' },
     run: async (ctx) => (await import('./user/list.js')).listUsers(ctx),
   }),
   passwd: subcommand('Changes the password of a user', {
+    origin: etcdctl('interactive'),
     declareArgs: (command) =>
       withInteractiveFlag(withUserNameArg(command))
         .option(
@@ -212,6 +226,7 @@ export const userCommand = defineGroup({
     },
   }),
   'revoke-role': subcommand('Removes a role from a user', {
+    origin: etcdctl(),
     declareArgs: (command) => withUserNameArg(command).argument('<role name>'),
     options: createUserRoleOptionsParser(
       'user revoke-role requires user name and role name as its argument',

@@ -2,7 +2,7 @@
 // because scripts make decisions based on that number. `--version` also prints the version of
 // tsctl.
 import { apiVersion, etcdVersion, tsctlVersion } from '../../protocol/etcd/version.js'
-import { defineCommand } from '../command.js'
+import { defineCommand, etcdctl } from '../command.js'
 import type { ProgramName } from '../command-line/arguments/program.js'
 
 /** The build replaces this name. It is undefined when the source runs directly. */
@@ -11,6 +11,7 @@ declare const BUILT_COMMIT: string | undefined
 declare const BUILT_COMPILATION: string | undefined
 
 export const versionCommand = defineCommand({
+  origin: etcdctl(),
   options: () => undefined,
   async run(ctx) {
     // Scripts parse etcdctl's lines, so only a terminal also gets the tsctl version.

@@ -21,8 +21,9 @@ import {
   parseWholeNumber,
 } from '../command-line/arguments/flag-values.js'
 import { requireOneArg } from '../command-line/arguments/text-argument.js'
-import { type KeyArgs, toKeyArgs } from '../command-line/flags/range-flags.js'
+import { type KeyArgs, prefixFlag, toKeyArgs } from '../command-line/flags/range-flags.js'
 import { keyValueColumns, toKeyValueRow } from '../output/columns/key-value-columns.js'
+import { checkNoKeys } from '../runtime/guards/no-keys.js'
 import { reportOutages, scheduleNoKeysHint } from '../runtime/waiting-notice.js'
 import { describeTimeout, describeValue, isReached, type WaitGoal } from './wait/goal.js'
 import { type FindMismatch, KeyTally } from './wait/key-tally.js'
@@ -38,10 +39,12 @@ export const waitCommand = defineCommand({
   declareArgs: (command) =>
     command
       .argument('<key>', 'key')
-      .option('--prefix', 'wait for keys with the given prefix')
+      .option(...prefixFlag('wait for keys with the given prefix'))
       .option('--count <int>', 'with --prefix: wait for at least this many keys', parseWholeNumber)
       .option('--deleted', 'wait until no matching key is left', false)
       .conflicts('deleted', ['value', 'count'])
+      .acceptsNoKeys('deleted')
+      .needs('count', 'prefix')
       .option('--value <string>', 'wait until the key has this value', anyText)
       .addOption<{ timeout: number }>(
         command
@@ -52,7 +55,6 @@ export const waitCommand = defineCommand({
   options(flags, args, { explicitFlags, values }): WaitOptions {
     const key = requireOneArg(args, 'wait needs one key')
     const { prefix: isPrefix = false, count, deleted, value, timeout: timeoutMs } = flags
-    if (count !== undefined && !isPrefix) throw new UsageError('--count needs --prefix')
     if (count !== undefined && count < 1) {
       throw new UsageError('--count must be at least 1; --deleted waits until no key is left')
     }
@@ -78,6 +80,7 @@ export const waitCommand = defineCommand({
   }),
   countFlags: [],
   sorting: 'none',
+  extraArgAdvice: 'pass a value with --value',
   async run(ctx, options) {
     const { timeoutMs } = options
     const tally = new KeyTally(await loadConditions(ctx, options))
@@ -97,8 +100,7 @@ export const waitCommand = defineCommand({
         if (options.until === 'deleted') addUnjudged(ctx, tally)
         if (tally.hadKeys) return
         // With --deleted, a mistaken key would succeed at once.
-        const { explainNoKeys } = await import('../runtime/guards/no-keys.js')
-        return await explainNoKeys(ctx, { ...hintOptions, isDecisive: true })
+        return await checkNoKeys(ctx, { ...hintOptions, isDecisive: true })
       }
     } catch (error) {
       if (!timeout.hasExpired) throw error

@@ -8,15 +8,13 @@ import { causeChain, hasErrorCode } from '../../platform/operating-error.js'
 import {
   type CommandContext,
   type CommandLine,
+  type DefinedCommand,
   decodeFlagHelp,
   defineCommand,
+  etcdctl,
   UsageError,
 } from '../command.js'
-import {
-  type ArgsDeclaration,
-  type FlagsOf,
-  toArgsDeclarer,
-} from '../command-line/arguments/declaration.js'
+import type { ArgsDeclaration, FlagsOf } from '../command-line/arguments/declaration.js'
 import {
   parseChoice,
   parseInt64,
@@ -29,6 +27,7 @@ import {
   managedFieldsFlag,
   parseDecodeOptions,
 } from '../command-line/flags/decode-flags.js'
+import { prefixFlag } from '../command-line/flags/range-flags.js'
 import { reportOutages } from '../runtime/waiting-notice.js'
 import { canceledError, explainSilentWatch, followWithHints } from './watch/hints.js'
 import type { InteractiveOptions } from './watch/interactive.js'
@@ -45,10 +44,10 @@ import {
 const declareFlags = (command: ArgsDeclaration) =>
   command
     .argument('[key or prefix]', 'key')
-    .argument('[range_end]', 'key')
+    .argument('[range_end]', 'rangeEnd')
     .argument('[-- command…]', 'childCommand')
     .option('-i, --interactive', 'read watches from standard input', false)
-    .option('--prefix', 'watch all keys with the given prefix')
+    .option(...prefixFlag('watch all keys with the given prefix'))
     .option('--range', 'watch from key to range_end, even if range_end looks like a command', false)
     .option('--rev <revision>', 'start at this revision instead of now', parseInt64, 0n)
     .option('--prev-kv', 'also print the previous key and value', false)
@@ -83,7 +82,8 @@ type Options =
   | ({ mode: 'resumable' } & WatchOptions & ResumableWatchOptions)
   | ({ mode: 'interactive' } & InteractiveOptions)
 
-export const watchCommand = defineCommand({
+export const watchCommand: DefinedCommand = defineCommand({
+  origin: etcdctl('interactive', 'prefix', 'prev-kv', 'progress-notify', 'rev'),
   declareArgs: declareFlags,
   options: parseOptions,
   rows: async (flags) => (await import('./watch/rows.js')).declareRows(flags),
@@ -179,11 +179,10 @@ function parseOptions(
 ): Options {
   const environment = parseWatchEnvironment(env)
   if (flags.interactive) {
-    const declareArgs = toArgsDeclarer(declareFlags)
     return {
       mode: 'interactive',
       environment,
-      declareArgs,
+      command: watchCommand,
       explicitFlags,
       hasArgs: positionals.length > 0,
     }

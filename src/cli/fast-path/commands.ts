@@ -103,7 +103,7 @@ function createGetOperation(key: string, flags: SimpleArguments['flags']): Opera
     format: async (response) =>
       formatSmallRange(response, { valuesOnly: flags.has('print-value-only') }),
     mayNeedHint: async (response) =>
-      (await import('../advice/kubernetes-value.js')).hasKubernetesValue(response),
+      (await import('../../data/kubernetes/range-values.js')).hasKubernetesValue(response),
   }
 }
 

@@ -47,7 +47,7 @@ export function findConnectionSection({
 export async function findReportSection(
   resolved: ResolvedCommand,
 ): Promise<FlagSection | undefined> {
-  const { node, declaredFlags, isTsctlOnly } = resolved
+  const { node, declaredFlags } = resolved
   const title = 'Report Flags'
   const globals = findGlobalFlags(['write-out', 'columns'])
   if (node === undefined) return { title, globals, options: [] }
@@ -60,7 +60,7 @@ export async function findReportSection(
   )
   // Some commands print rows only with a flag, such as --dry-run.
   const condition = fields.flags.length === 0 ? '' : `with ${fields.flags.join(' or ')}: `
-  const formats = (isTsctlOnly ? formatsWith('printsLists') : formatNames).toSorted().join(', ')
+  const formats = (node.origin ? formatNames : formatsWith('printsLists')).toSorted().join(', ')
   const describe = ({ key, description }: GlobalFlag): string =>
     condition + (key === 'writeOut' ? `output format (${formats})` : description)
   return { title, globals: globals.map((it) => ({ ...it, description: describe(it) })), options }

@@ -7,7 +7,7 @@
 // If the `node` of a `ResolvedCommand` is undefined, the help is that of the root command, `tsctl`.
 import { Command, type Option } from 'commander'
 import { Secret } from '../../platform/secret.js'
-import { defineCommand, goQuote } from '../command.js'
+import { defineCommand, etcdctl, goQuote } from '../command.js'
 import { kindOf, shorthandOf } from '../command-line/arguments/declaration.js'
 import type { ProgramName } from '../command-line/arguments/program.js'
 import { type GlobalFlag, globalFlags } from '../command-line/flags/global-flags.js'
@@ -275,6 +275,7 @@ export function formatGlobalFlags(terminalWidth: number | undefined): string {
 /** Creates the `help` command for the commands in `registry`. */
 export const createHelpCommand = (registry: readonly CommandEntry[]) =>
   defineCommand({
+    origin: etcdctl(),
     isPaged: true,
     declareArgs: (command) => command.argument('[command...]', 'commandName'),
     options: (_flags: unknown, args) => args,

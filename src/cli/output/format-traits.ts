@@ -24,6 +24,8 @@ const noTraits = {
   isForTerminal: false,
   /** With --columns or --count-by, `jsonArrayFormat` replaces it for a list. */
   hasArrayForm: false,
+  /** etcdctl has it too. */
+  isInEtcdctl: false,
   /** etcdctl refuses `get --count-only` in it. */
   refusesCount: false,
   /** The command of a `watch` receives each event in it, on standard input. */
@@ -39,20 +41,21 @@ export interface OutputFormat extends Readonly<typeof noTraits> {
 }
 
 const rows = { hasColumns: true, isSelectable: true, printsLists: true }
-const terminal = { isForPeople: true, isForTerminal: true, refusesCount: true }
+const terminal = { isForPeople: true, isForTerminal: true, refusesCount: true, isInEtcdctl: true }
+const verbatim = { isVerbatim: true, isInEtcdctl: true }
 
 /** The values of --write-out. Its help, completion and check all derive from this table. */
 const traitsByName = {
   simple: { ...terminal, isText: true, isSelectable: true, printsLists: true },
   json: {
-    isVerbatim: true,
+    ...verbatim,
     refusesCount: true,
     printsLists: true,
     hasArrayForm: true,
     documentSyntax: 'json',
   },
-  fields: { isVerbatim: true },
-  protobuf: { isVerbatim: true, refusesCount: true },
+  fields: verbatim,
+  protobuf: { ...verbatim, refusesCount: true },
   table: { ...rows, ...terminal, hasCells: true, isFitted: true },
   jsonl: { ...rows, isCommandInput: true },
   yaml: { ...rows, documentSyntax: 'yaml' },

@@ -77,3 +77,6 @@ export function wrapLine(line: string, width = Infinity): string[] {
  */
 const maxTextWidth = (text: string): number =>
   text.length + (text.match(/[\u1100-\ud7ff\ue000-\uffff]/g)?.length ?? 0)
+
+/** One sentence of advice, which may introduce a command. */
+export type Hint = Pick<Notice, 'text' | 'command'>

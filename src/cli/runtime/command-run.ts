@@ -3,19 +3,15 @@
 
 import { setMaxListeners } from 'node:events'
 import { once } from '../../platform/once.js'
-import type { CommandContext } from '../command.js'
-import type { ParsedArgs } from '../command-line/arguments/parse.js'
-import type { GlobalOptions } from '../command-line/flags/global-flags.js'
-import { formatDebugSettings, resolveSettings } from '../command-line/flags/settings.js'
-import { planAudience } from '../output/audience.js'
+import type { Invocation } from '../command-line/invocation.js'
+import type { CommandContext } from './command-context.js'
 import { createClusterOptions } from './command-run/cluster-options.js'
 import { createRunConnections } from './command-run/connections.js'
 import { createRunFiles } from './command-run/files.js'
-import { createMistakeHandler, type StrictOrigin } from './command-run/strict-mode.js'
-import type { ContextGetter } from './contexts/current.js'
+import { createMistakeHandler } from './command-run/strict-mode.js'
+import type { Outcome } from './outcome.js'
 import { timeLeftMs } from './streams/fast-path-result.js'
-import type { Io } from './streams/io.js'
-import type { OutputDeps } from './streams/planned-output.js'
+import type { Io, OutputState } from './streams/io.js'
 import { Printer } from './streams/printer.js'
 import { StandardInput } from './streams/standard-input.js'
 import type { ConnectProgress } from './terminal/connect-progress.js'
@@ -32,59 +28,45 @@ export interface CommandRun {
   close(outcome: { hasFailed: boolean }): Promise<void>
 }
 
-interface CommandRunOptions extends Omit<OutputDeps, 'audience' | 'globals' | 'mistake'> {
-  getCurrentContext: ContextGetter
-  strictOrigin: StrictOrigin | undefined
-  isDropIn: boolean
+interface CommandRunDeps {
+  readonly output: OutputState
   /** Whether the output may be for a program in any format, so that no progress may precede it. */
-  printsData: boolean
+  readonly printsData: boolean
+  advise(outcome: Outcome, ctx: CommandContext): Promise<void>
 }
 
 /**
  * Creates the context in which one command runs. Nothing is opened or resolved until the command
  * uses it.
  */
-export function createCommandRun(
-  parsed: ParsedArgs,
-  io: Io,
-  options: CommandRunOptions,
-): CommandRun {
-  const { output, getCurrentContext, strictOrigin, isDropIn } = options
-  const isStrict = strictOrigin !== undefined
+export function createCommandRun(invocation: Invocation, io: Io, deps: CommandRunDeps): CommandRun {
+  const { parsed, settings, audience, strictOrigin, isDropIn } = invocation
+  const { output } = deps
+  const { writer, writeStderr, notify } = output
   const { env, clock, random, lookup, onInterrupt } = io
+  const globals = () => settings().options
+
   const abortController = new AbortController()
   const { signal } = abortController
+  const abort = (): void => abortController.abort()
   // Every in-flight RPC adds a listener to this signal, and their number has no limit.
   setMaxListeners(0, signal)
-  const { writer, writeStderr, notify } = output
-  writer.closedSignal.addEventListener('abort', () => abortController.abort())
+  writer.closedSignal.addEventListener('abort', abort)
   let stopCatchingInterrupts: (() => void) | undefined
 
-  // Settings are resolved lazily, so that an invalid ETCDCTL_ variable or --write-out value does
-  // not break a command that never uses it.
-  const settings = once(() => {
-    const resolved = resolveSettings({ parsed, env }, getCurrentContext())
-    output.isDebug = resolved.options.debug
-    output.color = resolved.options.color
-    if (resolved.options.debug) writeStderr(formatDebugSettings(parsed, resolved, env))
-    return resolved
-  })
-  const globals = (): GlobalOptions => settings().options
-  const warning = (text: string): void => (context.logWarning ?? context.warning)(text)
-  const abort = (): void => abortController.abort()
-  const audience = planAudience(io, { values: parsed.values, getFormat: () => printer.format })
+  const warning = (text: string, command?: string) => notify({ kind: 'warning', text, command })
+  let warningLog: (text: string) => void = warning
+  const logWarning = (text: string): void => warningLog(text)
   const mistakeDeps = { output, strictOrigin, notify, abort }
   const mistake = createMistakeHandler(mistakeDeps)
 
-  const input = new StandardInput(io, { ...options, audience })
-  const printer: Printer = new Printer(io, { ...options, audience, globals, mistake })
+  const input = new StandardInput(io, { ...invocation, output })
+  const printer = new Printer(io, { ...invocation, output, mistake })
   const { resolve, forget, ...clusters } = createClusterOptions(io, {
-    parsed,
-    settings,
+    ...invocation,
     promptPassword: input.promptPassword,
-    warning,
-    mistake: createMistakeHandler({ ...mistakeDeps, notify: ({ text }) => warning(text) }),
-    isDropIn,
+    warning: logWarning,
+    mistake: createMistakeHandler({ ...mistakeDeps, notify: ({ text }) => logWarning(text) }),
   })
   let connectProgress: ConnectProgress | undefined
   const { closeAll, ...connections } = createRunConnections(io, {
@@ -95,8 +77,7 @@ export function createCommandRun(
     },
     forgetOptions: forget,
     loadProgress: once(async () => {
-      if (options.printsData || env.TERM === 'dumb' || !audience.gets('screenDetail'))
-        return undefined
+      if (deps.printsData || env.TERM === 'dumb' || !audience.gets('screenDetail')) return undefined
       const { ConnectProgress } = await import('./terminal/connect-progress.js')
       connectProgress = new ConnectProgress(io, output)
       return connectProgress
@@ -109,17 +90,25 @@ export function createCommandRun(
     input,
     ...clusters,
     ...connections,
-    ...createRunFiles(io, { parsed, signal, globals, warning }),
+    ...createRunFiles(io, { parsed, signal, globals, warning: logWarning }),
     startCommandTimeout() {
       const end = clock.now() + timeLeftMs(globals().commandTimeoutMs, io.fastPathResult)
       return () => ({ deadlineMs: Math.max(0, end - clock.now()) })
     },
     commandTimeout: () => ({ deadlineMs: globals().commandTimeoutMs }),
     writeStderr,
-    warning: (text, command) => notify({ kind: 'warning', text, command }),
+    warning,
+    logWarning,
+    redirectWarnings(log) {
+      warningLog = log
+    },
     hint: (text, command) => notify({ kind: 'hint', text, command }),
     mistake,
-    isStrict,
+    advise(outcome) {
+      // `this` may be the context of a second cluster, which inherits from this one.
+      return deps.advise(outcome, this)
+    },
+    isStrict: strictOrigin !== undefined,
     isDropIn,
     get isInteractive() {
       // Standard input is tested last, because opening it takes a fifth of a short command's time.
@@ -135,7 +124,7 @@ export function createCommandRun(
     catchInterrupts() {
       stopCatchingInterrupts ??= onInterrupt(() => {
         stopCatchingInterrupts?.() // a second Ctrl-C terminates the process immediately
-        abortController.abort()
+        abort()
       })
     },
     env,
@@ -156,7 +145,7 @@ export function createCommandRun(
   async function close({ hasFailed }: { hasFailed: boolean }): Promise<void> {
     connectProgress?.close()
     try {
-      printer.reportOnRows({ reportMistake: hasFailed ? context.warning : mistake })
+      printer.reportOnRows({ reportMistake: hasFailed ? warning : mistake })
     } finally {
       stopCatchingInterrupts?.()
       input.close()

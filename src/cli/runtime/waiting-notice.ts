@@ -5,8 +5,8 @@ import type { Connection } from '../../connection/connection.js'
 import { isTransientFailure } from '../../connection/failure-rules.js'
 import type { Log } from '../../platform/log.js'
 import type { CommandContext } from '../command.js'
-import { needsExplanation } from '../command-line/checks/key-checks.js'
-import type { NoKeysOptions } from './guards/no-keys.js'
+import { checkNoKeys, mayReportNoKeys } from './guards/no-keys.js'
+import type { NoKeys } from './outcome.js'
 
 const noticeDelayMs = 400
 
@@ -33,25 +33,23 @@ interface NoKeysHint extends AsyncDisposable {
 }
 
 /**
- * Calls `explainNoKeys` if the command `isSilent` after a while. Disposing cancels that, but
+ * Calls `checkNoKeys` if the command `isSilent` after a while. Disposing cancels that, but
  * --strict then checks at once, so that the exit code does not depend on the command's timeout.
  */
 export function scheduleNoKeysHint(
   ctx: CommandContext,
-  options: NoKeysOptions,
+  options: NoKeys,
   isSilent: () => boolean,
 ): NoKeysHint {
   const { key, end, hasRangeFlag } = options
   const expectsKeysBelow =
     key.endsWith('/') && end === undefined && !hasRangeFlag && ctx.audience.gets('screenDetail')
-  const mayExplain = needsExplanation(ctx, options)
+  const mayExplain = mayReportNoKeys(ctx, options)
   let explanation: Promise<void> | undefined
   function explain(): Promise<void> | undefined {
     if (!isSilent() || !mayExplain || ctx.signal.aborted) return explanation
     // Under --strict, a mistake ends the command through `ctx.signal`.
-    explanation ??= import('./guards/no-keys.js')
-      .then(({ explainNoKeys }) => explainNoKeys(ctx, { ...options, expectsKeysBelow }))
-      .catch(() => undefined)
+    explanation ??= checkNoKeys(ctx, { ...options, expectsKeysBelow }).catch(() => undefined)
     return explanation
   }
   const timer = mayExplain ? ctx.clock.after(silenceMs, () => void explain()) : undefined

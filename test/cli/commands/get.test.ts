@@ -79,13 +79,15 @@ const connection = () => ({ rangeRaw: async () => message })
 test.each([
   [['--count-only', '-w', 'json'], '--count-only is only for `--write-out=fields`'],
   [['--print-value-only', '-w', 'json'], 'print-value-only is only for `--write-out=simple`'],
-])('rejects %j after sending the request', async (flags, message) => {
-  const result = await run(['get', 'k', ...flags], { connection })
-  expect({ code: result.code, last: lastLine(result) }).toEqual({
-    code: 128,
-    last: `Error: ${message}`,
-  })
-  expect(result.dialled).toHaveLength(1)
+])('rejects %j, as etcdctl only after sending the request', async (flags, message) => {
+  for (const [program, requestCount] of [
+    ['etcdctl', 1],
+    ['tsctl', 0],
+  ] as const) {
+    const result = await run(['get', 'k', ...flags], { connection, program })
+    expect([result.code, lastLine(result)]).toEqual([128, `Error: ${message}`])
+    expect(result.dialled).toHaveLength(requestCount)
+  }
 })
 
 test('--count-only prints the count in the fields format', async () => {

@@ -54,7 +54,17 @@ export const etcdctl: GoldenClient = {
     startProcess(['etcdctl'], { ...launch, env }, 'etcdctl'),
 }
 
-const tsctlNamed = (programName: GoldenClient['programName']): GoldenClient => ({
+/** A build of tsctl other than the usual one. */
+interface Build {
+  main: typeof main
+  /** The command that starts it as a process. */
+  argv: readonly string[]
+}
+
+export const tsctlNamed = (
+  programName: GoldenClient['programName'],
+  build?: Build,
+): GoldenClient => ({
   name: 'tsctl',
   programName,
   start(launch) {
@@ -62,8 +72,8 @@ const tsctlNamed = (programName: GoldenClient['programName']): GoldenClient => (
     const needsProcess =
       binary !== undefined || usesFiles || launch.isTerminal || launch.runsCommands
     return needsProcess
-      ? startProcess(programArgv(), launch, programName)
-      : startInProcess(launch, programName)
+      ? startProcess(build?.argv ?? programArgv(), launch, programName)
+      : startInProcess(launch, programName, build?.main)
   },
 })
 
@@ -81,6 +91,7 @@ const clockWithoutDelDelay: Clock = {
 function startInProcess(
   { argv, env }: LaunchOptions,
   program: GoldenClient['programName'],
+  runMain = main,
 ): RunningClient {
   const out: Buffer[] = []
   const err: Buffer[] = []
@@ -96,7 +107,7 @@ function startInProcess(
     })
   const stdout = sink(out)
   let signalExitCode: number | undefined
-  const ended = main(argv, {
+  const ended = runMain(argv, {
     stdin,
     stdout,
     stderr: sink(err),

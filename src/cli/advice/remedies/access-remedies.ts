@@ -9,7 +9,7 @@ import {
   AuthUserGrantRoleRequest,
   AuthUserRevokeRoleRequest,
 } from '../../../protocol/etcd/gen/rpc.js'
-import { describeRange, rangeArgs } from '../range-notation.js'
+import { describeRange, rangeArgs } from '../../runtime/suggested/range-notation.js'
 import type { Failure, Refinement } from './remedy.js'
 
 export const suggestPasswd: Refinement = ({ call, format }) => {

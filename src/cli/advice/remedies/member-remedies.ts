@@ -12,7 +12,8 @@ import {
 import { type Member, MemberAddRequest } from '../../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
 import { surveyMembers } from '../../runtime/cluster/member-survey.js'
-import type { Failure, Refinement, Remedy } from './remedy.js'
+import { describeListedMember, startOrRemove } from '../../runtime/suggested/listed-member.js'
+import type { Failure, Refinement } from './remedy.js'
 
 export const findDownMember: Refinement = async (failure) => {
   const { members, violations } = await checkMembers(failure)
@@ -67,20 +68,6 @@ export const findOwnerOfUrl: Refinement = async (failure) => {
   return owner && describeListedMember(owner, 'peer URL', failure)
 }
 
-/** Returns the remedy for adding a member whose name or peer URL `owner` already has. */
-export function describeListedMember(
-  owner: Member,
-  shared: 'name' | 'peer URL',
-  failure: Pick<Failure, 'format'>,
-): Remedy {
-  if (!hasStarted(owner)) return startOrRemove(owner, failure)
-  const problem = `member ${nameOrId(owner)} has this ${shared}`
-  return {
-    text: `${problem}; choose another, or, if that member has lost its data, replace it`,
-    command: failure.format(['member', 'replace'], [hexId(owner.ID)]),
-  }
-}
-
 export const findUnstartedMember: Refinement = async (failure) => {
   const voters = (await listMembers(failure)).filter(({ isLearner }) => !isLearner)
   if (voters.length === 1) return { text: 'the only voting member cannot be removed' }
@@ -97,11 +84,6 @@ export const findLearner: Refinement = async (failure) => {
     command: failure.format(['member', 'promote'], [hexId(learner.ID)]),
   }
 }
-
-const startOrRemove = ({ ID, peerURLs }: Member, { format }: Pick<Failure, 'format'>): Remedy => ({
-  text: `the new member at ${peerURLs.join(', ')} has not started; start it, or remove it`,
-  command: format(['member', 'remove'], [hexId(ID)]),
-})
 
 const requestedUrls = ({ call }: Failure): readonly string[] =>
   call?.method === 'MemberAdd' ? MemberAddRequest.decode(call.request).peerURLs : []

@@ -9,7 +9,15 @@ import type { Flag } from './parse.js'
 export interface DeclaredFlag extends Flag {
   /** The value of the flag if it is not set. */
   readonly defaultValue: unknown
-  readonly option: Option & { conflictsWith?: readonly string[]; conflictReason?: string }
+  readonly option: Option & FlagRules
+}
+
+/** What `conflicts()`, `needs()` and `acceptsNoKeys()` have declared of a flag. */
+interface FlagRules {
+  readonly conflictsWith?: readonly string[]
+  readonly conflictReason?: string | undefined
+  readonly neededFlag?: string
+  readonly acceptsNoKeys?: boolean
 }
 
 /**
@@ -42,6 +50,13 @@ export interface ArgsDeclaration<Flags = unknown> {
   ): ArgsDeclaration<Flags & FlagProperty<F, Value>>
   /** Refuses the flag `name` together with any of `others`. `reason` says what `name` does. */
   conflicts(name: string, others: string[], reason?: string): ArgsDeclaration<Flags>
+  /** Refuses the flag `name` without the flag `other`. */
+  needs(name: string, other: string): ArgsDeclaration<Flags>
+  /**
+   * With these flags, a key that does not exist looks like a good result. A key such as `/app/` is
+   * then refused without --prefix.
+   */
+  acceptsNoKeys(...names: string[]): ArgsDeclaration<Flags>
   /**
    * Creates an option for `addOption`. Use it when help should show the default differently from
    * how it is stored, such as `10s` for 10000.
@@ -79,63 +94,25 @@ export const toArgsDeclarer =
           command.argument(syntax, '', typeof kind === 'function' ? kind : kind && textOf(kind)),
         ),
       option: (...args: [string, string]) => chain(command.option(...args)),
-      conflicts(name, others, conflictReason) {
-        const option = command.options.find((it) => it.name() === name)
-        if (option === undefined) throw new Error(`internal error: --${name} is not declared`)
-        return chain(Object.assign(option.conflicts(others), { conflictReason }))
-      },
+      conflicts: (name, conflictsWith, conflictReason) =>
+        addRules(name, { conflictsWith, conflictReason }),
+      needs: (name, neededFlag) => addRules(name, { neededFlag }),
+      acceptsNoKeys: (...names) => chain(names.map((it) => addRules(it, { acceptsNoKeys: true }))),
       createOption: (syntax, description) => command.createOption(syntax, description),
       addOption: (option) => chain(command.addOption(option)),
     }
     const chain = (_result: unknown): ArgsDeclaration<never> => declaration
+    function addRules(name: string, rules: FlagRules): ArgsDeclaration<never> {
+      const option = command.options.find((it) => it.name() === name)
+      if (option === undefined) throw new Error(`internal error: --${name} is not declared`)
+      return chain(Object.assign(option, rules))
+    }
     declare?.(declaration)
     return command
   }
 
 export const kindOf = ({ parseArg }: Option | Argument): ValueKind | undefined =>
   (parseArg as Flag['parse'] | undefined)?.kind
-
-/** Throws if `values`, which has the flags of the command line, has two that conflict. */
-export function checkConflicts(flags: readonly DeclaredFlag[], values: Record<string, unknown>) {
-  const isSet = (name: string): boolean => (values[camelCase(name)] ?? false) !== false
-  for (const { name, option } of flags) {
-    const other = option.conflictsWith?.find(isSet)
-    if (other === undefined || !isSet(name)) continue
-    const reason = option.conflictReason === undefined ? '' : ` ${option.conflictReason}, so it`
-    throw new UsageError(`--${name}${reason} cannot be used with --${other}`)
-  }
-}
-
-/** The kinds whose values say which data a command reads or changes. */
-const selectingKinds: readonly unknown[] = ['path', 'source', 'urls', 'name'] satisfies ValueKind[]
-
-/** Throws for an empty value that would select the default data in place of what was meant. */
-export function checkEmptyValues(flags: readonly Flag[], values: Record<string, unknown>): void {
-  for (const { name, key, parse } of flags) {
-    const isEmpty = [values[key]].flat().includes('')
-    if (isEmpty && selectingKinds.includes(parse.kind) && parse.emptyMeaning === undefined)
-      throw emptyValueError(name)
-  }
-}
-
-/** Like `checkEmptyValues`. etcdctl's commands report an empty path in their own words. */
-export function checkEmptyArgs(
-  {
-    declaredArgs,
-    isTsctlOnly,
-  }: { declaredArgs: readonly Argument[]; isTsctlOnly?: boolean | undefined },
-  positionals: readonly string[],
-): void {
-  for (const [index, argument] of declaredArgs.entries()) {
-    const kind = kindOf(argument)
-    if (
-      positionals[index] === '' &&
-      selectingKinds.includes(kind) &&
-      (isTsctlOnly || kind !== 'path')
-    )
-      throw new UsageError(describeEmpty(`the argument <${argument.name()}>`))
-  }
-}
 
 export const describeEmpty = (subject: string): string =>
   `${subject} is empty; is a shell variable unset?`

@@ -24,13 +24,13 @@ export class ValueError extends OperatingError {
 
 /**
  * What the value of a flag or argument is. A list is a fixed set of choices. A `source` is a path
- * or a context, and a `name` selects an object such as a namespace. A boolean flag of the kind
- * `childCommand` announces a command after `--`. One of the kind `folder` is a --prefix whose
- * argument selects the keys below it even without the flag.
+ * or a context, and a `name` selects an object such as a namespace. Two kinds are for boolean
+ * flags: `childCommand` announces a command after `--`, and `keyIsPrefix` makes the `key` a prefix.
  */
 export type ValueKind =
-  | ('key' | 'path' | 'source' | 'context' | 'member' | 'columns' | 'condition' | 'sortField')
-  | ('lease' | 'urls' | 'name' | 'childCommand' | 'commandName' | 'folder')
+  | ('key' | 'prefix' | 'rangeEnd' | 'keyIsPrefix')
+  | ('path' | 'source' | 'context' | 'member' | 'columns' | 'condition' | 'sortField')
+  | ('lease' | 'urls' | 'name' | 'childCommand' | 'commandName')
   | readonly string[]
 
 /** Returns a copy of `parse` that declares the kind of its value. */
@@ -42,7 +42,7 @@ export const textOf = (kind: ValueKind) => withKind(kind, (text: string) => text
 
 /**
  * What the empty string means for a flag or argument that accepts it. An empty key or prefix needs
- * no declaration, because that is `itself` for the kind `key`.
+ * no declaration, because that is `itself` for the kinds `key`, `prefix` and `rangeEnd`.
  */
 type EmptyMeaning = 'itself' | 'not given' | 'off' | 'as in etcd'
 
@@ -54,6 +54,9 @@ export const emptyMeans = <Args extends unknown[], T>(
 
 /** Parses a value, a prefix or a pattern, which may be empty. */
 export const anyText = emptyMeans('itself', (text: string) => text)
+
+/** Parses a flag that takes a prefix of keys, which may be empty. */
+export const anyPrefix = emptyMeans('itself', textOf('prefix'))
 
 /** A pattern that replaced an earlier one would hide keys from a check, or delete too many. */
 export function onlyPattern(text: string, previous?: unknown): string {

@@ -67,7 +67,7 @@ interface ParseErrorOptions extends ErrorOptions {
   isText?: boolean
 }
 
-/** A command line that cannot be parsed. `formatCommandLineError` formats it for the user. */
+/** A command line that cannot be parsed. `formatUsageError` formats it for the user. */
 export class ParseError extends OperatingError {
   readonly code: FailureCode
   readonly unknownFlag: UnknownFlag | undefined

@@ -1,25 +1,12 @@
 // This module describes the arguments that a line has too many. They are never repeated, because
 // one of them may be a password.
 
-import { ownValue } from '../../../platform/own-value.js'
 import { formatCount } from '../../../platform/plural.js'
 import type { CommandContext } from '../../command.js'
-import { selectContext } from '../../runtime/contexts/current.js'
 import { describeDetachedValue, findDetachedValues } from '../arguments/detached-value.js'
+import { selectContext } from '../flags/contexts-location.js'
 import { endsWithChildCommand } from '../resolve-command.js'
 import { childIndex, type DeclaredLine, hasRangeBeforeChild, ownArgs } from './declared-line.js'
-
-/** The flag whose value users tend to write as a further argument, by command. */
-export const flagsForExtraArg: Readonly<Record<string, readonly [subject: string, flag: string]>> =
-  {
-    diff: ['a revision or a file', '--from'],
-    'member add': ['a URL', '--peer-urls'],
-    'member replace': ['a URL', '--peer-urls'],
-    'member update': ['a URL', '--peer-urls'],
-    'snapshot restore': ['a directory', '--data-dir'],
-    'user add': ['a password', '--new-user-password'],
-    wait: ['a value', '--value'],
-  }
 
 type Caller = Pick<CommandContext, 'env' | 'program'>
 
@@ -27,7 +14,7 @@ type Caller = Pick<CommandContext, 'env' | 'program'>
 export function findExtraArgs(line: DeclaredLine, caller: Caller): string | undefined {
   const { declaredArgs, argv = [], path } = line
   const isBeforeChild = hasRangeBeforeChild(line)
-  if (line.hasHiddenArgs || declaredArgs.some((it) => it.variadic)) return undefined
+  if (line.command.hasHiddenArgs || declaredArgs.some((it) => it.variadic)) return undefined
   if (!isBeforeChild && (childIndex(line) >= 0 || endsWithChildCommand(line, line)))
     return undefined
   const declared = declaredArgs.slice(0, isBeforeChild ? -1 : undefined)
@@ -48,8 +35,7 @@ function adviseOnExtraArgs(
   extra: readonly string[],
   caller: Caller,
 ): string | undefined {
-  const [subject, flag] = ownValue(flagsForExtraArg, line.path.join(' ')) ?? []
-  if (flag !== undefined) return `pass ${subject} with ${flag}`
+  if (line.command.extraArgAdvice !== undefined) return line.command.extraArgAdvice
   if (hasRangeBeforeChild(line)) return 'to run a command, put `--` before it'
   if (extra.some((arg) => /^-./.test(arg))) return 'flags must come before the `--`'
   if (line.declaredArgs.length === 0) {
@@ -59,5 +45,5 @@ function adviseOnExtraArgs(
       : 'select a cluster with --context NAME, or a member with --context NAME --endpoints URL'
   }
   if (extra.includes('')) return 'one is empty, so is a shell variable unset?'
-  return line.effect === 'store' ? 'a value with spaces needs quotes' : undefined
+  return line.command.effect === 'store' ? 'a value with spaces needs quotes' : undefined
 }

@@ -7,9 +7,8 @@ import {
   withoutWildcards,
 } from '../../../data/access/pattern-syntax.js'
 import { namesFile } from '../../../platform/files/names-file.js'
-import type { CommandContext } from '../../command.js'
 import { argToBytes } from '../arguments/argument.js'
-import { camelCase, describeEmpty, kindOf } from '../arguments/declaration.js'
+import { describeEmpty, kindOf } from '../arguments/declaration.js'
 import { shellQuote } from '../arguments/shell-quote.js'
 import { type KeyArgs, toKeyArgs } from '../flags/range-flags.js'
 import {
@@ -17,25 +16,17 @@ import {
   childIndex,
   type DeclaredLine,
   hasRangeBeforeChild,
+  type LineContext,
   ownArgs,
 } from './declared-line.js'
+import { isFlagSet } from './declared-rules.js'
 
 /** Only such a key suggests a missing --prefix. Any other may well have keys below it. */
 export const looksLikePrefix = (key: string): boolean => /[/*]$/.test(key)
 
-/** Returns whether a command that has found no key calls `explainNoKeys()`, which loads lazily. */
-export const needsExplanation = (
-  ctx: CommandContext,
-  { key, hasRangeFlag, isDecisive }: KeyArgs & { readonly isDecisive?: boolean },
-): boolean =>
-  (!hasRangeFlag && (isDecisive || (ctx.isStrict && looksLikePrefix(key)))) ||
-  ctx.audience.gets('hint')
-
 /** Returns the index of the key that the flag --prefix applies to, or -1 if there is none. */
 const keyIndex = ({ flags, declaredArgs }: DeclaredLine): number =>
-  flags.some(
-    ({ name, isBoolean, parse }) => name === 'prefix' && isBoolean && parse.kind !== 'folder',
-  )
+  flags.some(({ parse }) => parse.kind === 'keyIsPrefix')
     ? declaredArgs.findIndex((it) => kindOf(it) === 'key')
     : -1
 
@@ -71,16 +62,15 @@ export function describeEmptyRange(end: string): string {
 
 function findWildcard(line: DeclaredLine): string | undefined {
   const { declaredArgs, flags, values } = line
-  const isPrefix = (_arg: string, index: number): boolean =>
-    index === keyIndex(line)
-      ? values.prefix === true
-      : declaredArgs[index]?.name().includes('prefix') === true
-  const arg = argsBeforeSeparator(line).filter(isPrefix).find(describeWildcard)
+  const prefixArgs = declaredArgs.map((it, index) =>
+    index === keyIndex(line) ? values.prefix === true : kindOf(it) === 'prefix',
+  )
+  const arg = argsBeforeSeparator(line).find((it, at) => prefixArgs[at] && describeWildcard(it))
   const prefix =
     arg ??
     flags
-      .filter(({ name, isBoolean }) => !isBoolean && name.endsWith('prefix'))
-      .map(({ name }) => `${values[camelCase(name)] ?? ''}`)
+      .filter(({ parse }) => parse.kind === 'prefix')
+      .map(({ key }) => `${values[key] ?? ''}`)
       .find(describeWildcard)
   if (prefix === undefined) return undefined
   // The advice must select no more than the pattern does, as `/users/` would for `/users/*/tmp*`.
@@ -94,18 +84,15 @@ function findWildcard(line: DeclaredLine): string | undefined {
   return `${describeWildcard(prefix)}; ${advice}; for keys with a real *, ${literal}`
 }
 
-/** With these flags, a key that does not exist looks like a good result. */
-const vacuousFlags = ['expectCount', 'countOnly', 'deleted']
-const deletionSelectors = ['where', 'name', 'regex']
-
 function findMissingPrefixFlag(line: DeclaredLine): string | undefined {
-  const { effect, values } = line
   const { key, end, hasRangeFlag, isOneKeyMeant } = keyArgsOf(line)
   if (end || hasRangeFlag || isOneKeyMeant || !looksLikePrefix(key)) return undefined
-  const flags = effect === 'delete' ? deletionSelectors : vacuousFlags
-  if (effect !== 'grant' && flags.every((name) => (values[name] ?? false) === false))
-    return undefined
-  const verb = effect === 'grant' ? 'grants' : 'selects'
+  const isGrant = line.command.effect === 'grant'
+  const acceptsNoKeys = line.declaredFlags.some(
+    ({ name, option }) => option.acceptsNoKeys && isFlagSet(line, name),
+  )
+  if (!isGrant && !acceptsNoKeys) return undefined
+  const verb = isGrant ? 'grants' : 'selects'
   const problem = `this ${verb} only the key ${shellQuote(key)}`
   const advice = `${key.endsWith('*') ? 'replace the * with' : 'add'} --prefix`
   return `${problem}; ${advice} for the keys below it, or add --prefix=false for this one key`
@@ -116,7 +103,7 @@ export const findEmptyGrant = (line: DeclaredLine): string | undefined =>
     ? `${describeEmpty('the prefix')} To grant every key, use "" --from-key`
     : undefined
 
-export function reportDoubtfulGrant(ctx: CommandContext, line: DeclaredLine): void {
+export function reportDoubtfulGrant(ctx: LineContext, line: DeclaredLine): void {
   const { key, end } = keyArgsOf(line)
   if (key === '' && end) ctx.mistake(describeEmpty('the start of the range'))
   const list = end ? undefined : describeKeyList(key)

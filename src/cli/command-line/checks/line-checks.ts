@@ -4,16 +4,21 @@
 
 import type { SourceSpec } from '../../../data/keyspace/sources/source-spec.js'
 import { namesFile } from '../../../platform/files/names-file.js'
-import type { CommandContext } from '../../command.js'
 import { UsageError } from '../../errors.js'
-import { isPlainTextCommand } from '../../runtime/cluster/plain-text.js'
 import { describeEmpty } from '../arguments/declaration.js'
 import { fileKeys } from '../flags/global-flags.js'
-import { argsBeforeSeparator, childIndex, type DeclaredLine } from './declared-line.js'
+import { endsWithChildCommand } from '../resolve-command.js'
+import {
+  argsBeforeSeparator,
+  childIndex,
+  type DeclaredLine,
+  type LineContext,
+} from './declared-line.js'
 import { findExtraArgs } from './extra-arguments.js'
 import { findEmptyGrant, findMisreadKey, reportDoubtfulGrant } from './key-checks.js'
+import { isPlainTextCommand } from './plain-text.js'
 
-export function checkLine(ctx: CommandContext, line: DeclaredLine): void {
+export function checkLine(ctx: LineContext, line: DeclaredLine): void {
   if (ctx.isDropIn) return
   const problem =
     findPastedFlag(line) ??
@@ -22,19 +27,20 @@ export function checkLine(ctx: CommandContext, line: DeclaredLine): void {
     findUnusedCertificate(line, ctx) ??
     findWrongSubject(line, ctx)
   if (problem !== undefined) throw new UsageError(problem)
-  if (line.effect === 'grant') reportDoubtfulGrant(ctx, line)
-  const input = line.values.while ? findNamedInput(line) : undefined
+  if (line.command.effect === 'grant') reportDoubtfulGrant(ctx, line)
+  const isStoredWhile = line.command.effect === 'store' && endsWithChildCommand(line, line)
+  const input = isStoredWhile ? findNamedInput(line) : undefined
   if (input !== undefined) ctx.mistake(`${input}; "$(cat FILE)" passes the contents of a file`)
 }
 
 /** Checks the key, name or value that the command acts on. */
-function findWrongSubject(line: DeclaredLine, { isStrict }: CommandContext): string | undefined {
-  switch (line.effect) {
+function findWrongSubject(line: DeclaredLine, { isStrict }: LineContext): string | undefined {
+  switch (line.command.effect) {
     case 'acquire':
       return line.positionals[0] === '' ? describeEmpty('the name') : undefined
     case 'store': {
       // With --while, `--` begins the command, so nothing could say that the text is meant.
-      const input = line.values.while ? undefined : findNamedInput(line)
+      const input = endsWithChildCommand(line, line) ? undefined : findNamedInput(line)
       const advice = 'use `put KEY < FILE` for a file or a pipe, or put `--` before the text'
       return input && `${input}; ${advice}`
     }
@@ -86,7 +92,7 @@ export function findFlagAfterChild(line: DeclaredLine): string | undefined {
 }
 
 /** A variable or a context is no evidence, because it may also serve other clusters. */
-function findUnusedCertificate(line: DeclaredLine, ctx: CommandContext): string | undefined {
+function findUnusedCertificate(line: DeclaredLine, ctx: LineContext): string | undefined {
   const { path, values } = line
   const flag = fileKeys.find((key) => values[key])
   // The cast is safe, because `parseSourceFlag` parses the flag.

@@ -32,6 +32,7 @@ export const declareCheckFlags = <Flags>(command: ArgsDeclaration<Flags>, limit 
       parseRowCount,
     )
     .conflicts('expect-count', [...limit, 'exit-code'])
+    .acceptsNoKeys('expect-count')
     .option(
       '--require <condition>',
       'exit with code 7 unless there are rows and all meet this; print those that do not',
@@ -45,7 +46,7 @@ export function declareCountFlags(
 ): void {
   if (names.includes('count-only')) {
     command.option('--count-only', 'print only the number of rows', false)
-    command.conflicts('count-only', ['columns'])
+    command.conflicts('count-only', ['columns']).acceptsNoKeys('count-only')
   }
   if (names.includes('exit-code'))
     command.option('--exit-code', 'exit with code 7 if there is no row', false)

@@ -1,9 +1,22 @@
-// This module locates the contexts file, in which users save cluster configurations by name, and
-// the state directory. It also determines whether environment variables select a cluster, in which
-// case the current context is not used.
+// This module locates the contexts file and the state directory, and decides which context (saved
+// cluster configuration) applies to a command. For a user without contexts, it only checks once
+// whether the file exists. The first matching row applies:
+//
+//     condition                                      context
+//     invoked as etcdutl, or an empty --context      none
+//     --endpoints or --discovery-srv                 of a named context, the guards; for its own
+//                                                    endpoints also TLS, the login and the proxy
+//     --context prod or TSCTL_CONTEXT=prod           prod
+//     ETCDCTL_ENDPOINTS or ETCDCTL_DISCOVERY_SRV     none
+//     invoked as etcdctl                             none
+//     otherwise                                      the one that `context use` selected
+//
+// Whichever row applies, `contexts/guards.ts` may add the guard of the default context.
+
 import path from 'node:path'
 import { isMissingOrEmpty } from '../../../platform/files/small-file.js'
-import type { Environment } from '../arguments/program.js'
+import type { ParsedArgs } from '../arguments/parse.js'
+import type { Environment, ProgramName } from '../arguments/program.js'
 
 export const envSelectsCluster = (env: Environment): boolean =>
   !!env.ETCDCTL_ENDPOINTS || !!env.ETCDCTL_DISCOVERY_SRV
@@ -49,4 +62,34 @@ const joinPath = (folder: string, ...names: readonly string[]): string =>
 export function hasContextsFile(env: Environment): boolean {
   const { file } = locateContextsFile(env)
   return file !== undefined && !isMissingOrEmpty(file)
+}
+
+export interface ContextSelectionInput {
+  readonly parsed: Pick<ParsedArgs, 'explicitFlags' | 'values'>
+  readonly env: Environment
+  readonly program: ProgramName
+}
+
+export interface ContextSelection {
+  /** The name of the context, or undefined for the one that `context use` selected. */
+  readonly name: string | undefined
+  readonly isGuardOnly: boolean
+}
+
+/** Returns undefined if no context applies. */
+export function selectContext({
+  parsed,
+  env,
+  program,
+}: ContextSelectionInput): ContextSelection | undefined {
+  const { explicitFlags, values } = parsed
+  const isGuardOnly = explicitFlags.has('endpoints') || Boolean(values.discoverySrv)
+  const name = explicitFlags.has('context')
+    ? String(values.context)
+    : env.TSCTL_CONTEXT || undefined
+  if (program === 'etcdutl' || name === '') return undefined
+  if (name === undefined && (isGuardOnly || envSelectsCluster(env))) return undefined
+  if (name === undefined && program === 'etcdctl') return undefined
+  if (name === undefined && !hasContextsFile(env)) return undefined
+  return { name, isGuardOnly }
 }

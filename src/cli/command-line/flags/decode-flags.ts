@@ -54,7 +54,7 @@ export async function loadValueDecoder(
   const { createValueDecoder } = await import('../../output/text/decode.js')
   const managedFields = showManagedFields ? 'shown' : isTerminal ? 'hidden' : undefined
   if (file === undefined) return createValueDecoder({ managedFields })
-  const { readEncryptionKeys } = await import('../../runtime/encryption-config.js')
+  const { readEncryptionKeys } = await import('./encryption-config.js')
   const keys = await readEncryptionKeys(deps, file)
   return createValueDecoder({ keys, managedFields })
 }

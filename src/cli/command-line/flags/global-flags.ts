@@ -3,8 +3,7 @@
 // all use this list.
 //
 // Each flag has an environment variable: ETCDCTL_ followed by its name in upper case, with `_` for
-// `-`. The variables of --context and --strict begin with TSCTL_ instead. In `globalFlags`, the
-// flags from --table-style onward do not exist in etcdctl.
+// `-`. The variables of --context and --strict begin with TSCTL_ instead.
 
 import type { GuardRules } from '../../../connection/contracts/guard.js'
 import {
@@ -255,7 +254,7 @@ export const strictFlag: GlobalFlag = {
   },
 }
 
-export const globalFlags: readonly GlobalFlag[] = [
+export const etcdctlGlobalFlags: readonly GlobalFlag[] = [
   valueFlag('endpoints', 'endpoints', endpointsKind, 'comma-separated list of cluster endpoints'),
   valueFlag(
     'write-out',
@@ -351,7 +350,10 @@ export const globalFlags: readonly GlobalFlag[] = [
     optionalKind,
     'service name suffix for SRV discovery',
   ),
+]
 
+export const globalFlags: readonly GlobalFlag[] = [
+  ...etcdctlGlobalFlags,
   valueFlag(
     'table-style',
     'tableStyle',

@@ -1,9 +1,11 @@
 // This module derives a key range from the positional arguments, --prefix and --from-key, as `get`
 // and `del` accept them.
+
 import { fromKeyRange, type KeyRange, prefixRange } from '../../../protocol/etcd/key-range.js'
 import { UsageError } from '../../errors.js'
 import { argToBytes } from '../arguments/argument.js'
 import type { ArgsDeclaration } from '../arguments/declaration.js'
+import { parseBool, withKind } from '../arguments/flag-values.js'
 
 export interface RangeFlags {
   readonly prefix?: boolean | undefined
@@ -31,6 +33,10 @@ export const toKeyArgs = (
   isOneKeyMeant: prefix === false,
 })
 
+/** The --prefix that makes the command's key a prefix. */
+export const prefixFlag = (help: string) =>
+  ['--prefix', help, withKind('keyIsPrefix', parseBool)] as const
+
 /**
  * Declares the key and range end arguments, --prefix and --from-key. `end` is the name of the range
  * end argument in help.
@@ -38,8 +44,8 @@ export const toKeyArgs = (
 export const declareRangeArgs = <Flags>(command: ArgsDeclaration<Flags>, end = '[range_end]') =>
   command
     .argument('<key>', 'key')
-    .argument(end, 'key')
-    .option('--prefix', 'select all keys with the given prefix')
+    .argument(end, 'rangeEnd')
+    .option(...prefixFlag('select all keys with the given prefix'))
     .option('--from-key', 'select all keys greater than or equal to the given key', false)
 
 /** Throws etcdctl's error if both --prefix and --from-key are set. */

@@ -245,9 +245,8 @@ export const findUnknownVariables = (env: Environment): string[] =>
  * variable.
  */
 export function formatDebugSettings(
-  parsed: ParsedArgs,
-  { options, context }: { options: GlobalOptions; context?: { name: string } | undefined },
-  env: Environment,
+  { parsed, env }: SettingsInput,
+  { options, context }: Settings,
 ): string {
   const lines = globalFlags
     .map((flag) => `${envVariableName(flag.name)}=${formatSetting(flag, options[flag.key])}`)

@@ -18,8 +18,8 @@ import type { Files } from '../../../platform/files/files.js'
 import { systemErrorText } from '../../../platform/system-error.js'
 import { type CommandContext, UsageError } from '../../command.js'
 import { parseCsvList, parseLocalPath } from '../../command-line/arguments/flag-values.js'
+import { parseYamlSettings } from '../../command-line/flags/yaml-settings.js'
 import type { ContextFields } from '../../runtime/contexts/edit.js'
-import { parseYamlSettings } from '../../runtime/yaml-settings.js'
 
 type KubeadmDeps = Pick<CommandContext, 'files'>
 

@@ -8,7 +8,13 @@ import {
   UnknownUseError,
 } from '../../../data/snapshot/member/stopped-member.js'
 import { errorMessage } from '../../../platform/error-message.js'
-import { type CommandContext, CommandError, CommandExit, defineCommand } from '../../command.js'
+import {
+  type CommandContext,
+  CommandError,
+  CommandExit,
+  defineCommand,
+  etcdutl,
+} from '../../command.js'
 import type { ArgsDeclaration } from '../../command-line/arguments/declaration.js'
 import { emptyMeans, parseLocalPath } from '../../command-line/arguments/flag-values.js'
 import { ParseError } from '../../command-line/arguments/parse.js'
@@ -137,6 +143,7 @@ export async function runOfflineDefrag(ctx: CommandContext, options: OfflineOpti
 }
 
 export const offlineDefragCommand = defineCommand({
+  origin: etcdutl('data-dir'),
   declareArgs: declareDataDirFlag,
   options(flags: OfflineFlags) {
     checkRequiredFlags({ 'data-dir': flags.dataDir })

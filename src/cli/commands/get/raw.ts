@@ -6,7 +6,7 @@ import { globalFlags } from '../../command-line/flags/global-flags.js'
 import { originOf } from '../../command-line/flags/settings.js'
 import { withoutTitle } from '../../output/selection/column-titles.js'
 import { isValuePath } from '../../output/selection/field-names.js'
-import { type ReadOptions, withRangeReader } from './read.js'
+import type { PrintKeys, ReadOptions } from './read.js'
 
 /** The flags of `get` that select the value, or that make no difference for a single value. */
 const honoredFlags: readonly string[] = [
@@ -43,14 +43,14 @@ export function checkRawFlags({ explicitFlags, values }: CommandLine, args: read
   )
 }
 
-/** Prints the value, or the field that --columns names. Returns 1 if the key exists, or 0. */
-export async function printRawValue(
+/** Prepares to print the value, or the field that --columns names. */
+export async function prepareRawValue(
   ctx: CommandContext,
   options: ReadOptions & { exitCode: boolean; defaultValue: Buffer | undefined },
-): Promise<number> {
+): Promise<PrintKeys> {
   const hasField = originOf('columns', ctx.settings) === 'flag'
   const fields = hasField ? await import('./raw-field.js') : undefined
-  return withRangeReader(ctx, options, async (reader) => {
+  return async (reader) => {
     let count = 0
     for await (const message of reader.read(options.request)) {
       const [kv] = RangeResponse.decode(message).kvs
@@ -60,5 +60,5 @@ export async function printRawValue(
       else await ctx.out.write(kv.value)
     }
     return count
-  })
+  }
 }

@@ -19,30 +19,70 @@ export interface ReadOptions {
   /** Whether to request the response in chunks (--stream). */
   stream: boolean
   /** Whether a range may be read in several requests, each with its own timeout. */
-  isBatched?: boolean
+  isBatched: boolean
   /** The snapshot file or backup to read instead of a server. */
   snapshot: string | undefined
   /** The source to read instead of the server. */
   from?: SourceSpec
+  decode: boolean
+  /** Whether `Findings.keyCount` is needed. It takes another pass over each response. */
+  countsKeys: boolean
 }
 
-/** Sees each response before it is printed. */
-export type Inspect = (response: Buffer, request: Request) => void
-
-export interface RangeReader {
+interface SourceReader {
   /** It is set only if the current keys of a running cluster are read. */
   readonly currentCluster: Connection | undefined
   /** Yields the response as one or more messages. */
   read(request: Request): AsyncIterable<Buffer>
 }
 
+/** What the responses so far have contained, whichever keys were printed. */
+export interface Findings {
+  hasKeys: boolean
+  keyCount?: number
+  /** Whether a person was shown a value that is unreadable without --decode. */
+  hasEncodedValues: boolean
+}
+
+export interface RangeReader extends SourceReader {
+  readonly findings: Readonly<Findings>
+}
+
+/** Prints the result of `get`, and returns the number of matching keys. */
+export type PrintKeys = (reader: RangeReader) => Promise<number>
+
+export async function readKeys(ctx: CommandContext, options: ReadOptions, print: PrintKeys) {
+  const values = showsStoredValues(ctx, options)
+    ? await import('../../../data/kubernetes/range-values.js')
+    : undefined
+  const findings: Findings = { hasKeys: false, hasEncodedValues: false }
+  const count = await withSourceReader(ctx, options, (source) => {
+    async function* read(request: Request): AsyncGenerator<Buffer> {
+      for await (const response of source.read(request)) {
+        findings.hasKeys ||= hasKeys(response, request)
+        findings.hasEncodedValues ||= values?.hasKubernetesValue(response) === true
+        if (options.countsKeys)
+          findings.keyCount = (findings.keyCount ?? 0) + countKeys(response, request)
+        yield response
+      }
+    }
+    return print({ ...source, read, findings })
+  })
+  return { count, findings }
+}
+
+const showsStoredValues = (ctx: CommandContext, { request, decode }: ReadOptions): boolean =>
+  ctx.audience.gets('hint') &&
+  ctx.out.plan.columns.length === 0 &&
+  !(decode || ctx.globals.hex || request.keys_only || request.count_only)
+
 /** Opens the source, and closes it after `use` has ended. */
-export async function withRangeReader<T>(
+async function withSourceReader<T>(
   ctx: CommandContext,
   options: ReadOptions,
-  use: (reader: RangeReader) => Promise<T>,
+  use: (reader: SourceReader) => Promise<T>,
 ): Promise<T> {
-  const { snapshot, from, stream, isBatched = false } = options
+  const { snapshot, from, stream, isBatched } = options
   if (snapshot !== undefined) {
     return use({ currentCluster: undefined, read: (it) => readSnapshot(ctx, snapshot, it) })
   }
@@ -102,11 +142,10 @@ async function* readFromServer(
   // A gRPC proxy caches serializable responses, so the revision of a first batch may be compacted.
   if (isBatched && isWholeRange(request) && !request.serializable)
     return yield* (await import('./batches.js')).readInBatches(ctx, connection, request)
-  if (!stream)
-    return yield await connection.rangeRaw(request, budget()).catch(suggestStream(request))
+  if (!stream) return yield await connection.rangeRaw(request, budget())
   const isChecked = !ctx.isDropIn && isSortedStream(request)
   const sorted = isChecked ? await import('./sorted-stream.js') : undefined
-  const readChunks: RangeReader['read'] = (sent) =>
+  const readChunks: SourceReader['read'] = (sent) =>
     sorted?.readSorted({ connection, budget, maxRecvBytes: ctx.globals.maxRecvBytes }, sent) ??
     connection.rangeStream(sent, budget())
   if (!ctx.out.format.isVerbatim) yield* readChunks(request)
@@ -122,22 +161,7 @@ const isWholeRange = (request: Request): boolean =>
 const isSortedStream = ({ range_end, sort_target, sort_order, count_only }: Request): boolean =>
   Boolean(range_end?.length && sort_target) && !sort_order && !count_only
 
-/** Returns an error handler for a request without --stream, so that a hint can suggest that. */
-const suggestStream = (request: Request) => async (error: unknown) => {
-  const { recordUnstreamedFailure } = await import('../../advice/stream-note.js')
-  recordUnstreamedFailure(error, request)
-  throw error
-}
-
-/** Passes each response to `inspect` on its way to the output. */
-export async function* readInspected(reader: RangeReader, request: Request, inspect: Inspect) {
-  for await (const response of reader.read(request)) {
-    inspect(response, request)
-    yield response
-  }
-}
-
-export function hasKeys(response: Buffer, { count_only }: Request): boolean {
+function hasKeys(response: Buffer, { count_only }: Request): boolean {
   // The count ignores the revision filters, so it is used only if there are no key-values.
   // Protobuf omits a count of 0.
   const field = { tag: 0, from: 0, to: 0 }
@@ -149,7 +173,7 @@ export function hasKeys(response: Buffer, { count_only }: Request): boolean {
 }
 
 /** Only the last chunk of a stream has a count, so the results for all chunks can be added. */
-export function countKeys(response: Buffer, { count_only }: Request): number {
+function countKeys(response: Buffer, { count_only }: Request): number {
   const { kvCount, metadata } = summarizeRange(response)
   return count_only ? Number(metadata.count) : kvCount
 }
@@ -161,7 +185,7 @@ export function countKeys(response: Buffer, { count_only }: Request): number {
 async function* streamWithHeaderFirst(
   { connection, budget }: Server,
   request: Request,
-  readChunks: RangeReader['read'],
+  readChunks: SourceReader['read'],
 ): AsyncGenerator<Buffer> {
   const { key = Buffer.alloc(0), serializable = false } = request
   const { header } = await connection.kv.range({ key, serializable, count_only: true }, budget())

@@ -23,13 +23,8 @@ import { keyRetention } from '../../output/selection/key-retention.js'
 import type { RowSelection } from '../../output/selection/select-rows.js'
 import { pastTtlError, RemainingTtls } from '../../runtime/sources/remaining-ttls.js'
 import { isTerminalTable } from '../../runtime/terminal/table-details.js'
-import {
-  type Inspect,
-  type ReadOptions,
-  type Request,
-  readInspected,
-  withRangeReader,
-} from './read.js'
+import type { Mode } from './mode.js'
+import type { PrintKeys, RangeReader, ReadOptions, Request } from './read.js'
 
 export const keyColumns = (
   settings: KeyValueSettings,
@@ -46,20 +41,14 @@ export const declareRows = ({ countOnly }: { countOnly: boolean }): DeclaredRows
   hasJsonDocument: true,
 })
 
-export interface RowOptions extends ReadOptions {
-  readonly countOnly: boolean
+interface RowOptions extends ReadOptions {
+  readonly mode: Mode
   readonly valuesOnly: boolean
-  hasRevisionFilter: boolean
+  readonly hasRevisionFilter: boolean
 }
 
-/** Prints the matching keys or their count, and returns that count. */
-export async function printKeyRows(
-  ctx: CommandContext,
-  options: RowOptions & { isBareCount: boolean },
-  inspect: Inspect,
-) {
-  const { request, countOnly, valuesOnly, hasRevisionFilter } = options
-  const printCount = options.isBareCount ? printBareCount : printCountRow
+export async function prepareRows(ctx: CommandContext, options: RowOptions): Promise<PrintKeys> {
+  const { request, valuesOnly, isBatched } = options
   const decode = (await ctx.out.loadDecoder())?.decode
   const ttls = new RemainingTtls()
   const table = isTerminalTable(ctx) ? await import('./terminal-table.js') : undefined
@@ -67,49 +56,72 @@ export async function printKeyRows(
   const isCompared = (name: string): boolean => selection.compares(name)
   const adapted = table?.adaptToTerminal(ctx, offered, { ...request, isCompared })
   const { columns = offered, printHint } = adapted ?? {}
-  // --keys-only limits what is printed, not what --where compares.
-  const comparable = keyColumns({ decode }, ttls)
-  const selection = await ctx.out.selectRows(countOnly ? countColumns() : columns, comparable)
-  if (selection.uses('ttl') && request.revision !== '0') throw pastTtlError()
+  const { selection, readMatches } = await selectKeys(ctx, request, { columns, ttls })
   const writeKey: SimpleRowWriter<KeyValueRow> = (out, row) => {
     if (!valuesOnly) out.line(row.key)
     if (request.keys_only) out.ascii('\n')
     else out.valueLine(row)
   }
-  const isBatched = !(ctx.isDropIn || options.stream || hasRevisionFilter)
-  return withRangeReader(ctx, { ...options, isBatched }, async (reader) => {
-    const { currentCluster } = reader
-    const { hasConditions, order } = selection
-    const read = (sent: Request) => readInspected(reader, sent, inspect)
-    // etcd's own count ignores the revision filters.
-    if (countOnly && !hasConditions && !hasRevisionFilter)
-      return printCount(ctx, await readCount(read(request)))
-    const printsValues = !request.keys_only && !countOnly
-    const withValues = ctx.out.format.isText ? printsValues : readsValues(selection, request)
-    // One value is not worth the request that `isKeysOnlyEnough()` may send.
-    const mayOmitValues =
-      isBatched && !withValues && request.range_end?.length && !request.sort_target
-    const keys_only =
-      Boolean(!printsValues || mayOmitValues) &&
-      (await isKeysOnlyEnough(ctx, selection, currentCluster))
-    // The server would count the keys that --where excludes, and cannot sort by a field.
-    const needsAllKeys = hasConditions || order || countOnly || ctx.out.plan.isGrouped
-    const limit = needsAllKeys ? '0' : (request.limit ?? '0')
-    const batches = readKeys(read({ ...request, keys_only, count_only: false, limit }))
-    const rows = ttls.select<KeyValueRow>(ctx, { selection, currentCluster }, batches)
-    if (countOnly) return printCount(ctx, await countRows(rows))
-    const held = keyRetention({ withValues })
-    // A table has a limit of its own, which counts only what its cells show.
-    const retention = table && !order ? { ...held, sizeOf: () => 0 } : held
-    // As in etcd, a negative limit is none.
-    const list = { isFiltered: true, order, retention, limit: Math.max(0, Number(request.limit)) }
-    const count = await ctx.out.printRows(columns, rows, writeKey, {
-      ...list,
-      isExpiring: isBatched,
-    })
+  const { hasConditions, order } = selection
+  const withValues = ctx.out.format.isText ? !request.keys_only : readsValues(selection, request)
+  // One value is not worth the request that `isKeysOnlyEnough()` may send.
+  const mayOmitValues =
+    request.keys_only ||
+    Boolean(isBatched && !withValues && request.range_end?.length && !request.sort_target)
+  // The server would count the keys that --where excludes, and cannot sort by a field.
+  const needsAllKeys = hasConditions || order || ctx.out.plan.isGrouped
+  const sentLimit = needsAllKeys ? '0' : (request.limit ?? '0')
+  const held = keyRetention({ withValues })
+  // A table has a limit of its own, which counts only what its cells show.
+  const retention = table && !order ? { ...held, sizeOf: () => 0 } : held
+  // As in etcd, a negative limit is none.
+  const limit = Math.max(0, Number(request.limit))
+  return async (reader) => {
+    const rows = await readMatches(reader, { mayOmitValues, limit: sentLimit })
+    const list = { isFiltered: true, isExpiring: isBatched, order, retention, limit }
+    const count = await ctx.out.printRows(columns, rows, writeKey, list)
     printHint?.()
     return count
-  })
+  }
+}
+
+export async function prepareCount(ctx: CommandContext, options: RowOptions): Promise<PrintKeys> {
+  const { request, mode, hasRevisionFilter } = options
+  const layout = { columns: countColumns(), ttls: new RemainingTtls() }
+  const { selection, readMatches } = await selectKeys(ctx, request, layout)
+  return async (reader) => {
+    // etcd's own count ignores the revision filters.
+    const count =
+      selection.hasConditions || hasRevisionFilter
+        ? await countRows(await readMatches(reader, { mayOmitValues: true, limit: '0' }))
+        : await readCount(reader.read(request))
+    const writeCount: SimpleRowWriter<number> = (out) => out.ascii(`${count}\n`)
+    const list = { isFiltered: true, order: 'none' } as const
+    if (mode === 'bareCount') await ctx.out.write(`${count}\n`)
+    else await ctx.out.printRows(countColumns(count), [[count]], writeCount, list)
+    return count
+  }
+}
+
+/** Applies --columns and --where, and returns them with a function that reads the matching keys. */
+async function selectKeys(
+  ctx: CommandContext,
+  request: Request,
+  { columns, ttls }: { columns: readonly Column<KeyValueRow>[]; ttls: RemainingTtls },
+) {
+  // --keys-only limits what is printed, not what --where compares.
+  const comparable = keyColumns({ decode: (await ctx.out.loadDecoder())?.decode }, ttls)
+  const selection = await ctx.out.selectRows(columns, comparable)
+  if (selection.uses('ttl') && request.revision !== '0') throw pastTtlError()
+  async function readMatches(
+    { read, currentCluster }: RangeReader,
+    { mayOmitValues, limit }: { mayOmitValues: boolean; limit: string },
+  ) {
+    const keys_only = mayOmitValues && (await isKeysOnlyEnough(ctx, selection, currentCluster))
+    const batches = keyValueBatches(read({ ...request, keys_only, count_only: false, limit }))
+    return ttls.select<KeyValueRow>(ctx, { selection, currentCluster }, batches)
+  }
+  return { selection, readMatches }
 }
 
 /** Returns whether a printed column reads the bytes of the values. */
@@ -137,7 +149,9 @@ async function isKeysOnlyEnough(
   return /^3\.[0-6]\./.test(status?.version ?? '')
 }
 
-async function* readKeys(messages: AsyncIterable<Buffer>): AsyncGenerator<Iterable<KeyValueView>> {
+async function* keyValueBatches(
+  messages: AsyncIterable<Buffer>,
+): AsyncGenerator<Iterable<KeyValueView>> {
   for await (const message of messages) yield keyValuesOf(message)
 }
 
@@ -152,19 +166,5 @@ async function readCount(messages: AsyncIterable<Buffer>): Promise<number> {
 async function countRows(batches: Batches<unknown>): Promise<number> {
   let count = 0
   for await (const batch of batches) for (const _row of batch) count++
-  return count
-}
-
-async function printBareCount(ctx: CommandContext, count: number): Promise<number> {
-  await ctx.out.write(`${count}\n`)
-  return count
-}
-
-async function printCountRow(ctx: CommandContext, count: number): Promise<number> {
-  const writeCount: SimpleRowWriter<number> = (out) => out.ascii(`${count}\n`)
-  await ctx.out.printRows(countColumns(count), [[count]], writeCount, {
-    isFiltered: true,
-    order: 'none',
-  })
   return count
 }

@@ -1,7 +1,7 @@
 // This module lets commands identify a member by its name (`member remove m3`) or by a peer URL,
 // where etcdctl accepts only IDs. `member remove` also accepts a host. An existing member ID takes
-// precedence over a name that looks like an ID, and a name over a host. When the program is invoked
-// as `etcdctl`, only IDs are accepted.
+// precedence over a name that looks like an ID, and a name over a host. A line that must behave as
+// in etcdctl takes only IDs.
 
 import type { Member, MemberListResponse } from '../../../protocol/etcd/gen/rpc.js'
 import { hexId } from '../../../protocol/etcd/ids.js'
@@ -41,11 +41,11 @@ export interface MemberRef {
  */
 export function parseMemberRef(
   arg: string,
-  line: Pick<CommandLine, 'program'> | undefined,
+  line: Pick<CommandLine, 'isDropIn'> | undefined,
   describeInvalidId: (problem: string) => string,
 ): MemberRef {
   const problem = describeHexParseError(arg, 'unsigned')
-  const acceptsNames = line?.program === 'tsctl'
+  const acceptsNames = line?.isDropIn === false
   // A member that has not started has the empty name.
   if (problem !== undefined && (!acceptsNames || arg === '')) {
     const hint = acceptsNames ? describeEmpty('the member argument') : describeIdForm(arg, 'member')

@@ -9,10 +9,10 @@ import { findByPeerUrls, isVoter, memberLabel } from '../../../health/member-sta
 import { formatCount } from '../../../platform/plural.js'
 import type { Member } from '../../../protocol/etcd/gen/rpc.js'
 import { quorumSize } from '../../../protocol/etcd/quorum-size.js'
-import { describeListedMember } from '../../advice/remedies/member-remedies.js'
 import { type CommandContext, CommandError } from '../../command.js'
 import { surveyHealth } from '../../runtime/cluster/member-survey.js'
 import { commandArgs } from '../../runtime/suggested/command-args.js'
+import { describeListedMember } from '../../runtime/suggested/listed-member.js'
 import { formatSuggestedCommand } from '../../runtime/suggested/suggested-command.js'
 
 /**

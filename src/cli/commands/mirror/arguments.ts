@@ -32,7 +32,7 @@ export const declareDestinationFlags = <Flags>(command: ArgsDeclaration<Flags>) 
 
 export const declareMirrorArgs = <Flags>(command: ArgsDeclaration<Flags>) =>
   declareDestinationFlags(
-    command.argument('<prefix>', 'key').argument('[new-prefix]', 'key'),
+    command.argument('<prefix>', 'prefix').argument('[new-prefix]', 'prefix'),
   ).option(
     '--separator <string>',
     'separator between key path segments (default: the stored setting, or /)',

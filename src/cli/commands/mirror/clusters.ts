@@ -35,7 +35,7 @@ export async function openMirror(
   await requireSingleKeyspace(ctx)
   const source = await ctx.connect(overrides)
   const names = { sourceName: await clusterName(ctx), destinationName: destination.name }
-  const warn = onceForEach((message: string) => (ctx.logWarning ?? ctx.warning)(message))
+  const warn = onceForEach(ctx.logWarning)
   const options = { settings, ...names, positionKey, random, call, clock: ctx.clock, warn }
   return { mirror: createMirror(options, { source, destination: destination.connection }), source }
 }

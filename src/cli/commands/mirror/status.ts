@@ -41,7 +41,7 @@ interface StatusRow
 
 export const mirrorStatusCommand = defineCommand({
   declareArgs: (command) =>
-    declareDestinationFlags(command.argument('[prefix]', 'key')).option(
+    declareDestinationFlags(command.argument('[prefix]', 'prefix')).option(
       '--max-lag <duration>',
       'fail if a mirror is promoted, or further behind than this (e.g. 1m)',
       parseLongDurationMs,

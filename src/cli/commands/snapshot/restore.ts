@@ -23,6 +23,7 @@ import {
   CommandError,
   type CommandLine,
   defineCommand,
+  etcdutl,
   UsageError,
 } from '../../command.js'
 import type { ArgsDeclaration, FlagsOf } from '../../command-line/arguments/declaration.js'
@@ -113,8 +114,14 @@ const declareFlags = (command: ArgsDeclaration) =>
     .option('--initial-memory-map-size <uint>', 'accepted and ignored', parseUint64, memoryMapBytes)
 
 export const restoreCommand = defineCommand({
+  origin: etcdutl(
+    ...['data-dir', 'wal-dir', 'name', 'initial-cluster', 'initial-cluster-token'],
+    ...['initial-advertise-peer-urls', 'skip-hash-check', 'bump-revision'],
+    ...['mark-compacted', 'initial-memory-map-size'],
+  ),
   declareArgs: declareFlags,
   options: parseRestoreOptions,
+  extraArgAdvice: 'pass a directory with --data-dir',
   async run(ctx, { file, restore: given, startsAtClock, replaces, force, yes, ...line }) {
     const { parseBackupSpec } = await import('../../../data/keyspace/sources/save-source.js')
     const backupSpec = await parseBackupSpec(file, ctx)

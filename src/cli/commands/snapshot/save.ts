@@ -16,7 +16,13 @@ import {
 } from '../../../data/snapshot/file/save.js'
 import { cancelableFiles } from '../../../platform/files/cancelable-files.js'
 import { isBucketPath } from '../../../platform/files/url-scheme.js'
-import { type CommandContext, CommandError, defineCommand, UsageError } from '../../command.js'
+import {
+  type CommandContext,
+  CommandError,
+  defineCommand,
+  etcdctl,
+  UsageError,
+} from '../../command.js'
 import type { ArgsDeclaration, FlagsOf } from '../../command-line/arguments/declaration.js'
 import { parseChoice, parseWholeNumber, textOf } from '../../command-line/arguments/flag-values.js'
 import { requireOneArg } from '../../command-line/arguments/text-argument.js'
@@ -82,6 +88,7 @@ const declareFlags = (command: ArgsDeclaration) =>
     .conflicts('consistency', ['keep', 'from'])
 
 export const saveCommand = defineCommand({
+  origin: etcdctl(),
   declareArgs: declareFlags,
   options: parseSaveOptions,
   printsData: ({ file }) => file === standardOutput,

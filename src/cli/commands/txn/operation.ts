@@ -12,8 +12,8 @@ import {
 import { defaultFlagValues } from '../../command-line/arguments/declaration.js'
 import { SyntaxProblem, tokenize } from '../../command-line/arguments/input-lines.js'
 import { ParseError, parseCommandLine } from '../../command-line/arguments/parse.js'
-import { checkRequest } from '../../command-line/checks/request-checks.js'
 import { collectFlags } from '../../command-line/resolve-command.js'
+import { checkRequest } from '../../runtime/guards/request-checks.js'
 import { checkUnconfirmed, type DelFlags, delCommand, parseDelOptions } from '../del.js'
 import { type GetFlags, getCommand, parseGetOptions } from '../get.js'
 import {
@@ -41,17 +41,16 @@ export async function parseOperation(
   if (kind === undefined) throw invalidInputError(`invalid txn request: ${line}`)
   const allFlags = collectFlags(kind.command.declareArgs)
   try {
-    // etcdctl lacks --yes.
-    const isAccepted = (name: string) =>
-      kind.flags.includes(name) && !(ctx.isDropIn && name === 'yes')
+    const { command, ownFlags = [] } = kind
+    const accepted = [...(command.origin?.flags ?? []), ...(ctx.isDropIn ? [] : ownFlags)]
     const parsed = parseCommandLine(
       rest,
-      allFlags.filter(({ name }) => isAccepted(name)),
+      allFlags.filter(({ name }) => accepted.includes(name)),
     )
     const { values, positionals } = parsed
     checkOperation(line, positionals, report)
     if (!ctx.isDropIn) checkIgnoredFlags(ctx, values)
-    await checkRequest(ctx, { ...kind.command, name: kind.name }, parsed)
+    await checkRequest(ctx, kind, parsed)
     return await kind.operation({ ...defaultFlagValues(allFlags), ...values }, positionals, ctx)
   } catch (error) {
     if (!(error instanceof ParseError)) throw error
@@ -89,19 +88,11 @@ function tokenizeLine(line: string): string[] {
 const invalidInputError = (message: string): CommandError =>
   new CommandError(message, { code: 'invalidInput' })
 
-const getFlags = [
-  ...['prefix', 'from-key', 'rev', 'limit', 'order', 'sort-by', 'consistency'],
-  ...['keys-only', 'count-only', 'print-value-only', 'stream'],
-  ...['min-create-rev', 'max-create-rev', 'min-mod-rev', 'max-mod-rev'],
-]
-const putFlags = ['lease', 'prev-kv', 'ignore-value', 'ignore-lease']
-const delFlags = ['prefix', 'from-key', 'prev-kv', 'range', 'yes']
-
 interface OperationKind<Flags = Readonly<Record<string, unknown>>> {
   readonly name: string
   readonly command: DefinedCommand
-  /** The flags of the command that its operation accepts. All others are rejected as unknown. */
-  readonly flags: readonly string[]
+  /** The flags that the operation accepts besides those of etcdctl. All others are unknown. */
+  readonly ownFlags?: readonly string[]
   operation(
     flags: Flags,
     args: readonly string[],
@@ -120,7 +111,6 @@ const operationKinds: readonly OperationKind[] = [
   defineOperationKind<GetFlags>({
     name: 'get',
     command: getCommand,
-    flags: getFlags,
     operation(flags, args, ctx) {
       const { request, countOnly, hasRevisionFilter } = parseGetOptions(flags, args)
       if (countOnly && hasRevisionFilter && !ctx.isDropIn)
@@ -131,7 +121,6 @@ const operationKinds: readonly OperationKind[] = [
   defineOperationKind<PutFlags>({
     name: 'put',
     command: putCommand,
-    flags: putFlags,
     operation(flags, args) {
       const options = parsePutOptions(flags, args)
       // The value cannot come from standard input, which may contain the transaction itself.
@@ -143,7 +132,7 @@ const operationKinds: readonly OperationKind[] = [
   defineOperationKind<DelFlags>({
     name: 'del',
     command: delCommand,
-    flags: delFlags,
+    ownFlags: ['yes'],
     async operation(flags, args, ctx) {
       const options = parseDelOptions(flags, args)
       await checkUnconfirmed(ctx, options)

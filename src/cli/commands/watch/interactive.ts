@@ -5,8 +5,12 @@
 
 import type { Watch } from '../../../connection/connect.js'
 import { LinkedAbortController } from '../../../platform/abort/linked-abort.js'
-import { type CommandContext, CommandError, UsageError } from '../../command.js'
-import type { ArgsDeclarer } from '../../command-line/arguments/declaration.js'
+import {
+  type CommandContext,
+  CommandError,
+  type DefinedCommand,
+  UsageError,
+} from '../../command.js'
 import { readLines, SyntaxProblem, tokenize } from '../../command-line/arguments/input-lines.js'
 import {
   type Flag,
@@ -14,8 +18,8 @@ import {
   ParseError,
   parseCommandLine,
 } from '../../command-line/arguments/parse.js'
-import { checkRequest } from '../../command-line/checks/request-checks.js'
 import { collectFlags } from '../../command-line/resolve-command.js'
+import { checkRequest } from '../../runtime/guards/request-checks.js'
 import { reportOutages } from '../../runtime/waiting-notice.js'
 import { explainSilentWatch } from './hints.js'
 import type { EventFilter } from './rows.js'
@@ -28,12 +32,6 @@ import {
   WatchRangeError,
 } from './single-watch.js'
 
-/**
- * The flags that an input line accepts: those that etcdctl has, and --range. All others are
- * rejected as unknown.
- */
-const lineFlags = ['prefix', 'range', 'rev', 'prev-kv', 'progress-notify', 'interactive']
-
 /** The flags of the command line that apply to all watches. The output format reads them. */
 const sessionFlags = ['interactive', 'decode', 'encryption-provider-config', 'show-managed-fields']
 
@@ -43,15 +41,17 @@ export interface InteractiveOptions {
   explicitFlags: ReadonlySet<string>
   /** Whether the command line has a key or a command. */
   hasArgs: boolean
-  declareArgs: ArgsDeclarer
+  command: DefinedCommand
   matches?: EventFilter | undefined
 }
 
 export async function runInteractiveWatch(
   ctx: CommandContext,
-  { environment, explicitFlags, hasArgs, declareArgs, matches }: InteractiveOptions,
+  { environment, explicitFlags, hasArgs, command, matches }: InteractiveOptions,
 ) {
-  const allFlags = collectFlags(declareArgs)
+  const allFlags = collectFlags(command.declareArgs)
+  // An input line rejects all other flags as unknown.
+  const lineFlags = [...(command.origin?.flags ?? []), 'range']
   // etcdctl silently ignores its own flags and the arguments of the command line.
   if (!ctx.isDropIn) {
     const advice = '; add it to each "watch" line of the input instead'
@@ -118,7 +118,7 @@ export async function runInteractiveWatch(
       else if (request.kind === 'progress') {
         for (const watch of watches) await watch.requestProgress()
       } else {
-        await checkRequest(ctx, { name: 'watch', declareArgs }, request.parsed)
+        await checkRequest(ctx, { name: 'watch', command }, request.parsed)
         await Promise.race([startWatch(request.watch), failed])
       }
     }

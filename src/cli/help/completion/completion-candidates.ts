@@ -80,8 +80,12 @@ export async function findCompletions(
       return { ...base, candidates: [], allowsFiles: true }
     case 'urls':
     case 'name':
-    case 'folder':
+    case 'keyIsPrefix':
       return { ...base, candidates: [] }
+    case 'prefix':
+    case 'rangeEnd':
+      // The prefix in a flag is often that of a file or of another cluster.
+      return { ...base, candidates: flag === undefined ? 'keys' : [] }
     case 'source':
       return { ...base, candidates: 'contexts', allowsFiles: true }
     default:

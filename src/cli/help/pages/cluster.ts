@@ -82,7 +82,8 @@ $ tsctl member remove m3
 - remove the member on a machine that was shut down, in a script that may run again
 $ tsctl member remove 10.0.0.3 --if-present
 * You can also name the member by its host, if exactly one member has that host in a peer or client
-URL. Host names are not resolved in DNS. When tsctl is invoked as etcdctl, it accepts only IDs.
+URL. Host names are not resolved in DNS. Under the name etcdctl, a line with only etcdctl's
+flags accepts only IDs.
 * --if-present needs a quorum. It fails if the argument is ambiguous or only resembles a member, as
 an ID in decimal does. An unknown name is ambiguous while the cluster has a member that has not
 started.

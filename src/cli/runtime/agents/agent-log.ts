@@ -84,7 +84,7 @@ export async function runWithLog(
   const { openLog } = await import('../log/open-log.js')
   await using opened = await openLog(ctx, config)
   const { log } = opened
-  ctx.logWarning = (text) => log.warn(text.trimEnd())
+  ctx.redirectWarnings((text) => log.warn(text.trimEnd()))
   try {
     await run(log)
   } catch (error) {

@@ -53,3 +53,6 @@ export async function readClientCertificates({
   const { readCertificates } = await import('../../../connection/tls.js')
   return readCertificates(cert).catch(() => [])
 }
+
+/** The options of a lookup that only improves a message. */
+export const lookupOptions = { deadlineMs: 1000 }

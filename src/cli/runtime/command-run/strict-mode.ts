@@ -1,29 +1,11 @@
 // This module implements --strict for one run of a command. A likely mistake is a notice which says
 // that the result is probably not what the user meant. It is only printed, unless --strict is on.
 
-import type { CommandContext, Environment } from '../../command.js'
-import type { ParsedArgs } from '../../command-line/arguments/parse.js'
-import { strictFlag } from '../../command-line/flags/global-flags.js'
-import { parseEnvVariable } from '../../command-line/flags/settings.js'
-import type { ResolvedCommand } from '../../command-line/resolve-command.js'
+import type { StrictOrigin } from '../../command-line/invocation.js'
 import { CommandError } from '../../errors.js'
 import type { Notice } from '../../output/notice.js'
+import type { CommandContext } from '../command-context.js'
 import type { OutputState } from '../streams/io.js'
-
-/** The flag or the variable that has turned strict mode on. */
-export type StrictOrigin = '--strict' | 'TSCTL_STRICT'
-
-/** It is resolved apart from the other settings, which a command may never need. */
-export function findStrictOrigin(
-  { declaredFlags }: ResolvedCommand,
-  { values: { strict } }: ParsedArgs,
-  env: Environment,
-): StrictOrigin | undefined {
-  // The flag of `doctor` has the same name, but fails on its findings instead.
-  const isOwnFlag = strict === true && declaredFlags.some(({ name }) => name === 'strict')
-  if (strict !== undefined && !isOwnFlag) return strict ? '--strict' : undefined
-  return parseEnvVariable(strictFlag, env) ? 'TSCTL_STRICT' : undefined
-}
 
 interface MistakeDeps {
   readonly output: OutputState

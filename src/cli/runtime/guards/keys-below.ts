@@ -66,6 +66,7 @@ export async function reportNoKeys(
   ctx: CommandContext,
   source: Source,
   directory: KeyDirectory,
+  { mayBeKey = false } = {},
 ): Promise<void> {
   const { prefix } = directory
   coveredDirectory(source, directory)
@@ -75,7 +76,6 @@ export async function reportNoKeys(
     const advice = `${suggestSeparator(prefix)}, or write ${displayText(below)} if that is meant`
     await refuseKeysBelow(source, directory, () => advice)
   }
-  if (!ctx.audience.gets('hint')) return
-  const location = prefix.length === 0 ? '' : ` below ${displayText(prefix)}`
-  ctx.hint(`no keys${location} in ${source.name} at revision ${await source.revision()}`)
+  if (ctx.audience.gets('hint'))
+    await ctx.advise({ kind: 'emptyFolder', source, directory, mayBeKey })
 }

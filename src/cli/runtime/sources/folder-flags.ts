@@ -3,18 +3,14 @@
 import { withoutWildcards } from '../../../data/access/pattern-syntax.js'
 import { childPrefix, type KeyDirectory } from '../../../data/keyspace/key-directory.js'
 import { argToBytes } from '../../command-line/arguments/argument.js'
-import { parseBool, withKind } from '../../command-line/arguments/flag-values.js'
 import { UsageError } from '../../errors.js'
 import { displayText } from '../../output/text/display-text.js'
 import { parseSeparator } from './sources.js'
-
-const parseFolderFlag = withKind('folder', parseBool)
 
 /** The --prefix of a command that calls `parseFolder()`. */
 export const folderPrefixFlag = [
   '--prefix',
   'has no effect, and needs a prefix that ends with the separator',
-  parseFolderFlag,
   false,
 ] as const
 
@@ -22,7 +18,6 @@ export const folderPrefixFlag = [
 export const anyPrefixFlag = [
   '--prefix',
   'select all keys that begin with the argument, as in get',
-  parseFolderFlag,
   false,
 ] as const
 

@@ -23,7 +23,7 @@ import type { WriteOptions } from './event-writer.js'
 import { PlannedOutput } from './planned-output.js'
 
 /** The other methods of `Printer` are steps of the run, which a command does not call. */
-export type CommandOutput = Omit<Printer, 'checkRowFlags' | 'prepare' | 'finish'>
+export type CommandOutput = Omit<Printer, 'printNotices' | 'prepare' | 'finish'>
 
 const writeOutcomes: Partial<Record<Result['kind'], string>> = {
   put: 'the key was written',

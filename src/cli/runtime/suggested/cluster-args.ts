@@ -13,6 +13,7 @@ import { ProxyUrl, parseProxyUrl } from '../../../connection/proxy/proxy-url.js'
 import { absolutePath } from '../../../platform/files/absolute-path.js'
 import { isPemText } from '../../../platform/pem-text.js'
 import type { CommandContext } from '../../command.js'
+import { isPlainTextCommand } from '../../command-line/checks/plain-text.js'
 import {
   fileKeys,
   type GlobalFlag,
@@ -23,7 +24,6 @@ import { hasValue, parseEnvVariable, tlsKeys } from '../../command-line/flags/se
 import { UserArg } from '../../command-line/flags/user-arg.js'
 import { absoluteEndpoint } from '../cluster/absolute-endpoint.js'
 import { flagsOfFirstCluster } from '../cluster/first-cluster-flags.js'
-import { isPlainTextCommand } from '../cluster/plain-text.js'
 
 /** The part of a command's context that a suggested command repeats. */
 export type ClusterSettings = Pick<CommandContext, 'settings' | 'env'>

@@ -1,7 +1,6 @@
 // These tests give each command one argument too many on a terminal. A new command joins by itself.
 import { expect, test } from 'vitest'
 import { kindOf } from '../../../../src/cli/command-line/arguments/declaration.js'
-import { flagsForExtraArg } from '../../../../src/cli/command-line/checks/extra-arguments.js'
 import { resolveCommand } from '../../../../src/cli/command-line/resolve-command.js'
 import { registry } from '../../../../src/cli/commands/registry.js'
 import { lastLine, run } from '../../../support/cli/run.js'
@@ -28,16 +27,21 @@ test.each(lines)('%s', async (line) => {
   expect(stderr).toMatch(/1 argument too many|extra arguments ignored|takes no arguments/)
 })
 
-test.each(Object.entries(flagsForExtraArg))(
-  '%s names a flag that it has',
-  async (name, [, flag]) => {
-    const path = name.split(' ')
-    const { flags } = await resolveCommand(path, registry, 'tsctl')
-    expect(flags.map((it) => `--${it.name}`)).toContain(flag)
-    const args = name === 'diff' ? ['1', '2', '3'] : ['1', '2']
-    expect((await run([...path, ...args], { terminal })).stderr).toContain(`with ${flag}`)
-  },
-)
+test.each([
+  ['diff', '--from'],
+  ['member add', '--peer-urls'],
+  ['member replace', '--peer-urls'],
+  ['member update', '--peer-urls'],
+  ['snapshot restore', '--data-dir'],
+  ['user add', '--new-user-password'],
+  ['wait', '--value'],
+])('%s names a flag that it has', async (name, flag) => {
+  const path = name.split(' ')
+  const { flags } = await resolveCommand(path, registry, 'tsctl')
+  expect(flags.map((it) => `--${it.name}`)).toContain(flag)
+  const args = name === 'diff' ? ['1', '2', '3'] : ['1', '2']
+  expect((await run([...path, ...args], { terminal })).stderr).toContain(`with ${flag}`)
+})
 
 test("a password is not repeated, and a script gets only etcdctl's line", async () => {
   const args = ['user', 'add', 'ann', 's3cret']

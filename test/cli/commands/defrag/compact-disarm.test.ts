@@ -204,8 +204,8 @@ test.each([
   ['--disarm', '--disarm needs --cluster'],
   ['--yes', '--yes needs --compact'],
   ['--compact=-1', 'must not be negative'],
-  ['--compact=0 --data-dir=missing', '--compact needs a running member'],
-  ['--cluster --disarm --data-dir=missing', '--disarm needs a running member'],
+  ['--compact=0 --data-dir=missing', 'so it cannot be used with --compact'],
+  ['--cluster --disarm --data-dir=missing', 'so it cannot be used with --disarm'],
 ])('%s is refused', async (flags, message) => {
   const { code, stderr } = await run(['defrag', ...flags.split(' ')])
   expect([code, stderr]).toEqual([128, expect.stringContaining(message)])

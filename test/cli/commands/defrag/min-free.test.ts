@@ -70,5 +70,5 @@ test.each([
 
 test('--min-free is rejected with --data-dir', async () => {
   const result = await run(['defrag', '--min-free=40%', '--data-dir=missing'])
-  expect([result.code, lastLine(result)]).toEqual([128, expect.stringContaining('running member')])
+  expect([result.code, lastLine(result)]).toEqual([128, expect.stringContaining('stopped member')])
 })

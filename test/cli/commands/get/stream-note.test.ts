@@ -1,9 +1,12 @@
 // Tests that a `get` which has timed out suggests --stream only where that can help.
+
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { connect } from '../../../../src/connection/connect.js'
+import { withFailedCall } from '../../../../src/connection/errors.js'
 import { ContextError } from '../../../../src/platform/abort/context-error.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
-import { failing, longTimeoutEnv, run } from '../../../support/cli/run.js'
+import { type DeepPartial, RangeRequest } from '../../../../src/protocol/etcd/gen/rpc.js'
+import { longTimeoutEnv, run } from '../../../support/cli/run.js'
 import { frozenClock } from '../../../support/clocks/timeout-clocks.js'
 import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
 
@@ -31,7 +34,11 @@ test.each([
     async connection(options, deps) {
       const connection = await connect(options, deps)
       const status = async () => ({ ...(await connection.maintenance.status()), version })
-      const rangeRaw = failing(new ContextError('deadlineExceeded'))
+      const rangeRaw = async (sent: DeepPartial<RangeRequest>) => {
+        const request = RangeRequest.encode(RangeRequest.fromPartial(sent)).finish()
+        const call = { path: '/etcdserverpb.KV/Range', request }
+        throw withFailedCall(call, new ContextError('deadlineExceeded'))
+      }
       return { ...connection, rangeRaw, maintenance: { status } }
     },
   })

@@ -102,18 +102,22 @@ describe.each([[[]], [['--if-present']]])('with the flags %j', (flags: string[])
     const isolated = await remove(['10.0.0.1', ...flags], { ...setting, hasQuorum: false })
     expect(isolated).toMatchObject({ code: 1, removed: [] })
   })
+})
 
-  test('the name etcdctl accepts an ID, but no host or name', async () => {
-    const program = 'etcdctl'
-    for (const argument of ['10.0.0.1', 'm1', '10.0.0.9']) {
-      const result = await remove([argument, ...flags], { program })
-      expect(result).toMatchObject({ code: 128, removed: [] })
-      expect(lastLine(result)).toContain('bad member ID arg')
-    }
-    const members = [m1, member('2', 'm2', 'db')]
-    expect((await remove(['db', ...flags], { program, members })).removed).toEqual([])
-    expect((await remove(['8e9e05c52164694d', ...flags], { program })).removed).toEqual([m1])
-  })
+test('a line of etcdctl accepts an ID, but no host or name', async () => {
+  const program = 'etcdctl'
+  for (const argument of ['10.0.0.1', 'm1', '10.0.0.9']) {
+    const result = await remove([argument], { program })
+    expect(result).toMatchObject({ code: 128, removed: [] })
+    expect(lastLine(result)).toContain('bad member ID arg')
+  }
+  const members = [m1, member('2', 'm2', 'db')]
+  expect((await remove(['db'], { program, members })).removed).toEqual([])
+  expect((await remove(['8e9e05c52164694d'], { program })).removed).toEqual([m1])
+})
+
+test.each(['--if-present', '--yes'])('with %s, etcdctl accepts a name too', async (flag) => {
+  expect((await remove(['m1', flag], { program: 'etcdctl' })).removed).toEqual([m1])
 })
 
 test('without --if-present, an unknown host fails', async () => {

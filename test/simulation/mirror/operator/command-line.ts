@@ -1,9 +1,9 @@
 // This module runs a command line of tsctl as a simulated process. Unlike `main`, it does not
 // explain a failure, because that would probe the endpoints on the real network.
 import { Readable, Writable } from 'node:stream'
-import { parseCommandLine } from '../../../../src/cli/command-line/arguments/parse.js'
-import { resolveCommand } from '../../../../src/cli/command-line/resolve-command.js'
+import { decideLine } from '../../../../src/cli/command-line/decide-line.js'
 import { registry } from '../../../../src/cli/commands/registry.js'
+import { loadSettings } from '../../../../src/cli/runtime/command-run/run-settings.js'
 import { createCommandRun } from '../../../../src/cli/runtime/command-run.js'
 import type { Io } from '../../../../src/cli/runtime/streams/io.js'
 import { createOutputWriter } from '../../../../src/cli/runtime/streams/output-writer.js'
@@ -26,31 +26,25 @@ export async function runCommandLine(
   })
   const streams = { stdin: Readable.from([]), stdout: sink, stderr: sink }
   const io: Io = { ...parts, ...streams, env: {}, files, stayAwake: () => () => {} }
-  const { node, remainingArgs, flags, declaredFlags } = await resolveCommand(
+  const output = {
+    writer: createOutputWriter(sink),
+    writeStderr: print,
+    writeStyledStderr() {},
+    notify: ({ text }) => print(text),
+    isDebug: false,
+  }
+  const decision = await decideLine(
     argv,
-    registry,
-    'tsctl',
-  )
-  if (node?.kind !== 'command') throw new TypeError(`not a command: ${argv.join(' ')}`)
-  const parsed = parseCommandLine(remainingArgs, flags)
-  const ownFlags = Object.fromEntries(
-    declaredFlags.map(({ key, defaultValue }) => [key, parsed.values[key] ?? defaultValue]),
-  )
-  const line = { ...parsed, argv, env: {}, program: 'tsctl' } as const
-  const { run } = node.prepare(ownFlags, parsed.positionals, line)
-  const { context, printer } = createCommandRun(parsed, io, {
-    output: {
-      writer: createOutputWriter(sink),
-      writeStderr: print,
-      writeStyledStderr() {},
-      notify: ({ text }) => print(text),
-      isDebug: false,
+    { name: 'tsctl', registry },
+    {
+      host: io,
+      loadSettings: (parsed) => loadSettings({ parsed, env: {}, program: 'tsctl' }, output),
+      notify: output.notify,
     },
-    getCurrentContext: () => undefined,
-    isTsctlOnly: true,
-    flags: { ...parsed, ...node },
-    loadRows: () => node.loadRows(ownFlags),
-  })
-  await run(context)
+  )
+  if (decision.kind !== 'run') throw new TypeError(`not a command: ${argv.join(' ')}`)
+  const deps = { output, printsData: false, advise: async () => {} }
+  const { context, printer } = createCommandRun(decision.invocation, io, deps)
+  await decision.prepared.run(context)
   await printer.finish()
 }

@@ -18,7 +18,7 @@ export async function findRotatedSnapshots(
   location: string,
 ): Promise<string[]> {
   // Scripts for etcdctl and etcdutl rely on their failure for a folder.
-  if (ctx.program !== 'tsctl') return []
+  if (ctx.isDropIn) return []
   // The command reports why a file cannot be read.
   const stat = await ctx.files.stat(location).catch(ignoreUnlessTransient)
   if (!stat?.isDirectory) return []

@@ -2,12 +2,12 @@
 // values are encrypted. The module is separate from its caller, `loadValueDecoder`, so that it is
 // loaded only when --encryption-provider-config is given.
 
-import { decodeTextFile } from '../../data/documents/file-text.js'
-import { type EncryptionKeys, parseEncryptionKeys } from '../../data/kubernetes/encryption.js'
-import { errorMessage } from '../../platform/error-message.js'
-import type { Files } from '../../platform/files/files.js'
-import { isInvalidData } from '../../platform/operating-error.js'
-import { UsageError } from '../errors.js'
+import { decodeTextFile } from '../../../data/documents/file-text.js'
+import { type EncryptionKeys, parseEncryptionKeys } from '../../../data/kubernetes/encryption.js'
+import { errorMessage } from '../../../platform/error-message.js'
+import type { Files } from '../../../platform/files/files.js'
+import { isInvalidData } from '../../../platform/operating-error.js'
+import { UsageError } from '../../errors.js'
 
 /**
  * Reads the keys from an EncryptionConfiguration file.

@@ -1,7 +1,7 @@
 // This module recognizes a command that cannot use TLS. Such a line is refused if it has the flag
 // of a certificate, so a suggested command must have none.
 
-import type { SelectedEndpoints } from '../../command-line/flags/global-flags.js'
+import type { SelectedEndpoints } from '../flags/global-flags.js'
 
 /** Other commands may also connect to the URLs that the members advertise. */
 const commandsOfEndpoints: readonly unknown[] = ['put', 'get', 'del', 'txn', 'watch']

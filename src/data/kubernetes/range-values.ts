@@ -1,5 +1,5 @@
 // This module finds values that are unreadable without --decode. The fast path uses it too.
-import { hasKubernetesEncoding } from '../../data/kubernetes/envelope.js'
+
 import {
   type FieldSpan,
   type KeyValueSpan,
@@ -7,6 +7,7 @@ import {
   locateKeyValue,
   rangeTag,
 } from '../../protocol/etcd/wire.js'
+import { hasKubernetesEncoding } from './envelope.js'
 
 /** Returns whether an encoded range response has a value in a binary encoding of Kubernetes. */
 export function hasKubernetesValue(message: Buffer): boolean {

@@ -1,8 +1,8 @@
 // This module parses the YAML files of Kubernetes from which commands take a few settings. It is
 // loaded lazily, together with the YAML library.
 import { parse } from 'yaml'
-import { findSpaceProblem } from '../../data/documents/yaml-errors.js'
-import { UsageError } from '../errors.js'
+import { findSpaceProblem } from '../../../data/documents/yaml-errors.js'
+import { UsageError } from '../../errors.js'
 
 /**
  * Parses the text of `file`.

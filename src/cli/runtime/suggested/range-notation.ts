@@ -1,11 +1,11 @@
-// This module writes a key range as the arguments of a command, and as a part of a sentence.
+// This module writes a key range as the arguments of a suggested command, and in a sentence.
 
-import { isOpenEnd, keyAfter } from '../../protocol/etcd/key-order.js'
-import { type KeyRange, prefixRange } from '../../protocol/etcd/key-range.js'
-import { bytesToArg } from '../command-line/arguments/argument.js'
-import { looksLikePrefix } from '../command-line/checks/key-checks.js'
-import { commandArgs } from '../runtime/suggested/command-args.js'
-import { quoteForLocalShell } from '../runtime/suggested/suggested-command.js'
+import { isOpenEnd, keyAfter } from '../../../protocol/etcd/key-order.js'
+import { type KeyRange, prefixRange } from '../../../protocol/etcd/key-range.js'
+import { bytesToArg } from '../../command-line/arguments/argument.js'
+import { looksLikePrefix } from '../../command-line/checks/key-checks.js'
+import { commandArgs } from './command-args.js'
+import { quoteForLocalShell, type SuggestedArg } from './suggested-command.js'
 
 /** Returns the arguments of a command in which `range` follows the other operands. */
 export function rangeArgs(
@@ -35,4 +35,17 @@ export function describeRange({ key, range_end: end }: KeyRange): string {
   const { keys, flag } = toNotation({ key, range_end: isOneKey ? Buffer.alloc(0) : end })
   const noun = isOneKey ? 'key' : flag === '--prefix' ? 'prefix' : 'keys from'
   return `the ${noun} ${keys.map(quoteForLocalShell).join(' to ')}`
+}
+
+export interface SuggestedGrant {
+  readonly type: string
+  /** Without a range, the user names a prefix in a shell variable. */
+  readonly range?: KeyRange | undefined
+}
+
+/** Returns the arguments of the `role grant-permission` command for a grant. */
+export function grantArgs(role: string, { type, range }: SuggestedGrant): readonly SuggestedArg[] {
+  const command = ['role', 'grant-permission']
+  if (range === undefined) return [...command, role, type, '--prefix', { variable: 'PREFIX' }]
+  return rangeArgs(command, [role, type], range)
 }

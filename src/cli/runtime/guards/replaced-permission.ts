@@ -1,16 +1,13 @@
 // This module finds the access that `role grant-permission` takes away. etcd keeps one permission
 // for a range, so granting `write` after `read` removes `read`.
 
-import { root } from '../../data/access/access-state.js'
-import type { Permission } from '../../protocol/etcd/gen/auth.js'
-import { buildPermittedKeys } from '../../storage/auth/permission-range.js'
-import type { CommandContext } from '../command.js'
-import {
-  formatSuggestedCommand,
-  quoteForLocalShell,
-} from '../runtime/suggested/suggested-command.js'
-import { grantArgs, lookupOptions } from './grant-commands.js'
-import { describeRange } from './range-notation.js'
+import { root } from '../../../data/access/access-state.js'
+import type { Permission } from '../../../protocol/etcd/gen/auth.js'
+import { buildPermittedKeys } from '../../../storage/auth/permission-range.js'
+import type { CommandContext } from '../../command.js'
+import { lookupOptions } from '../cluster/caller.js'
+import { describeRange, grantArgs } from '../suggested/range-notation.js'
+import { formatSuggestedCommand, quoteForLocalShell } from '../suggested/suggested-command.js'
 
 /** Returns the warning for a grant that has yet to be sent, or undefined if it removes nothing. */
 export async function describeLoss(ctx: CommandContext, role: string, granted: Permission) {

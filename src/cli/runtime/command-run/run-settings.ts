@@ -1,0 +1,37 @@
+// This module resolves the global flags of one run, with the context that applies to it.
+
+import { once } from '../../../platform/once.js'
+import {
+  type ContextSelectionInput,
+  selectContext,
+} from '../../command-line/flags/contexts-location.js'
+import type { ClusterContext, Settings } from '../../command-line/flags/global-flags.js'
+import { formatDebugSettings, resolveSettings } from '../../command-line/flags/settings.js'
+import { loadSelectedContext } from '../contexts/current.js'
+import type { OutputState } from '../streams/io.js'
+
+/**
+ * The settings are resolved at their first use, so that an invalid variable or contexts file does
+ * not break a command that never needs them.
+ */
+export async function loadSettings(
+  input: ContextSelectionInput & { readonly isServer?: boolean | undefined },
+  output: OutputState,
+): Promise<() => Settings> {
+  const selection = input.isServer ? undefined : selectContext(input)
+  let context: ClusterContext | undefined
+  let failure: unknown
+  try {
+    context = selection && (await loadSelectedContext(selection, input.env))
+  } catch (error) {
+    failure = error
+  }
+  return once(() => {
+    if (failure !== undefined) throw failure
+    const settings = resolveSettings(input, context)
+    output.isDebug = settings.options.debug
+    output.color = settings.options.color
+    if (output.isDebug) output.writeStderr(formatDebugSettings(input, settings))
+    return settings
+  })
+}
