@@ -46,7 +46,7 @@ export const duCommand = defineCommand({
   sorting: { words: sortWords, defaultField: 'size', ownFlags: ['sort-by'] },
   async run(ctx, options) {
     const { directory, depthMax, word } = options
-    const { direction, isCountOnly, isGrouped } = ctx.out.plan
+    const { direction, isCountOnly } = ctx.out.plan
     const prefix = childPrefix(directory)
     const selection = await ctx.out.selectRows(usageColumns({ hasOldRevisions: true, prefix }))
     const order = selection.order ?? {
@@ -76,7 +76,7 @@ export const duCommand = defineCommand({
         return reportNoKeys(ctx, source, directory)
       if (ctx.out.isTerminal && ctx.out.format.isForTerminal)
         await ctx.out.write(`${formatTotal(total)}\n`)
-      if (count <= listedEntriesMax || isCountOnly || isGrouped) return
+      if (count <= listedEntriesMax || isCountOnly) return
       const kind = order.columns[0] === totalColumn && order.isDescending ? 'smaller' : 'further'
       ctx.warning(`${count - listedEntriesMax} ${kind} entries are not listed`)
     })
