@@ -81,7 +81,8 @@ test.each(['', ' --initial'])('a first run with --state%s saves its file', async
 })
 
 test('a watch that reaches no server still fails', async () => {
-  const args = ['watch', 'k', '--timeout=100ms', `--endpoints=unix://${dir}/none`]
+  const timeouts = ['--timeout=100ms', '--dial-timeout=200ms']
+  const args = ['watch', 'k', ...timeouts, `--endpoints=unix://${dir}/none`]
   expect((await run(args, { connection: 'real', ...withoutReader })).code).toBe(2)
 })
 
