@@ -81,7 +81,7 @@ test.each(['', ' --initial'])('a first run with --state%s saves its file', async
 })
 
 test('a watch that reaches no server still fails', async () => {
-  const timeouts = ['--timeout=100ms', '--dial-timeout=200ms']
+  const timeouts = ['--timeout=100ms', '--command-timeout=200ms']
   const args = ['watch', 'k', ...timeouts, `--endpoints=unix://${dir}/none`]
   expect((await run(args, { connection: 'real', ...withoutReader })).code).toBe(2)
 })
