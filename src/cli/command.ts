@@ -33,10 +33,6 @@ export { CommandError, CommandExit, UsageError } from './errors.js'
 export type { CommandContext, ConnectOverrides, SecondCluster } from './runtime/command-context.js'
 export type { HostDeps } from './runtime/streams/io.js'
 
-/** The description of --decode, which is shared by the commands that have that flag. */
-export const decodeFlagHelp =
-  'print Kubernetes objects as YAML, indent JSON, and hex-dump binary values'
-
 /**
  * The parts of the command line that `CommandSpec.options()` may use besides its flags and
  * positional arguments.

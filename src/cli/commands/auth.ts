@@ -4,7 +4,7 @@
 import type { Connection } from '../../connection/connect.js'
 import type { CallOptions } from '../../connection/contracts/calls.js'
 import { EtcdError } from '../../protocol/etcd/rpc-errors.js'
-import { defineGroup, etcdctl, refuseArgs, subcommand, UsageError } from '../command.js'
+import { defineGroup, etcdctl, refuseArgs, subcommand } from '../command.js'
 import { requireOneArg } from '../command-line/arguments/text-argument.js'
 import { forceFlag } from '../command-line/flags/input-flags.js'
 import { parseSourceFlag } from '../command-line/flags/source-flag.js'
@@ -98,10 +98,10 @@ export const authCommand = defineGroup({
         .option('--reset-passwords', 'also set the passwords of existing users', false)
         .option('--dry-run', 'print the changes without applying them', false)
         .option('--exit-code', 'with --dry-run: exit with code 7 if anything differs', false)
+        .needs('exit-code', 'dry-run')
         .option('--yes', 'do not ask for confirmation', false),
     options(flags, args) {
       const file = requireOneArg(args, 'auth import needs one file name, or - for standard input')
-      if (flags.exitCode && !flags.dryRun) throw new UsageError('--exit-code needs --dry-run')
       return { ...flags, file }
     },
     formats: 'rows',

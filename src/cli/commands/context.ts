@@ -319,7 +319,7 @@ async function buildEffectiveRows({ settings, env, isDropIn }: CommandContext): 
 
 export const contextCommand = defineGroup({
   set: subcommand('Creates or updates a context', {
-    declareArgs: (command) => declareContextFlags(command.argument('<name>', 'context')),
+    declareArgs: (command) => command.argument('<name>', 'context').add(declareContextFlags),
     options(flags, args, line) {
       const fields: ContextFields = { ...fieldsFromFlags(line), ...toStoredFields(flags) }
       return { name: parseNewContextName(args), fields, protection: parseProtectionChange(flags) }
@@ -393,12 +393,11 @@ export const contextCommand = defineGroup({
   }),
   import: subcommand('Creates a context from kubeadm files on a control plane node', {
     declareArgs: (command) =>
-      declareContextFlags(
-        command
-          .argument('<kubeadm>', ['kubeadm'])
-          .argument('[folder]', 'path')
-          .option('--name <name>', 'name of the context', 'kubernetes'),
-      ),
+      command
+        .argument('<kubeadm>', ['kubeadm'])
+        .argument('[folder]', 'path')
+        .option('--name <name>', 'name of the context', 'kubernetes')
+        .add(declareContextFlags),
     options({ name, ...flags }, args) {
       const [kind, folder = kubeadmFolder, ...rest] = args
       if (kind !== 'kubeadm' || rest.length > 0) {

@@ -65,23 +65,22 @@ export interface CopyOptions extends PlanFlags {
 
 export const copyCommand = defineCommand({
   declareArgs: (command) =>
-    declarePlanFlags(
-      command
-        .argument('<prefix>', 'prefix')
-        .argument('[new-prefix]', 'prefix')
-        .option(...fromFlag)
-        .option('--to <cluster>', 'copy into this cluster (URL or context)', parseClusterFlag)
-        .option('--move', 'rename the keys: delete each one as its copy is written', false)
-        .option('--if-absent', 'skip keys that already exist', false)
-        .option('--prune', 'delete keys under the new prefix that are not in the source', false)
-        .option(
-          '--force',
-          'prune any new prefix, and replace Kubernetes objects with other values',
-          false,
-        )
-        .option(...folderPrefixFlag)
-        .option(...separatorFlag),
-    ),
+    command
+      .argument('<prefix>', 'prefix')
+      .argument('[new-prefix]', 'prefix')
+      .option(...fromFlag)
+      .option('--to <cluster>', 'copy into this cluster (URL or context)', parseClusterFlag)
+      .option('--move', 'rename the keys: delete each one as its copy is written', false)
+      .option('--if-absent', 'skip keys that already exist', false)
+      .option('--prune', 'delete keys under the new prefix that are not in the source', false)
+      .option(
+        '--force',
+        'prune any new prefix, and replace Kubernetes objects with other values',
+        false,
+      )
+      .option(...folderPrefixFlag)
+      .option(...separatorFlag)
+      .add(declarePlanFlags),
   options(flags, args): CopyOptions {
     const { from, to, ifAbsent: onlyNew, prune, move, ...plan } = flags
     const [prefix, newPrefix = prefix, ...rest] = args

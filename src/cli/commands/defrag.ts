@@ -26,32 +26,31 @@ import { declareDataDirFlag, runOfflineDefrag } from './defrag/offline.js'
 export const defragCommand = defineCommand({
   origin: etcdctl('cluster'),
   declareArgs: (command) =>
-    declareDataDirFlag(
-      command
-        .option('--cluster', 'use the endpoints of all cluster members', false)
-        .option(
-          '--rolling',
-          'with --cluster: wait for each member to recover, and process the leader last',
-          false,
-        )
-        .option('--skip-unreachable', 'with --cluster: skip members that do not respond', false)
-        .option(
-          '--min-free <amount>',
-          'skip members where less than this can be freed, such as 40% or 500MB',
-          parseMinFree,
-        )
-        .option(
-          '--compact <revisions>',
-          'first discard the history, except this many revisions',
-          parseKeep,
-        )
-        .option(
-          '--yes',
-          "with --compact: compact even if the context's backup lacks revisions",
-          false,
-        )
-        .option('--disarm', 'with --cluster: afterwards disarm the alarm NOSPACE', false),
-    )
+    command
+      .option('--cluster', 'use the endpoints of all cluster members', false)
+      .option(
+        '--rolling',
+        'with --cluster: wait for each member to recover, and process the leader last',
+        false,
+      )
+      .option('--skip-unreachable', 'with --cluster: skip members that do not respond', false)
+      .option(
+        '--min-free <amount>',
+        'skip members where less than this can be freed, such as 40% or 500MB',
+        parseMinFree,
+      )
+      .option(
+        '--compact <revisions>',
+        'first discard the history, except this many revisions',
+        parseKeep,
+      )
+      .option(
+        '--yes',
+        "with --compact: compact even if the context's backup lacks revisions",
+        false,
+      )
+      .option('--disarm', 'with --cluster: afterwards disarm the alarm NOSPACE', false)
+      .add(declareDataDirFlag)
       .needs('rolling', 'cluster')
       .needs('skip-unreachable', 'cluster')
       .needs('disarm', 'cluster')

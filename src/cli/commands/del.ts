@@ -45,7 +45,8 @@ interface Doubt {
 }
 
 const declareArgs = (command: ArgsDeclaration) =>
-  declareWhereFlags(declareRangeArgs(command))
+  declareRangeArgs(command)
+    .add(declareWhereFlags)
     .option('--prev-kv', 'print the deleted keys and values', false)
     .option('--range', 'confirm that two arguments mean all keys from key to range_end', false)
     .option('--dry-run', 'print the keys without deleting them', false)

@@ -17,11 +17,7 @@ import type { SourceSpec } from '../../data/keyspace/sources/source-spec.js'
 import { ExitCode } from '../../platform/process/exit-codes.js'
 import { argToBytes, CommandError, CommandExit, defineCommand, UsageError } from '../command.js'
 import { anyPrefix } from '../command-line/arguments/flag-values.js'
-import {
-  encryptionConfigFlag,
-  managedFieldsFlag,
-  parseDecodeOptions,
-} from '../command-line/flags/decode-flags.js'
+import { decodeFlags } from '../command-line/flags/decode-flags.js'
 import { forceFlag, inputFormatFlag, listsFlag } from '../command-line/flags/input-flags.js'
 import { separatorFlag } from '../command-line/flags/source-flag.js'
 import { changeColumns, createChangeWriter, noChanges } from '../output/changes/change-rows.js'
@@ -82,9 +78,7 @@ export const diffCommand = defineCommand({
       .option('--exit-code', 'exit with code 7 if there are differences', false)
       .option(...folderPrefixFlag)
       .option(...separatorFlag)
-      .option('--decode', 'decode values, and compare Kubernetes objects and JSON by field', false)
-      .option(...encryptionConfigFlag)
-      .option(...managedFieldsFlag),
+      .add(decodeFlags('decode values, and compare Kubernetes objects and JSON by field')),
   options(flags, args): DiffOptions {
     const [prefix = '', otherPrefix] = args
     const { from, to, keysOnly, exitCode: failsOnDifference } = flags
@@ -102,7 +96,6 @@ export const diffCommand = defineCommand({
     }
     const filePrefix = flags.filePrefix ?? flags.toPrefix
     const directory = parseFolder(prefix, flags)
-    parseDecodeOptions(flags) // Only validates; `ctx.out.loadDecoder()` reads these flags.
     const options = {
       directory,
       from,

@@ -47,6 +47,7 @@ export const doctorCommand = defineCommand({
         "with --from, the member's WAL if it is not in its data directory",
         textOf('path'),
       )
+      .needs('wal-dir', 'from')
       .option(
         '--member-dir <name=dir>',
         "with --from, plan a recovery with a copy of another member's directory; repeatable",
@@ -77,7 +78,6 @@ export const doctorCommand = defineCommand({
   options(flags, _args, line) {
     const { strict, all: printsAll, from, walDir } = flags
     const timeout = timeoutFromFlag(flags.timeout, line)
-    if (walDir !== undefined && from === undefined) throw new UsageError('--wal-dir needs --from')
     const others = { copies: flags.memberDir ?? [], lost: flags.lost ?? [] }
     if (asksForRecovery(others) && from === undefined)
       throw new UsageError('--member-dir and --lost need --from')

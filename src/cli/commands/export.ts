@@ -46,12 +46,14 @@ export const exportCommand = defineCommand({
         'with --nested: skip, to accept that keys with a lease are left out',
         parseChoice(['skip']),
       )
+      .needs('leases', 'nested')
       .option('--to-dir <dir>', 'write one file per key to this directory', parseLocalPath)
       .option(
         '--prune',
         'with --to-dir: also remove or replace files that tsctl did not write',
         false,
       )
+      .needs('prune', 'to-dir')
       .conflicts('prune', ['manifest'])
       .option(
         '--manifest',
@@ -108,8 +110,6 @@ export const exportCommand = defineCommand({
     const directory = parseFolder(prefix, flags)
     const { manifest: isManifest, encryptionProviderConfig: encryptionConfig } = flags
     checkDeletedFlags(flags)
-    if (flags.prune && folder === undefined) throw new UsageError('--prune needs --to-dir')
-    if (flags.leases && !flags.nested) throw new UsageError('--leases needs --nested')
     if (flags.nested && format && format !== 'yaml')
       throw new UsageError('--nested always writes YAML')
     if (flags.nested && prefix === '') throw new UsageError('--nested needs a prefix argument')

@@ -9,11 +9,7 @@ import {
 import { formatCount } from '../../platform/plural.js'
 import { argToBytes, defineCommand, parseLeaseId, UsageError } from '../command.js'
 import { parseWholeNumber, textOf } from '../command-line/arguments/flag-values.js'
-import {
-  encryptionConfigFlag,
-  managedFieldsFlag,
-  parseDecodeOptions,
-} from '../command-line/flags/decode-flags.js'
+import { decodeFlags } from '../command-line/flags/decode-flags.js'
 import { parseSizeBytes } from '../command-line/flags/size-flag.js'
 import { sortByFlag } from '../command-line/flags/sort-flags.js'
 import { separatorFlag } from '../command-line/flags/source-flag.js'
@@ -65,9 +61,7 @@ export const findCommand = defineCommand({
         ),
       )
       .option('-0, --null', 'end each key with a NUL byte, for xargs -0', false)
-      .option('--decode', 'print decoded values, and search them with --value', false)
-      .option(...encryptionConfigFlag)
-      .option(...managedFieldsFlag)
+      .add(decodeFlags('print decoded values, and search them with --value'))
       .option(...fromFlag)
       .option(...anyPrefixFlag)
       .option(...separatorFlag),
@@ -93,7 +87,6 @@ export const findCommand = defineCommand({
     }
     const includesLeased = flags.includeLeased || lease !== undefined
     const deleted = flags.deleted ? { since: flags.since, includesLeased } : undefined
-    parseDecodeOptions(flags) // Only validates; `ctx.out.loadDecoder()` reads these flags.
     const isLiteral = values.literal === true
     return { directory, search, from, deleted, endsWithNul, isLong, sortWord, isLiteral }
   },

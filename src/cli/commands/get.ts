@@ -9,7 +9,6 @@ import {
   type CommandContext,
   CommandError,
   type CommandLine,
-  decodeFlagHelp,
   defineCommand,
   etcdctl,
   goQuote,
@@ -18,11 +17,7 @@ import {
 import type { ArgsDeclaration, FlagsOf } from '../command-line/arguments/declaration.js'
 import { anyText, emptyMeans, parseInt64, textOf } from '../command-line/arguments/flag-values.js'
 import { declareCheckFlags } from '../command-line/flags/check-flags.js'
-import {
-  encryptionConfigFlag,
-  managedFieldsFlag,
-  parseDecodeOptions,
-} from '../command-line/flags/decode-flags.js'
+import { decodeFlags } from '../command-line/flags/decode-flags.js'
 import { consistency } from '../command-line/flags/etcdctl-choice.js'
 import {
   allKeysHint,
@@ -91,9 +86,7 @@ const declareArgs = (command: ArgsDeclaration) =>
       0n,
     )
     .option('--stream', 'stream the response from the server in chunks', false)
-    .option('--decode', decodeFlagHelp, false)
-    .option(...encryptionConfigFlag)
-    .option(...managedFieldsFlag)
+    .add(decodeFlags())
     .option(...fromFlag)
     .option(
       '--snapshot <file>',
@@ -221,7 +214,6 @@ export function parseGetOptions(flags: GetFlags, args: readonly string[]) {
     throw new UsageError(message, 'invalidArguments', flags.prefix ? allKeysHint : undefined)
   }
   checkRangeFlags(flags)
-  parseDecodeOptions(flags) // This only validates; the output format applies these flags.
   if (flags.keysOnly && flags.countOnly) {
     const message = '`--keys-only` and `--count-only` cannot be set at the same time, choose one'
     throw new UsageError(message)

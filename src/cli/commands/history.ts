@@ -5,18 +5,8 @@ import { childPrefix } from '../../data/keyspace/key-directory.js'
 import { formatChangeTime } from '../../data/keyspace/sources/time-spec.js'
 import { prefixRange } from '../../protocol/etcd/key-range.js'
 import type { Change } from '../../protocol/etcd/key-value-view.js'
-import {
-  argToBytes,
-  type CommandContext,
-  decodeFlagHelp,
-  defineCommand,
-  UsageError,
-} from '../command.js'
-import {
-  encryptionConfigFlag,
-  managedFieldsFlag,
-  parseDecodeOptions,
-} from '../command-line/flags/decode-flags.js'
+import { argToBytes, type CommandContext, defineCommand, UsageError } from '../command.js'
+import { decodeFlags } from '../command-line/flags/decode-flags.js'
 import { separatorFlag } from '../command-line/flags/source-flag.js'
 import {
   createHistoryWriter,
@@ -55,9 +45,7 @@ export const historyCommand = defineCommand({
     command
       .argument('<key|prefix/>', 'prefix')
       .option('--diff', 'print a diff of the value for each change', false)
-      .option('--decode', decodeFlagHelp, false)
-      .option(...encryptionConfigFlag)
-      .option(...managedFieldsFlag)
+      .add(decodeFlags())
       .option(...fromFlag)
       .option(
         '--since <moment>',
@@ -84,7 +72,7 @@ export const historyCommand = defineCommand({
     const isPrefix = childPrefix({ prefix: name, separator }).equals(name)
     const range = isPrefix ? prefixRange(name) : { key: name, range_end: Buffer.alloc(0) }
     const { diff: withDiff, who: withAuthors, from, since } = flags
-    const { shouldDecode } = parseDecodeOptions(flags)
+    const shouldDecode = flags.decode
     const isLiteral = values.literal === true
     return { name, separator, range, withDiff, shouldDecode, from, withAuthors, since, isLiteral }
   },

@@ -55,26 +55,21 @@ export interface ImportOptions extends PlanFlags, Pick<InputOptions, 'format' | 
 
 export const importCommand = defineCommand({
   declareArgs: (command) =>
-    declarePlanFlags(
-      command
-        .argument('<file>', 'path')
-        .option(
-          '--to-prefix <prefix>',
-          'write the keys under this prefix instead of the original',
-          anyPrefix,
-        )
-        .option('--if-absent', 'skip keys that already exist', false)
-        .option('--prune', 'delete keys under the prefix that are not in the file', false)
-        .option(
-          '--files',
-          'read a folder of plain files, not an export: each file is one key',
-          false,
-        )
-        .option(...inputFormatFlag)
-        .option(...listsFlag)
-        .option(...forceFlag)
-        .option('--separator <string>', 'separator that joins nested field names', '/'),
-    ),
+    command
+      .argument('<file>', 'path')
+      .option(
+        '--to-prefix <prefix>',
+        'write the keys under this prefix instead of the original',
+        anyPrefix,
+      )
+      .option('--if-absent', 'skip keys that already exist', false)
+      .option('--prune', 'delete keys under the prefix that are not in the file', false)
+      .option('--files', 'read a folder of plain files, not an export: each file is one key', false)
+      .option(...inputFormatFlag)
+      .option(...listsFlag)
+      .option(...forceFlag)
+      .option('--separator <string>', 'separator that joins nested field names', '/')
+      .add(declarePlanFlags),
   options(flags, args): ImportOptions {
     const file = requireOneArg(args, 'import needs one file name, or - for standard input')
     const { ifAbsent: onlyNew, files: acceptsPlainFolder, ...otherFlags } = flags

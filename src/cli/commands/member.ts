@@ -134,12 +134,11 @@ export const memberCommand = defineGroup({
           '--wal-dir <dir>',
           "with --data-dir, the member's WAL if it is elsewhere",
           textOf('path'),
-        ),
+        )
+        .needs('wal-dir', 'data-dir'),
     options(flags, args, line) {
       const peerUrlList = flags.peerUrls === '' ? [] : parsePeerUrls(flags.peerUrls)
       const { dataDir, walDir } = flags
-      if (walDir !== undefined && dataDir === undefined)
-        throw new UsageError('--wal-dir needs --data-dir')
       const dirs = dataDir === undefined ? undefined : { dataDir, walDir }
       return { ...parseRemovalOptions(flags, args, line), peerUrlList, dirs }
     },

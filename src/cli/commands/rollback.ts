@@ -45,30 +45,28 @@ import { fromFlag, openCommandSource, withSource } from '../runtime/sources/sour
 
 export const rollbackCommand = defineCommand({
   declareArgs: (command) =>
-    declarePlanFlags(
-      command
-        .argument('[prefix]', 'prefix')
-        .option(...fromFlag)
-        .option(
-          '--changes <revisions>',
-          'undo these revisions, e.g. 1835-1841',
-          parseRevisionRanges,
-        )
-        .option(
-          '--fingerprint <hash>',
-          'with --changes: fail unless the changes match this hash from a printed undo command',
-        )
-        .option(
-          '--moved-from <prefix>',
-          'with --changes: undo a `copy --move`; give the prefix that the keys had before the move',
-        )
-        .option('--deleted', 'restore only the keys that no longer exist', false)
-        .option(...sinceFlag)
-        .option('--prune', 'delete keys that do not exist in the source', false)
-        .option('--force', 'prune even if the prefix is empty or ends with the separator', false)
-        .option(...folderPrefixFlag)
-        .option(...separatorFlag),
-    ),
+    command
+      .argument('[prefix]', 'prefix')
+      .option(...fromFlag)
+      .option('--changes <revisions>', 'undo these revisions, e.g. 1835-1841', parseRevisionRanges)
+      .option(
+        '--fingerprint <hash>',
+        'with --changes: fail unless the changes match this hash from a printed undo command',
+      )
+      .needs('fingerprint', 'changes')
+      .option(
+        '--moved-from <prefix>',
+        'with --changes: undo a `copy --move`; give the prefix that the keys had before the move',
+      )
+      .needs('moved-from', 'changes')
+      .option('--deleted', 'restore only the keys that no longer exist', false)
+      .conflicts('deleted', ['changes', 'prune'])
+      .option(...sinceFlag)
+      .option('--prune', 'delete keys that do not exist in the source', false)
+      .option('--force', 'prune even if the prefix is empty or ends with the separator', false)
+      .option(...folderPrefixFlag)
+      .option(...separatorFlag)
+      .add(declarePlanFlags),
   options(flags, args) {
     const { from, changes, deleted, since, prune, movedFrom, fingerprint } = flags
     const planFlags: PlanFlags = flags
@@ -76,16 +74,7 @@ export const rollbackCommand = defineCommand({
     const directory = parseFolder(prefix, flags)
     checkDeletedFlags(flags)
     const move = movedFrom === undefined ? undefined : parseMove(movedFrom, directory)
-    if (move !== undefined && changes === undefined) {
-      throw new UsageError('--moved-from needs --changes')
-    }
-    if (fingerprint !== undefined && changes === undefined) {
-      throw new UsageError('--fingerprint needs --changes')
-    }
     if (deleted) {
-      if (changes !== undefined || prune) {
-        throw new UsageError('--deleted cannot be combined with --changes or --prune')
-      }
       if (args.length === 0) throw new UsageError(needsPrefixMessage('--deleted'))
       return { ...planFlags, directory, to: { deleted: { from, since } } }
     }

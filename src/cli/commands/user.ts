@@ -201,12 +201,10 @@ export const userCommand = defineGroup({
           '--wal-dir <string>',
           'WAL directory; default: member/wal in --data-dir',
           parseLocalPath,
-        ),
+        )
+        .needs('wal-dir', 'data-dir'),
     options(flags, args) {
       const { dataDir, walDir } = flags
-      if (dataDir === undefined && walDir !== undefined) {
-        throw new UsageError('--wal-dir requires --data-dir')
-      }
       const user = createUserOptionsParser('passwd')(undefined, args)
       return { ...user, password: passwordSourceOf(flags), dataDir, walDir }
     },

@@ -9,7 +9,6 @@ import {
   type CommandContext,
   type CommandLine,
   type DefinedCommand,
-  decodeFlagHelp,
   defineCommand,
   etcdctl,
   UsageError,
@@ -22,11 +21,7 @@ import {
   parseWholeNumber,
   textOf,
 } from '../command-line/arguments/flag-values.js'
-import {
-  encryptionConfigFlag,
-  managedFieldsFlag,
-  parseDecodeOptions,
-} from '../command-line/flags/decode-flags.js'
+import { decodeFlags } from '../command-line/flags/decode-flags.js'
 import { prefixFlag } from '../command-line/flags/range-flags.js'
 import { reportOutages } from '../runtime/waiting-notice.js'
 import { canceledError, explainSilentWatch, followWithHints } from './watch/hints.js'
@@ -53,9 +48,7 @@ const declareFlags = (command: ArgsDeclaration) =>
     .option('--prev-kv', 'also print the previous key and value', false)
     .option('--diff', 'print a diff of the value for each change, as history --diff does', false)
     .option('--progress-notify', 'request periodic progress notifications from the server', false)
-    .option('--decode', decodeFlagHelp, false)
-    .option(...encryptionConfigFlag)
-    .option(...managedFieldsFlag)
+    .add(decodeFlags())
     .option('--time', 'print the time at which each change was received')
     .option('--initial', 'start with the existing keys, each as a put', false)
     .option(
@@ -187,7 +180,6 @@ function parseOptions(
       hasArgs: positionals.length > 0,
     }
   }
-  parseDecodeOptions(flags) // Only validates; `ctx.out.loadDecoder()` reads these flags.
   const parsed = parseWatchOptions(flags, { positionals, positionalsBeforeSeparator }, environment)
   const watch = { ...parsed, withTime: flags.time }
   const { initial, state: stateFile, only, count: eventCount } = flags

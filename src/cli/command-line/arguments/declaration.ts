@@ -48,6 +48,10 @@ export interface ArgsDeclaration<Flags = unknown> {
     parseValue: (text: string, previous: Value) => Value,
     defaultValue: Value,
   ): ArgsDeclaration<Flags & FlagProperty<F, Value>>
+  /** Declares flags that several commands share. */
+  add<Other>(
+    declare: (command: ArgsDeclaration) => ArgsDeclaration<Other>,
+  ): ArgsDeclaration<Flags & Other>
   /** Refuses the flag `name` together with any of `others`. `reason` says what `name` does. */
   conflicts(name: string, others: string[], reason?: string): ArgsDeclaration<Flags>
   /** Refuses the flag `name` without the flag `other`. */
@@ -94,6 +98,7 @@ export const toArgsDeclarer =
           command.argument(syntax, '', typeof kind === 'function' ? kind : kind && textOf(kind)),
         ),
       option: (...args: [string, string]) => chain(command.option(...args)),
+      add: (declareShared) => chain(declareShared(declaration)),
       conflicts: (name, conflictsWith, conflictReason) =>
         addRules(name, { conflictsWith, conflictReason }),
       needs: (name, neededFlag) => addRules(name, { neededFlag }),

@@ -3,18 +3,14 @@
 // values. --show-managed-fields has the same meaning as in kubectl.
 
 import type { Files } from '../../../platform/files/files.js'
-import { UsageError } from '../../errors.js'
 import type { ValueDecoder } from '../../output/text/decode.js'
+import type { ArgsDeclaration } from '../arguments/declaration.js'
 import { textOf } from '../arguments/flag-values.js'
 
 export interface DecodeFlags {
   decode?: boolean | undefined
   encryptionProviderConfig?: string | undefined
   showManagedFields?: boolean | undefined
-}
-
-export interface DecodeOptions {
-  shouldDecode: boolean
 }
 
 /** The arguments of `option()` that declare --encryption-provider-config. */
@@ -24,24 +20,19 @@ export const encryptionConfigFlag = [
   textOf('path'),
 ] as const
 
-/** The arguments of `option()` that declare --show-managed-fields. */
-export const managedFieldsFlag = [
-  '--show-managed-fields',
-  'with --decode: show the managedFields of Kubernetes objects',
-] as const
-
-/** Validates the decode flags and converts them to options. */
-export function parseDecodeOptions({
-  decode = false,
-  encryptionProviderConfig,
-  showManagedFields,
-}: DecodeFlags): DecodeOptions {
-  if (!decode && encryptionProviderConfig !== undefined) {
-    throw new UsageError('--encryption-provider-config needs --decode')
-  }
-  if (!decode && showManagedFields) throw new UsageError('--show-managed-fields needs --decode')
-  return { shouldDecode: decode }
-}
+/** Declares the three flags, which `ctx.out.loadDecoder()` reads. `help` describes --decode. */
+export const decodeFlags =
+  (help = 'print Kubernetes objects as YAML, indent JSON, and hex-dump binary values') =>
+  (command: ArgsDeclaration) =>
+    command
+      .option('--decode', help, false)
+      .option(...encryptionConfigFlag)
+      .option(
+        '--show-managed-fields',
+        'with --decode: show the managedFields of Kubernetes objects',
+      )
+      .needs('encryption-provider-config', 'decode')
+      .needs('show-managed-fields', 'decode')
 
 /**
  * Loads the value decoder that the flags describe.

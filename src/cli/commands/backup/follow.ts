@@ -58,34 +58,29 @@ const maxReadAheadBytes = 2 * 1024 * 1024
 
 export const followCommand = defineCommand({
   declareArgs: (command) =>
-    declareLogFlags(
-      command
-        .argument('<folder>', 'path')
-        .option(
-          '--snapshot-every <duration>',
-          'interval between snapshots (default 1d)',
-          parseLongDurationMs,
-        )
-        .option(
-          '--upload-every <duration>',
-          'interval between uploads to S3 (default 5s)',
-          parseLongDurationMs,
-        )
-        .option(
-          '--keep-for <duration>',
-          'remove data older than this (e.g. 14d)',
-          parseLongDurationMs,
-        )
-        .option(
-          '--single-writer',
-          'allow S3 without conditional writes; you must ensure a single writer',
-        )
-        .option(
-          '--metrics <address>',
-          'serve Prometheus metrics at HOST:PORT/metrics',
-          optionalText,
-        ),
-    ),
+    command
+      .argument('<folder>', 'path')
+      .option(
+        '--snapshot-every <duration>',
+        'interval between snapshots (default 1d)',
+        parseLongDurationMs,
+      )
+      .option(
+        '--upload-every <duration>',
+        'interval between uploads to S3 (default 5s)',
+        parseLongDurationMs,
+      )
+      .option(
+        '--keep-for <duration>',
+        'remove data older than this (e.g. 14d)',
+        parseLongDurationMs,
+      )
+      .option(
+        '--single-writer',
+        'allow S3 without conditional writes; you must ensure a single writer',
+      )
+      .option('--metrics <address>', 'serve Prometheus metrics at HOST:PORT/metrics', optionalText)
+      .add(declareLogFlags),
   options: parseFollowOptions,
   formats: 'any',
   isLongRunning: true,

@@ -31,12 +31,14 @@ export const declareDestinationFlags = <Flags>(command: ArgsDeclaration<Flags>) 
     )
 
 export const declareMirrorArgs = <Flags>(command: ArgsDeclaration<Flags>) =>
-  declareDestinationFlags(
-    command.argument('<prefix>', 'prefix').argument('[new-prefix]', 'prefix'),
-  ).option(
-    '--separator <string>',
-    'separator between key path segments (default: the stored setting, or /)',
-  )
+  command
+    .argument('<prefix>', 'prefix')
+    .argument('[new-prefix]', 'prefix')
+    .add(declareDestinationFlags)
+    .option(
+      '--separator <string>',
+      'separator between key path segments (default: the stored setting, or /)',
+    )
 
 export const declareLeasesFlag = <Flags>(command: ArgsDeclaration<Flags>) =>
   command.option(

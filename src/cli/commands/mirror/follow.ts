@@ -43,13 +43,10 @@ interface FollowOptions extends MirrorOptions {
 
 export const mirrorFollowCommand = defineCommand({
   declareArgs: (command) =>
-    declareLogFlags(
-      declareLeasesFlag(declareMirrorArgs(command)).option(
-        '--metrics <address>',
-        'serve Prometheus metrics at HOST:PORT/metrics',
-        optionalText,
-      ),
-    ),
+    declareMirrorArgs(command)
+      .add(declareLeasesFlag)
+      .option('--metrics <address>', 'serve Prometheus metrics at HOST:PORT/metrics', optionalText)
+      .add(declareLogFlags),
   options: (flags, args) => ({
     ...parseMirrorOptions(flags, args),
     leases: flags.leases,

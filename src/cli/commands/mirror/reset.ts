@@ -16,7 +16,8 @@ import { formatMirrorCommand } from './command-lines.js'
 
 export const resetCommand = defineCommand({
   declareArgs: (command) =>
-    declareLeasesFlag(declareMirrorArgs(command))
+    declareMirrorArgs(command)
+      .add(declareLeasesFlag)
       .option('--dry-run', 'print the changes without applying them', false)
       .option('--diff', 'with --dry-run: also print a diff of each value', false)
       .option('--yes', 'do not ask for confirmation', false),

@@ -41,11 +41,14 @@ interface StatusRow
 
 export const mirrorStatusCommand = defineCommand({
   declareArgs: (command) =>
-    declareDestinationFlags(command.argument('[prefix]', 'prefix')).option(
-      '--max-lag <duration>',
-      'fail if a mirror is promoted, or further behind than this (e.g. 1m)',
-      parseLongDurationMs,
-    ),
+    command
+      .argument('[prefix]', 'prefix')
+      .add(declareDestinationFlags)
+      .option(
+        '--max-lag <duration>',
+        'fail if a mirror is promoted, or further behind than this (e.g. 1m)',
+        parseLongDurationMs,
+      ),
   options(flags, [prefix]) {
     const listsAll = prefix === undefined && flags.positionKey === undefined
     const request = { ...parseDestinationOptions(flags), destinationPrefix: prefix ?? '' }

@@ -110,6 +110,7 @@ const declareFlags = (command: ArgsDeclaration) =>
     )
     .option('--replace', 'restore into an existing --data-dir, and keep its old files', false)
     .option('--force', 'with --replace: continue even if a subfolder has a member', false)
+    .needs('force', 'replace')
     .option(...yesFlag)
     .option('--initial-memory-map-size <uint>', 'accepted and ignored', parseUint64, memoryMapBytes)
 
@@ -163,7 +164,6 @@ function parseRestoreOptions(
   const file = requireOneArg(args, 'snapshot restore requires exactly one argument')
   // etcdutl reads an empty directory as NAME.etcd, but never replaces what is there.
   if (flags.replace && values.dataDir === '') throw emptyValueError('data-dir')
-  if (flags.force && !flags.replace) throw new UsageError('--force needs --replace')
   const { dataDir, walDir, name, initialCluster, initialClusterToken } = flags
   const { initialAdvertisePeerUrls, skipHashCheck, markCompacted } = flags
   const restore = {

@@ -66,11 +66,13 @@ const declareFlags = (command: ArgsDeclaration) =>
       'with --salvage, a WAL outside the data directory, or one that continues the snapshot',
       textOf('path'),
     )
+    .needs('wal-dir', 'salvage')
     .option(
       '--include-uncommitted',
       'with --salvage, also apply the WAL entries that the member does not know to be committed',
       false,
     )
+    .needs('include-uncommitted', 'salvage')
     .option('--if-absent', 'save only if the file does not exist; else exit with code 7', false)
     .option(
       '--keep <count>',
@@ -84,6 +86,7 @@ const declareFlags = (command: ArgsDeclaration) =>
       'l',
     )
     .option(...yesFlag)
+    .needs('yes', 'from')
     .conflicts('keep', ['from', 'if-absent'])
     .conflicts('consistency', ['keep', 'from'])
 
@@ -163,9 +166,6 @@ function parseSaveOptions(
   args: readonly string[],
 ): SaveOptions {
   const { from, yes, ifAbsent, salvage, walDir, includeUncommitted: includesUncommitted } = flags
-  if (yes && from === undefined) throw new UsageError('--yes needs --from')
-  if (walDir !== undefined && !salvage) throw new UsageError('--wal-dir needs --salvage')
-  if (includesUncommitted && !salvage) throw new UsageError('--include-uncommitted needs --salvage')
   if (ifAbsent && args[0] === standardOutput) throw new UsageError('--if-absent needs a file')
   const damaged = salvage
     ? { path: parseSalvagePath(from), walDir, includesUncommitted }
