@@ -117,7 +117,7 @@ test.each([80, 160])('the screens at %i columns', async (columns) => {
     await command.code
     expect(command.shown().match(/Hint/g)).toHaveLength(1)
   }
-  const file = new URL(`../../../../fixtures/silence/${columns}-columns.txt`, import.meta.url)
+  const file = new URL(`../../../fixtures/silence/${columns}-columns.txt`, import.meta.url)
   expectGolden(screens.join('\n'), file)
 })
 

@@ -80,7 +80,12 @@ const conflicts = commands.flatMap(({ path, flags }) =>
 )
 
 /** The values for the flags that do not accept 1. */
-const validValues: Record<string, string> = { timeout: '1s', consistency: 's', 'min-free': '1%' }
+const validValues: Record<string, string> = {
+  timeout: '1s',
+  consistency: 's',
+  'min-free': '1%',
+  changes: '1-2',
+}
 
 test.each(conflicts)('%s refuses --%s with --%s', async (path, name, other) => {
   const flags = [name, other].map((flag = '') => `--${flag}=${validValues[flag] ?? 1}`)

@@ -63,7 +63,8 @@ const emptinessPattern = /empty|not provided|name not found|not granted|""|[a-z]
 
 /** An empty key is a key or a prefix, and an empty program fails to start like any unknown one. */
 const isDeclared = (parse): boolean =>
-  parse?.emptyMeaning !== undefined || ['key', 'childCommand', 'commandName'].includes(parse?.kind)
+  parse?.emptyMeaning !== undefined ||
+  ['key', 'prefix', 'rangeEnd', 'childCommand', 'commandName'].includes(parse?.kind)
 
 const split = (text = ''): string[] =>
   text.split(/(?<!\\) /).flatMap((arg) => arg.replaceAll('\\ ', ' ') || [])
