@@ -20,7 +20,7 @@ export interface TsctlOptions extends RunOptions {
  * in the first position is split, by `splitLine`. Any other string is one argument, and an array
  * is a list of arguments.
  */
-type Call = Args | [...Args, TsctlOptions]
+type Call = Args | [...Args, TsctlOptions | undefined]
 type Args = (string | readonly string[])[]
 
 /** `toEqual` compares the three fields and ignores the getters. */
@@ -35,6 +35,11 @@ export class TsctlResult {
     this.stdout = run.stdout.toString()
     this.stderr = run.stderr
     this.#run = run
+  }
+
+  /** The complete lines of standard output, without their line breaks. */
+  get lines(): string[] {
+    return this.stdout.split('\n').slice(0, -1)
   }
 
   /** Standard output before it is decoded as UTF-8. */
@@ -62,6 +67,8 @@ export interface Tsctl {
    * compare, such as `0 | OK`. Empty parts are omitted.
    */
   summary(...call: Call): Promise<string>
+  /** Replaces the default placeholders in a text, such as an expected message. */
+  fill(text: string): string
 }
 
 /**
@@ -69,9 +76,11 @@ export interface Tsctl {
  * hook has run. The options of a call replace the defaults, except that `env` adds to them.
  */
 export function createTsctl(defaults: TsctlOptions | (() => TsctlOptions) = {}): Tsctl {
+  const readDefaults = () => (typeof defaults === 'function' ? defaults() : defaults)
+
   async function tsctl(...call: Call): Promise<TsctlResult> {
     const { args, options } = parseCall(call)
-    const shared = typeof defaults === 'function' ? defaults() : defaults
+    const shared = readDefaults()
     const { server, placeholders = {}, ...runOptions } = { ...shared, ...options }
     const endpoint = typeof server === 'string' ? server : server?.endpoint
     const env = {
@@ -95,7 +104,9 @@ export function createTsctl(defaults: TsctlOptions | (() => TsctlOptions) = {}):
     return parts.filter((part) => part !== '').join(' | ')
   }
 
-  return Object.assign(tsctl, { ok, summary })
+  const fill = (text: string): string => fillPlaceholders(text, readDefaults().placeholders ?? {})
+
+  return Object.assign(tsctl, { ok, summary, fill })
 }
 
 function parseCall(call: Call): { args: string[]; options: TsctlOptions } {
