@@ -2,20 +2,24 @@
 // is followed to see that it does what the user meant.
 import { mkdir } from 'node:fs/promises'
 import path from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { replaceCalls } from '../../src/connection/channel/replace-calls.js'
 import { connect } from '../../src/connection/connect.js'
 import { type Clock, systemClock } from '../../src/platform/time/clock.js'
 import { startSyntheticBackup } from '../support/backups/synthetic-backup.js'
 import { liveRun } from '../support/cli/live-run.js'
+import { createMistakeRunner, type Mistake } from '../support/cli/mistakes.js'
 import { lastLine, type RunOptions, run } from '../support/cli/run.js'
-import { type ContextsFixture, withContexts } from '../support/cli/with-contexts.js'
+import { createTsctl, splitLine } from '../support/cli/tsctl.js'
+import { withContexts } from '../support/cli/with-contexts.js'
 import { connected } from '../support/clients/connecting.js'
 import { tlsFixture } from '../support/network/tls-fixture.js'
-import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
+import { suiteResource } from '../support/runner/suite-resource.js'
+import { startEmbedded } from '../support/servers/embedded.js'
+import { suiteServer } from '../support/servers/suite-server.js'
 
-let server: EmbeddedServer
-let contexts: ContextsFixture
+const server = suiteServer()
+const contexts = suiteResource(() => withContexts())
 /** The texts that stand for the capitalized words of a command line. */
 const names: Record<string, string> = {
   PEM: '-----BEGIN EXAMPLE KEY-----\nc2VjcmV0LWJvZHk\n-----END EXAMPLE KEY-----',
@@ -24,24 +28,20 @@ const names: Record<string, string> = {
   LONG: `--${'x'.repeat(80)}c2VjcmV0`,
 }
 
-const expand = (text: string): string => text.replace(/\b[A-Z_]{3,}\b/g, (it) => names[it] ?? it)
-
-/** Splits a command line whose only quotes surround whole arguments. */
-const split = (line: string): string[] =>
-  line.split(' ').map((arg) => expand(arg.replace(/^'(.*)'$/, '$1')))
-
-const tsctl = (line: string, options: RunOptions = {}) =>
-  contexts.run(split(line), { connection: 'real', ...options })
+const tsctl = createTsctl(() => ({ env: contexts.env, placeholders: names }))
+const { runRefused, testMistakes } = createMistakeRunner({
+  tsctl,
+  scene: () => ({ server, contexts }),
+  secret: 'c2VjcmV0',
+})
 
 const outputOf = async (line: string, options?: RunOptions) => {
   const { code, stdout, stderr } = await tsctl(line, options)
   expect([code, stderr]).toEqual([0, ''])
-  return `${stdout}`
+  return stdout
 }
 
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  contexts = await withContexts()
   const backup = path.join(contexts.folder, 'backup')
   await mkdir(backup)
   await tsctl(
@@ -56,15 +56,12 @@ beforeAll(async () => {
   await tsctl('compaction 6')
   // The server might choose an ID that looks rounded, which gets another hint.
   names.LEASE = '7405a2e272c24e29'
+  names.HEX_LEASE = `0x${names.LEASE}`
   names.LEASE_NUMBER = `${BigInt(`0x${names.LEASE}`)}`
   await using connection = await connected(server.endpoint)
   await connection.lease.leaseGrant({ ID: names.LEASE_NUMBER, TTL: '3600' })
   names.MEMBER = (await outputOf('member list --columns id')).trim()
   names.MEMBER_NUMBER = `${BigInt(`0x${names.MEMBER}`)}`
-})
-afterAll(async () => {
-  contexts[Symbol.dispose]()
-  await server[Symbol.asyncDispose]()
 })
 
 const terminal = { columns: 500 }
@@ -75,15 +72,12 @@ const outputs: [string, RunOptions][] = [
 
 /** Runs a command line with --strict in a pipe, and checks that it fails and changes nothing. */
 async function expectStrictFailure(line: string, code: number, options?: RunOptions) {
-  const readKeys = () => outputOf("get '' --prefix -w jsonl")
-  const before = await readKeys()
-  const result = await tsctl(`--strict ${line}`, options)
-  expect([result.code, await readKeys()], result.stderr).toEqual([code, before])
+  const result = await runRefused(`--strict ${line}`, options)
+  expect(result.code, result.stderr).toBe(code)
   return result.stderr
 }
 
-/** A mistake, its exit code, the advice, the command that follows it, and part of its output. */
-const failures: [string, number, string, string, string][] = [
+const failures: Mistake[] = [
   [
     'put /pem PEM',
     1,
@@ -164,7 +158,7 @@ const failures: [string, number, string, string, string][] = [
     'txn --if lease("/app/a")\t!=\t"LEASE" --then GET_REQUEST',
     'SUCCESS',
   ],
-  ['put /l 1 --lease 0xLEASE', 128, 'one is LEASE\nError', 'put /l 1 --lease LEASE', 'OK'],
+  ['put /l 1 --lease HEX_LEASE', 128, 'one is LEASE\nError', 'put /l 1 --lease LEASE', 'OK'],
   ['move-leader MEMBER_NUMBER', 128, 'one is MEMBER\nError', 'move-leader MEMBER', 'MEMBER'],
   [
     'move-leader defualt',
@@ -189,23 +183,12 @@ test('`del --prefix` without a key does not suggest all keys', async () => {
   expect((await tsctl('del --prefix', { terminal })).stderr).not.toContain('""')
 })
 
-test.each(failures)('`%s` keeps its exit code with --strict', async (mistake, code, advice) => {
-  const stderr = await expectStrictFailure(mistake.replace('0xLEASE', `0x${names.LEASE}`), code)
-  expect(stderr).toContain(expand(advice))
+describe('with --strict, the exit code stays', () => {
+  testMistakes(failures.map(([line, code, advice]) => [`--strict ${line}`, code, advice]))
 })
 
 describe.each(outputs)('%s', (_name, output) => {
-  test.each(failures)('%s', async (mistake, code, advice, remedy, result) => {
-    const failed = await tsctl(mistake.replace('0xLEASE', `0x${names.LEASE}`), output)
-    expect([failed.code, `${failed.stdout}`]).toEqual([code, ''])
-    expect(failed.stderr.replaceAll(/\p{Cc}\[\d+m/gu, '')).toContain(expand(advice))
-    expect(failed.stderr).not.toContain('c2VjcmV0')
-    const followed = await tsctl(remedy)
-    expect([followed.code, `${followed.stdout}`]).toEqual([
-      0,
-      expect.stringContaining(expand(result)),
-    ])
-  })
+  testMistakes(failures, { wrong: output })
 
   test('the flags that replace those of API v2 connect to a server that needs them', async () => {
     const config = {
@@ -223,7 +206,7 @@ describe.each(outputs)('%s', (_name, output) => {
       expect(code).toBe(1)
       flags.push(`${/\t(--\w+)\n/.exec(stderr)?.[1]}=${tlsFixture(file)}`)
     }
-    const result = await contexts.run([...flags, 'put', 'a', '1'], { connection: 'real' })
+    const result = await tsctl(flags, 'put', 'a', '1')
     expect([result.code, `${result.stdout}`, result.stderr]).toEqual([0, 'OK\n', ''])
   })
 
@@ -278,9 +261,9 @@ test.each([['del /app/ --dry-run', '2 keys are below /app/']])(
   '`%s` succeeds, with a hint only in a terminal, and fails with --strict',
   async (line, hint) => {
     const refusal = await expectStrictFailure(line, 1)
-    expect(refusal).toContain(expand(hint))
+    expect(refusal).toContain(hint)
     const { code, stdout, stderr } = await tsctl(line, { terminal })
-    expect([code, stderr]).toEqual([0, expect.stringContaining(expand(hint))])
+    expect([code, stderr]).toEqual([0, expect.stringContaining(hint)])
     expect(await outputOf(line)).toBe(`${stdout}`)
     expect((await tsctl(line, { terminal, program: 'etcdctl', env: direct() })).stderr).toBe('')
   },
@@ -323,12 +306,12 @@ test.each([
   ['txn', '\nput /typed text\n\n\n', /^Hint: reading comparisons, .*adds\s+prompts\n$/s],
   ['import - --format env --to-prefix /in --yes', 'A=1\n', /^Hint: reading standard input/],
 ])('`%s` says what it reads from a terminal', async (line, input, notice) => {
-  const command = liveRun(split(line), direct(), { isTerminal: true, hasKeyboard: true })
+  const command = liveRun(splitLine(line), direct(), { isTerminal: true, hasKeyboard: true })
   await command.waitForOutput(notice)
   command.type(input)
   command.endInput()
   expect(await command.code).toBe(0)
-  const redirected = liveRun(split(line), direct(), { isTerminal: true })
+  const redirected = liveRun(splitLine(line), direct(), { isTerminal: true })
   redirected.type(input)
   redirected.endInput()
   expect([await redirected.code, redirected.stderr()]).toEqual([
@@ -367,7 +350,7 @@ function startWaiting(line: string, { hasScreen = true } = {}) {
     },
   }
   const calls: string[] = []
-  const command = liveRun(split(line), direct(), {
+  const command = liveRun(splitLine(line), direct(), {
     isTerminal: true,
     hasScreen,
     clock,

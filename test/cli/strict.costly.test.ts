@@ -1,57 +1,54 @@
 // Tests --strict and TSCTL_STRICT in a pipe. A likely mistake ends the command with exit code 1
 // before it changes anything, whereas cautions and correct commands are as without the switch.
-import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { lastLine, type RunOptions } from '../support/cli/run.js'
-import { type ContextsFixture, withContexts } from '../support/cli/with-contexts.js'
-import { type EmbeddedServer, startEmbedded } from '../support/servers/embedded.js'
-import { readStoredState } from '../support/servers/stored-state.js'
+import { beforeAll, describe, expect, test } from 'vitest'
+import { createMistakeRunner, type Mistake } from '../support/cli/mistakes.js'
+import { lastLine } from '../support/cli/run.js'
+import { createTsctl, splitLine } from '../support/cli/tsctl.js'
+import { withContexts } from '../support/cli/with-contexts.js'
+import { suiteResource } from '../support/runner/suite-resource.js'
+import { startEmbedded } from '../support/servers/embedded.js'
+import { suiteServer } from '../support/servers/suite-server.js'
 import { runWithFastPath } from './fast-path/run.js'
 
-let server: EmbeddedServer
-let other: EmbeddedServer
-let contexts: ContextsFixture
+const server = suiteServer()
+const other = suiteServer({ config: { initialClusterToken: 'other' } })
+const contexts = suiteResource(() =>
+  withContexts(
+    `current: dev\ncontexts:\n  dev:\n    endpoints: [${server.endpoint}]\n` +
+      `  typo:\n    endpoints: [${server.endpoint}]\n    readOnyl: true\n`,
+  ),
+)
 const inFolder = (name: string): string => path.join(contexts.folder, name)
 
-/** DIR is a temporary folder, and JOB a command that creates the file DIR/started. */
-const argsOf = (line: string): string[] =>
-  [...line.matchAll(/'([^']*)'|\S+/g)].flatMap(([arg, quoted]) =>
-    arg === 'JOB'
-      ? [process.execPath, '-e', 'fs.writeFileSync(process.argv[1], "")', inFolder('started')]
-      : (quoted ?? arg)
-          .replace('NODE', process.execPath)
-          .replace('DIR', contexts.folder)
-          .replace('BOTH', `${server.endpoint},${other.endpoint}`),
-  )
+const tsctl = createTsctl(() => ({
+  env: contexts.env,
+  placeholders: {
+    NODE: process.execPath,
+    DIR: contexts.folder,
+    BOTH: `${server.endpoint},${other.endpoint}`,
+  },
+}))
+const { readState, testMistakes, testCorrectLines } = createMistakeRunner({
+  tsctl,
+  scene: () => ({ server, contexts }),
+})
 
-const tsctl = (line: string, options: RunOptions = {}) =>
-  contexts.run(argsOf(line), { connection: 'real', ...options })
-
-async function outputOf(line: string, options?: RunOptions) {
-  const result = await tsctl(line, options)
-  expect(result.code, result.stderr).toBe(0)
-  return `${result.stdout}`
-}
-
+/** This command creates a file, so a refusal that has started it has changed the state. */
+const job = `NODE -e 'fs.writeFileSync(process.argv[1], "")' DIR/started`
 const strict = { env: { TSCTL_STRICT: '1' } }
 
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  other = await startEmbedded({ storage: 'memory', config: { initialClusterToken: 'other' } })
-  contexts = await withContexts(
-    `current: dev\ncontexts:\n  dev:\n    endpoints: [${server.endpoint}]\n` +
-      `  typo:\n    endpoints: [${server.endpoint}]\n    readOnyl: true\n`,
-  )
   for (const args of ['/old/a 1', '/old/a 2', '/app/db/host db1', '/site/.htpasswd x'])
-    await outputOf(`put ${args}`)
-  await outputOf('compaction 5')
-  await outputOf('put /job {"state":"done"}')
-  await outputOf('snapshot save DIR/s.db')
-  writeFileSync(inFolder('none.jsonl'), await outputOf('export /none'))
-  await outputOf('put /leased/a 1')
-  await outputOf('put /leased/b 1 --ttl 6000')
-  await outputOf('put /registry/secrets/a/b k8s:enc:aescbc:v1:key1:0123456789abcdef')
+    await tsctl.ok(`put ${args}`)
+  await tsctl.ok('compaction 5')
+  await tsctl.ok('put /job {"state":"done"}')
+  await tsctl.ok('snapshot save DIR/s.db')
+  writeFileSync(inFolder('none.jsonl'), await tsctl.ok('export /none'))
+  await tsctl.ok('put /leased/a 1')
+  await tsctl.ok('put /leased/b 1 --ttl 6000')
+  await tsctl.ok('put /registry/secrets/a/b k8s:enc:aescbc:v1:key1:0123456789abcdef')
   mkdirSync(inFolder('site'))
   writeFileSync(inFolder('site/.htpasswd'), 'y')
   writeFileSync(inFolder('site/index'), 'z')
@@ -60,20 +57,9 @@ beforeAll(async () => {
   writeFileSync(inFolder('empty.js'), '')
   symlinkSync(inFolder('value'), inFolder('link'))
 })
-afterAll(async () => {
-  contexts[Symbol.dispose]()
-  await server[Symbol.asyncDispose]()
-  await other[Symbol.asyncDispose]()
-})
 
-const readState = () => [
-  readStoredState(server),
-  contexts.text(),
-  readdirSync(contexts.folder, { recursive: true }).sort(),
-]
-
-test.each([
-  ['put /k @DIR/value --while -- JOB', 'is stored as text'],
+const likelyMistakes = [
+  [`put /k @DIR/value --while -- ${job}`, 'is stored as text'],
   ['del /app/', '1 key is below /app/'],
   ["txn --then 'put /k 1' --then 'del /app/'", 'add --prefix'],
   ["txn --then 'del /app/*'", 'no wildcards'],
@@ -91,10 +77,10 @@ test.each([
   ['wait /app/ --timeout 1ms', 'add --prefix'],
   ['wait /app/ --timeout 0', 'add --prefix'],
   ['watch /app/ --count 1 --timeout 1ms', 'add --prefix'],
-  ['watch /app/ -- JOB', 'add --prefix'],
+  [`watch /app/ -- ${job}`, 'add --prefix'],
   ['context set dev --unprotect /none/', 'has no effect'],
-  ['env /app --only DB_HOST,DB_PASSWORD -- JOB', 'no key for DB_PASSWORD'],
-  ['lock --ttl 0 name -- JOB', 'is not positive'],
+  [`env /app --only DB_HOST,DB_PASSWORD -- ${job}`, 'no key for DB_PASSWORD'],
+  [`lock --ttl 0 name -- ${job}`, 'is not positive'],
   ...['', '--format env', '--nested', '--to-dir DIR/none'].map((it) => [
     `export /none ${it}`,
     'no keys',
@@ -107,12 +93,12 @@ test.each([
   ['copy /none /new', 'has no keys below "/none"'],
   ['endpoint status --endpoints BOTH', 'clusters'],
   ['auth who-can read /app', 'authentication is disabled'],
-])('`%s` fails, and changes nothing', async (line, notice) => {
-  const before = readState()
-  const { code, stderr } = await tsctl(line, strict)
-  expect([code, stderr]).toEqual([1, expect.stringContaining(notice)])
-  expect(readState()).toEqual(before)
-})
+]
+
+testMistakes(
+  likelyMistakes.map(([line, notice]): Mistake => [line, 1, notice]),
+  { wrong: strict, mayPrint: true },
+)
 
 test.each([
   ['', { TSCTL_STRICT: '1' }, 'TSCTL_STRICT'],
@@ -130,7 +116,7 @@ test('the requests of `watch -i` are checked', async () => {
   expect([code, stderr]).toEqual([1, expect.stringContaining('--prefix')])
 })
 
-test.each([
+const correctLines = [
   'del /app/ --strict=false',
   'get /app/ --prefix=false',
   'env /app NODE DIR/empty.js one two',
@@ -149,9 +135,9 @@ test.each([
   ...['error!=', 'state=run*', 'state="failed"', 'state2=x'].map(
     (it) => `get /job --where value.${it}`,
   ),
-])('`%s` succeeds', async (line) => {
-  await outputOf(line, strict)
-})
+]
+
+testCorrectLines(correctLines, strict)
 
 test.each([
   ...['get /none --exit-code', 'get /x /y --exit-code', 'diff /app /none --exit-code'],
@@ -173,10 +159,10 @@ test('copy --move moves nothing if it would leave a key that the user may not re
     ...['/a/', '/b'].map((prefix) => `role grant-permission app readwrite ${prefix} --prefix`),
     'auth enable',
   ])
-    await outputOf(`${at} ${line}`)
+    await tsctl.ok(`${at} ${line}`)
   const { code, stderr } = await tsctl(`${at} --user ann:pw copy /a /b --move --yes`, strict)
   expect([code, stderr]).toEqual([1, expect.stringMatching(/may not read.*makes this an error/s)])
-  expect(await outputOf(`${at} --user root:pw find /`)).toBe('/a\n/a/1\n')
+  expect(await tsctl.ok(`${at} --user root:pw find /`)).toBe('/a\n/a/1\n')
 })
 
 test('a user who may read only the keys of an export can compare it', async () => {
@@ -186,18 +172,18 @@ test('a user who may read only the keys of an export can compare it', async () =
     ...['put /app/a 1', 'user add root:pw', 'user add ann:pw', 'role add app'],
     ...['user grant-role ann app', 'role grant-permission app read /app/ --prefix', 'auth enable'],
   ])
-    await outputOf(`${at} ${line}`)
-  const stdin = await outputOf(`${at} --user ann:pw export /app/`)
-  expect(await outputOf(`${at} --user ann:pw diff --from - --exit-code --strict`, { stdin })).toBe(
+    await tsctl.ok(`${at} ${line}`)
+  const stdin = await tsctl.ok(`${at} --user ann:pw export /app/`)
+  expect(await tsctl.ok(`${at} --user ann:pw diff --from - --exit-code --strict`, { stdin })).toBe(
     '',
   )
 })
 
 test('rollback --deleted restores keys although others were created again', async () => {
   for (const line of ['put /r/a 1', 'put /r/b 2', 'del /r/ --prefix', 'put /r/a 3'])
-    await outputOf(line)
-  await outputOf('rollback /r --deleted', strict)
-  expect(await outputOf('get /r/ --prefix --print-value-only')).toBe('3\n2\n')
+    await tsctl.ok(line)
+  await tsctl.ok('rollback /r --deleted', strict)
+  expect(await tsctl.ok('get /r/ --prefix --print-value-only')).toBe('3\n2\n')
 })
 
 test('a value of TSCTL_STRICT that is no boolean does not turn the checks off', async () => {
@@ -206,7 +192,7 @@ test('a value of TSCTL_STRICT that is no boolean does not turn the checks off', 
 })
 
 test('a context does not save --strict', async () => {
-  await outputOf(`--strict context set new --endpoints ${server.endpoint}`, strict)
+  await tsctl.ok(`--strict context set new --endpoints ${server.endpoint}`, strict)
   expect(contexts.text()).not.toContain('strict')
 })
 
@@ -226,7 +212,7 @@ describe.each([
   ['the variable', [], strict.env],
 ])('the fast path with %s', (_name, flags, env) => {
   const fast = (line: string) =>
-    runWithFastPath([...flags, ...argsOf(line)], { env: { ...contexts.env, ...env } })
+    runWithFastPath([...flags, ...splitLine(line)], { env: { ...contexts.env, ...env } })
 
   test('completes correct commands', async () => {
     for (const line of ['put /fast 1', 'get /fast', 'del /fast'])

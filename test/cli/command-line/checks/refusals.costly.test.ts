@@ -3,57 +3,64 @@
 // starts on the fast path, as it does in a process.
 import { writeFileSync } from 'node:fs'
 import path from 'node:path'
-import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
+import { beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { tryFastPath } from '../../../../src/cli/fast-path/start.js'
 import { systemClock } from '../../../../src/platform/time/clock.js'
 import { liveRun } from '../../../support/cli/live-run.js'
+import {
+  createMistakeRunner,
+  type Line,
+  type Mistake,
+  toCall,
+} from '../../../support/cli/mistakes.js'
 import type { RunOptions } from '../../../support/cli/run.js'
-import { type ContextsFixture, withContexts } from '../../../support/cli/with-contexts.js'
-import { type EmbeddedServer, startEmbedded } from '../../../support/servers/embedded.js'
-import { readStoredState } from '../../../support/servers/stored-state.js'
+import { createTsctl, splitLine } from '../../../support/cli/tsctl.js'
+import { withContexts } from '../../../support/cli/with-contexts.js'
+import { suiteResource } from '../../../support/runner/suite-resource.js'
+import { startEmbedded } from '../../../support/servers/embedded.js'
+import { suiteServer } from '../../../support/servers/suite-server.js'
 import { runWithFastPath } from '../../fast-path/run.js'
 
 const caFile = path.join(import.meta.dirname, '../../../../fixtures/tls/ca.crt')
 
-let server: EmbeddedServer
-let contexts: ContextsFixture
+const server = suiteServer()
+const contexts = suiteResource(() => {
+  const at = `endpoints: [http://${server.endpoint}]`
+  return withContexts(
+    `current: dev\ncontexts:\n  dev:\n    ${at}\n  admin:\n    ${at}\n    user: root:pw\n`,
+  )
+})
 
-/** DIR is a temporary folder, URL the server, CA a certificate, and JOB an empty script. */
-function argsOf(line: string): string[] {
-  const names = {
+const tsctl = createTsctl(() => ({
+  env: contexts.env,
+  placeholders: {
     NODE: process.execPath,
     DIR: contexts.folder,
-    URL: `http://${server.endpoint}`,
+    SERVER: `http://${server.endpoint}`,
     CA: caFile,
-  }
-  const withJob = line.replace('JOB', 'NODE DIR/job.js')
-  return [...withJob.matchAll(/'([^']*)'|\S+/g)].map(([arg, quoted]) =>
-    (quoted ?? arg).replace(/NODE|DIR|URL|^CA$/, (name) => names[name]),
-  )
-}
+  },
+}))
+const { runRefused, testMistakes, testCorrectLines } = createMistakeRunner({
+  tsctl,
+  scene: () => ({ server, contexts }),
+  secret: 's3cret',
+  beforeRefusal: expectFastPathToDecline,
+})
 
-const tsctl = (line: string, options: RunOptions = {}) =>
-  contexts.run(argsOf(line), { connection: 'real', ...options })
-
-async function outputOf(line: string, options?: RunOptions) {
-  const { code, stdout, stderr } = await tsctl(line, options)
-  expect(code, `${line}: ${stderr}`).toBe(0)
-  return `${stdout}`
-}
+/** This command runs an empty script. */
+const job = 'NODE DIR/job.js'
 
 const allKeys = ['/app/a', '/dns/*/a', '/prod/billing/key', '/prod/shop/old', '/staging/shop/new']
 const listKeys = async () =>
-  (await outputOf("get '' --prefix --columns key")).split('\n').slice(0, -1)
+  (await tsctl.ok("get '' --prefix --columns key")).split('\n').slice(0, -1)
 
 async function resetKeys() {
-  await outputOf("del '' --prefix --yes")
-  await outputOf(`txn ${allKeys.map((key) => `--then 'put ${key} {"state":"done"}'`).join(' ')}`)
+  await tsctl.ok("del '' --prefix --yes")
+  await tsctl.ok(`txn ${allKeys.map((key) => `--then 'put ${key} {"state":"done"}'`).join(' ')}`)
 }
 
-/** Returns the exit code and standard error of a line that must change nothing. */
-async function refusalOf(line: string, options: RunOptions = {}) {
-  const before = readStoredState(server)
-  const fast = await tryFastPath(argsOf(line), {
+async function expectFastPathToDecline(line: string, options: RunOptions) {
+  const fast = await tryFastPath(splitLine(line).map(tsctl.fill), {
     env: { ...contexts.env, ...options.env },
     program: options.program ?? 'tsctl',
     clock: systemClock,
@@ -61,42 +68,32 @@ async function refusalOf(line: string, options: RunOptions = {}) {
     openStdout: () => expect.unreachable('the fast path has taken the line'),
   })
   expect(fast).toEqual({ isComplete: false, result: undefined })
-  const { code, stdout, stderr } = await tsctl(line, options)
-  expect([readStoredState(server), `${stdout}`]).toEqual([before, ''])
-  expect(stderr).not.toContain('s3cret')
+}
+
+/** Returns the exit code and standard error of a line that must change nothing. */
+async function refusalOf(line: string, options?: RunOptions) {
+  const { code, stdout, stderr } = await runRefused(line, options)
+  expect(stdout).toBe('')
   return `${code} ${stderr}`
 }
 
 beforeAll(async () => {
-  server = await startEmbedded({ storage: 'memory' })
-  const at = `endpoints: [http://${server.endpoint}]`
-  contexts = await withContexts(
-    `current: dev\ncontexts:\n  dev:\n    ${at}\n  admin:\n    ${at}\n    user: root:pw\n`,
-  )
   const files = { 'job.js': '', s3cret: 'data', 'shop.yaml': 'new: 1' }
   for (const [name, text] of Object.entries(files))
     writeFileSync(path.join(contexts.folder, name), text)
   await resetKeys()
   for (const line of ['role add app', 'role add root', 'user add ann:pw', 'snapshot save DIR/s.db'])
-    await outputOf(line)
-  writeFileSync(path.join(contexts.folder, 'shop.jsonl'), await outputOf('export /staging/shop/'))
+    await tsctl.ok(line)
+  writeFileSync(path.join(contexts.folder, 'shop.jsonl'), await tsctl.ok('export /staging/shop/'))
 })
 beforeEach(resetKeys)
-afterAll(async () => {
-  contexts[Symbol.dispose]()
-  await server[Symbol.asyncDispose]()
-})
 
-/** A line, or a line with its input and environment. */
-type Call = string | [line: string, options: RunOptions]
-const toCall = (call: Call): [string, RunOptions] => (typeof call === 'string' ? [call, {}] : call)
-const txn = (stdin: string, flags = ''): Call => [`txn ${flags}`, { stdin }]
-const withEnv = (env: Record<string, string>, line = 'put /k 1'): Call => [line, { env }]
+const txn = (stdin: string, flags = ''): Line => [`txn ${flags}`, { stdin }]
+const withEnv = (env: Record<string, string>, line = 'put /k 1'): Line => [line, { env }]
 const grant = (args: string) => `role grant-permission app read ${args}`
 const watch = (args: string) => `watch --initial --count 1 ${args}`
 
-/** The refused line, its exit code, a part of its message, and the line that follows the advice. */
-const refusals: [Call, number, string, Call][] = [
+const refusals: Mistake[] = [
   ["del '' --prefix", 7, 'add --yes', "del '' --prefix --yes"],
   ['del / --prefix --strict=false', 7, 'add --yes', 'del / --prefix --yes'],
   ["del '' --from-key", 7, 'add --yes', "del '' --from-key --yes"],
@@ -115,16 +112,16 @@ const refusals: [Call, number, string, Call][] = [
   ["put /k 1 ''", 128, 'shell variable', 'put /k 1'],
   ['put /k -- s3cret --ttl 600', 128, 'before the `--`', 'put /k --ttl 600 -- s3cret'],
   ['get /a /b /c', 128, '1 argument too many', 'get /a /b'],
-  ['endpoint health URL', 128, '--endpoints URL', 'endpoint health --endpoints URL'],
-  ['defrag m2', 128, '--endpoints URL', 'defrag --endpoints URL'],
+  ['endpoint health SERVER', 128, '--endpoints URL', 'endpoint health --endpoints SERVER'],
+  ['defrag m2', 128, '--endpoints URL', 'defrag --endpoints SERVER'],
   ['status admin', 128, '--context NAME', 'status --context dev --timeout 30s'],
   ['member list --cacert= s3cret', 128, '--cacert=VALUE', 'member list'],
-  [watch('/app/a echo hi'), 128, 'put `--` before it', watch('/app/a -- JOB')],
+  [watch('/app/a echo hi'), 128, 'put `--` before it', watch(`/app/a -- ${job}`)],
 
   [withEnv({ TSCTL_CONTEXT: '' }), 128, 'unset TSCTL_CONTEXT', withEnv({ TSCTL_CONTEXT: 'dev' })],
   [withEnv({ ETCDCTL_ENDPOINTS: '' }, 'get /k'), 128, 'unset ETCDCTL_ENDPOINTS', 'get /k'],
   ["put /k 1 --context admin --user ''", 128, '--user is empty', 'put /k 1 --context dev'],
-  ["put /k 1 --context ''", 128, 'add --endpoints', "put /k 1 --context '' --endpoints URL"],
+  ["put /k 1 --context ''", 128, 'add --endpoints', "put /k 1 --context '' --endpoints SERVER"],
   [withEnv({ ETCDCTL_ENDPOINT: 's3cret' }), 128, 'ETCDCTL_ENDPOINTS, or unset', 'put /k 1'],
   [withEnv({ ETCDCTL_CONTEXT: 'dev' }), 128, 'TSCTL_CONTEXT', withEnv({ TSCTL_CONTEXT: 'dev' })],
 
@@ -155,10 +152,10 @@ const refusals: [Call, number, string, Call][] = [
     `txn --if 'ver("/k") = "0"' --if 'ver("/l") = "0"' --then 'put /k 1'`,
   ],
 
-  ['lock j JOB --context dev', 128, 'then `--`', 'lock j -- JOB --context dev'],
-  ['lock j JOB test -- -x', 128, 'then `--`', 'lock j -- JOB test -- -x'],
-  ['lock j JOB -h', 128, 'then `--`', 'lock j -- JOB -h'],
-  ['env /app JOB --context dev', 128, 'then `--`', 'env /app -- JOB --context dev'],
+  [`lock j ${job} --context dev`, 128, 'then `--`', `lock j -- ${job} --context dev`],
+  [`lock j ${job} test -- -x`, 128, 'then `--`', `lock j -- ${job} test -- -x`],
+  [`lock j ${job} -h`, 128, 'then `--`', `lock j -- ${job} -h`],
+  [`env /app ${job} --context dev`, 128, 'then `--`', `env /app -- ${job} --context dev`],
 
   ['get z s3cret', 128, 'one key at a time', 'get z'],
   ['ls /app/.*', 128, 'use /app/;', 'ls /app/'],
@@ -167,8 +164,8 @@ const refusals: [Call, number, string, Call][] = [
   ["txn --then 'get /b /a'", 128, 'begin with the lower key', "txn --then 'get /a /b'"],
   ['get -- /app/ --prefix', 128, 'before the `--`', 'get --prefix -- /app/'],
   [watch('/app/a echo'), 128, 'add --range', watch('/app/a echo --range')],
-  [watch('/app/a ./job'), 128, 'put `--` before it', watch('/app/a -- JOB')],
-  [watch('/ DIR/job.js'), 128, 'put `--` before it', watch('/app/a -- JOB')],
+  [watch('/app/a ./job'), 128, 'put `--` before it', watch(`/app/a -- ${job}`)],
+  [watch('/ DIR/job.js'), 128, 'put `--` before it', watch(`/app/a -- ${job}`)],
 
   ['put /k -', 128, 'put `--` before', 'put /k -- -'],
   ['put /k @-', 128, '`put KEY < FILE`', ['put /k', { stdin: 'data' }]],
@@ -195,7 +192,7 @@ const refusals: [Call, number, string, Call][] = [
   ['diff /app /staging/*', 128, 'use /staging/;', 'diff /app /staging/'],
   ['wait /dns/* --prefix', 128, 'not a wildcard', 'wait --prefix -- /dns/*'],
   [watch('/dns/* --prefix'), 128, "use '/dns/*/'", watch("'/dns/*/' --prefix")],
-  ['env /dns/* -- JOB', 128, "use '/dns/*/'", "env '/dns/*/' -- JOB"],
+  [`env /dns/* -- ${job}`, 128, "use '/dns/*/'", `env '/dns/*/' -- ${job}`],
   [
     'import DIR/shop.yaml --to-prefix /dns/*',
     128,
@@ -213,8 +210,8 @@ const refusals: [Call, number, string, Call][] = [
   ['del /app/ --regex a$', 128, 'add --prefix ', 'del /app/ --regex a$ --prefix'],
 
   [grant("'' --prefix"), 128, '"" --from-key', grant("'' --from-key")],
-  ["lock '' JOB", 128, 'the name is empty', 'lock j JOB'],
-  ["elect '' me", 128, 'the name is empty', 'lock j JOB'],
+  [`lock '' ${job}`, 128, 'the name is empty', `lock j ${job}`],
+  ["elect '' me", 128, 'the name is empty', `lock j ${job}`],
 
   ...[
     'copy /staging/shop DEST',
@@ -223,12 +220,14 @@ const refusals: [Call, number, string, Call][] = [
     'import DIR/shop.yaml --to-prefix DEST',
     'import DIR/shop.jsonl --to-prefix DEST',
     'rollback DEST --from 2',
-  ].map((line): (typeof refusals)[number] => [
-    `${line.replace('DEST', '/prod/shop/')} --prune -y`,
-    128,
-    'is a shell variable unset? If not, write the folder without its final separator',
-    `${line.replace('DEST', '/prod/shop')} --prune -y`,
-  ]),
+  ].map(
+    (line): Mistake => [
+      `${line.replace('DEST', '/prod/shop/')} --prune -y`,
+      128,
+      'is a shell variable unset? If not, write the folder without its final separator',
+      `${line.replace('DEST', '/prod/shop')} --prune -y`,
+    ],
+  ),
   ['copy a:b c: --separator : --prune -y', 128, 'ends with :', 'copy /app /new --prune'],
   ["copy '' --from DIR/s.db --prune", 128, 'is empty', "copy '' --from DIR/s.db --prune --force"],
   ["rollback '' --from 2 --prune -y", 128, '--force', "rollback '' --from 2 --prune -y --force"],
@@ -246,7 +245,7 @@ const refusals: [Call, number, string, Call][] = [
     'del /app/a',
     "txn --then 'put /k 1'",
     watch('/app/a'),
-  ].map((line): (typeof refusals)[number] => [`--cacert CA ${line}`, 128, 'write https://', line]),
+  ].map((line): Mistake => [`--cacert CA ${line}`, 128, 'write https://', line]),
   ['put /k s3cret --cert CA --key CA', 128, '--cert has no effect', 'put /k 1'],
 
   [
@@ -255,12 +254,14 @@ const refusals: [Call, number, string, Call][] = [
     '-w json',
     txn('\nget /app/a\n\n\n', '-w json'),
   ],
-  ...['', '-w jsonl', '-w table'].map((flags): (typeof refusals)[number] => [
-    txn('\nget /app/a --count-only\n\n\n', flags),
-    128,
-    '-w json',
-    txn('\nget /app/a --count-only\n\n\n', '-w json'),
-  ]),
+  ...['', '-w jsonl', '-w table'].map(
+    (flags): Mistake => [
+      txn('\nget /app/a --count-only\n\n\n', flags),
+      128,
+      '-w json',
+      txn('\nget /app/a --count-only\n\n\n', '-w json'),
+    ],
+  ),
   [
     txn('\nget /app/a --count-only --min-mod-rev 2\n\n\n', '-w json'),
     128,
@@ -270,21 +271,15 @@ const refusals: [Call, number, string, Call][] = [
   ['lease grant 60 -w jsonl --columns nonsense', 4, 'id', 'lease grant 60 -w jsonl --columns id'],
 ]
 
-test.for(refusals)('%j exits with %i', async ([refused, code, advice, remedy]) => {
-  const refusal = await refusalOf(...toCall(refused))
-  expect(refusal).toMatch(RegExp(`^${code} `))
-  expect(refusal).toContain(advice)
-  const [line, options] = toCall(remedy)
-  await outputOf(line, { ...options, env: { ...options.env, TSCTL_STRICT: '1' } })
-})
+testMistakes(refusals, { remedy: { env: { TSCTL_STRICT: '1' } } })
 
-test.for<Call>([
+const correctLines: Line[] = [
   ...["del '' --prefix --dry-run", 'del /a /b --dry-run', 'del /app/ --prefix', 'del /missing'],
   ...['get /missing', 'get /a /b', 'get /a /a', "get /b ''", 'get / --from-key --count-only'],
   ...['get /app/ /app0 --expect-count 1', 'get /none/ --prefix --expect-count 0'],
   ...['put /k @ann', 'put /k -- -1', 'put title –prefix', 'get /app/ –other'],
   ...[
-    'lock j --context dev JOB now',
+    `lock j --context dev ${job} now`,
     'lock --help j',
     'lock j NODE -- DIR/job.js -x',
     'del /certs/*.example.com',
@@ -299,7 +294,7 @@ test.for<Call>([
     'member list',
     'endpoint health --cluster',
     'get /app/a --from DIR/s.db',
-    'get /app/a --from URL',
+    'get /app/a --from SERVER',
   ].map((line) => `${line} --cacert CA`),
   withEnv({ ETCDCTL_CACERT: caFile }),
   'copy /staging/ /prod/ --yes',
@@ -307,12 +302,11 @@ test.for<Call>([
   "get /app/a --user ''",
   withEnv({ TSCTL_CONTEXT: '', ETCDCTL_ENDPOINTS: '' }, 'get /app/a --context dev'),
   withEnv({ TSCTL_CONTEXT: '', ETCDCTL_ENDPOINT: 'x' }, 'snapshot status DIR/s.db'),
-  withEnv({ ETCDCTL_ENDPOINT: 'x' }, 'get /app/a --endpoints URL'),
+  withEnv({ ETCDCTL_ENDPOINT: 'x' }, 'get /app/a --endpoints SERVER'),
   txn('value("/app/a") = "no"\n\nput /k 1\n\n\n'),
-])('%j is correct, also under --strict', async (call) => {
-  const [line, options] = toCall(call)
-  await outputOf(`--strict ${line}`, options)
-})
+]
+
+testCorrectLines(correctLines.map(toCall).map(([line, options]) => [`--strict ${line}`, options]))
 
 test.each([
   ...['get /app/', 'del /app/', 'get /app/ --where version=1', 'put /k l’eau'],
@@ -324,24 +318,24 @@ test.each([
 test('a permission that was granted by mistake can be revoked', async () => {
   const asEtcdctl = { program: 'etcdctl', env: { ETCDCTL_ENDPOINTS: server.endpoint } } as const
   for (const args of ['/old/* --prefix', '/old/', "'' --prefix"]) {
-    await outputOf(grant(args), asEtcdctl)
-    await outputOf(`role revoke-permission app ${args} --strict`)
+    await tsctl.ok(grant(args), asEtcdctl)
+    await tsctl.ok(`role revoke-permission app ${args} --strict`)
   }
-  expect(await outputOf('role get app')).not.toContain('/old/')
+  expect(await tsctl.ok('role get app')).not.toContain('/old/')
 })
 
 test('a variable for the cluster does not replace an empty or misspelled context', async () => {
   const env = { ETCDCTL_ENDPOINTS: server.endpoint }
   expect(await refusalOf('put /k 1 --context=', { env })).toMatch(/^128 /)
   expect(await refusalOf('put /k 1', { env: { ...env, ETCDCTL_CONTEXT: 'dev' } })).toMatch(/^128 /)
-  await outputOf('put /k 1', { env: { ...env, TSCTL_CONTEXT: '', ETCDCTL_ENDPOINT: 'x' } })
+  await tsctl.ok('put /k 1', { env: { ...env, TSCTL_CONTEXT: '', ETCDCTL_ENDPOINT: 'x' } })
 })
 
 test("an empty ETCDCTL_USER does not log in as the context's user", async () => {
   using admin = await withContexts(contexts.text().replace('current: dev', 'current: admin'))
   const refusal = await refusalOf('put /k 1', { env: { ...admin.env, ETCDCTL_USER: '' } })
   expect(refusal).toMatch(/^128 .*unset ETCDCTL_USER/)
-  await outputOf('put /k 1', { env: { ETCDCTL_USER: '' } })
+  await tsctl.ok('put /k 1', { env: { ETCDCTL_USER: '' } })
 })
 
 test('the fast path still serves correct lines', async () => {
@@ -353,12 +347,12 @@ test('the fast path still serves correct lines', async () => {
 })
 
 test('--prune with an unset name deletes no other application, with or without --yes', async () => {
-  await outputOf('copy /staging /staging2/apps --yes')
-  await outputOf('copy /prod /prod2/apps --yes')
+  await tsctl.ok('copy /staging /staging2/apps --yes')
+  await tsctl.ok('copy /prod /prod2/apps --yes')
   const line = 'copy /staging2/apps/ /prod2/apps/ --prune'
   expect(await refusalOf(`${line} --yes`)).toMatch(/^128 .*shell variable/)
   expect(await refusalOf(line)).toMatch(/^7 .*would delete 2 keys/)
-  await outputOf('copy /staging/shop/ /prod/shop --prune --yes')
+  await tsctl.ok('copy /staging/shop/ /prod/shop --prune --yes')
   expect((await listKeys()).filter((key) => key.startsWith('/prod/'))).toEqual([
     '/prod/billing/key',
     '/prod/shop/new',
@@ -368,19 +362,19 @@ test('--prune with an unset name deletes no other application, with or without -
 test('the advice for --prune names the key that a rollback would then select too', async () => {
   const note = 'which also selects the key /prod/shop, or add --force'
   expect(await refusalOf('rollback /prod/shop/ --from 2 --prune -y')).toContain(note)
-  expect(await refusalOf('copy /prod/shop/ --to URL --prune -y')).toContain(note)
+  expect(await refusalOf('copy /prod/shop/ --to SERVER --prune -y')).toContain(note)
   expect(await refusalOf('copy /staging/shop/ /prod/shop/ --prune -y')).not.toContain('--force')
 })
 
 test('the name etcdctl accepts a CA beside plain endpoints', async () => {
-  await outputOf('put /k 1 --endpoints URL --cacert CA', { program: 'etcdctl' })
+  await tsctl.ok('put /k 1 --endpoints SERVER --cacert CA', { program: 'etcdctl' })
   expect(await listKeys()).toContain('/k')
 })
 
 test('the advice for an extra argument keeps the context', async () => {
   const advice = 'a member with --context NAME --endpoints URL'
   expect(await refusalOf('defrag m2')).toContain(advice)
-  expect(await refusalOf('defrag m2 --endpoints URL')).not.toContain(advice)
+  expect(await refusalOf('defrag m2 --endpoints SERVER')).not.toContain(advice)
 })
 
 test.for([
@@ -394,9 +388,9 @@ test.for([
 })
 
 test('the separator that copy offers after punctuation gives the meant names', async () => {
-  await outputOf('put /jobs/2025-01 a')
+  await tsctl.ok('put /jobs/2025-01 a')
   const [flag] = /--separator=\S+/.exec(await refusalOf('copy /jobs/2025- /old/2025-')) ?? []
-  await outputOf(`copy /jobs/2025- /old/2025- ${flag}`)
+  await tsctl.ok(`copy /jobs/2025- /old/2025- ${flag}`)
   expect(await listKeys()).toContain('/old/2025-01')
 })
 
@@ -426,7 +420,7 @@ test.each(['new: 1\npassword: #k7q\n', 'error: not found\n'])(
       `import - --format yaml --to-prefix ${prefix} --prune -y --force`
     expect(await refusalOf(line('/prod/'), { stdin })).toMatch(/^128 .*shell variable/s)
     expect(await refusalOf(line('/'), { stdin })).toMatch(/^128 .*does not accept both/s)
-    await outputOf(line('/prod/shop'), { stdin })
+    await tsctl.ok(line('/prod/shop'), { stdin })
     expect(await listKeys()).toContain('/prod/billing/key')
   },
 )
@@ -440,7 +434,7 @@ test('a section with the name of the prefix does not lift the refusal of --prune
 test('the printed undo of a move from a prefix with a star works', async () => {
   const options = { terminal: { columns: 500 }, env: { XDG_STATE_HOME: contexts.folder } }
   const { stderr } = await tsctl('copy --move --yes -- /dns/* /moved', options)
-  await outputOf(/tsctl (.*rollback .*)/.exec(stderr)?.[1] ?? '', { ...options, stdin: 'y\n' })
+  await tsctl.ok(/tsctl (.*rollback .*)/.exec(stderr)?.[1] ?? '', { ...options, stdin: 'y\n' })
   expect(await listKeys()).toEqual(allKeys)
 })
 
@@ -448,11 +442,11 @@ test('a piped password is the whole line', async () => {
   await using secured = await startEmbedded({ storage: 'memory' })
   const env = { ETCDCTL_ENDPOINTS: secured.endpoint }
   const stdin = 'correct horse\r\n'
-  await outputOf('user add root --interactive=false', { env, stdin })
-  await outputOf('user add old --interactive=false', { env, stdin, program: 'etcdctl' })
-  await outputOf('auth enable', { env })
-  await outputOf("user get root --user 'root:correct horse'", { env })
-  await outputOf('user get old --user old:correct', { env })
+  await tsctl.ok('user add root --interactive=false', { env, stdin })
+  await tsctl.ok('user add old --interactive=false', { env, stdin, program: 'etcdctl' })
+  await tsctl.ok('auth enable', { env })
+  await tsctl.ok("user get root --user 'root:correct horse'", { env })
+  await tsctl.ok('user get old --user old:correct', { env })
 })
 
 describe.each([
@@ -466,7 +460,7 @@ describe.each([
     const declined = await tsctl(line, { terminal, stdin: 'n\n' })
     expect([declined.code, await listKeys()]).toEqual([7, allKeys])
     const env = { XDG_STATE_HOME: contexts.folder }
-    await outputOf(line, { terminal, stdin: 'y\n', env })
+    await tsctl.ok(line, { terminal, stdin: 'y\n', env })
     expect(await listKeys()).toEqual(kept)
   })
 })
@@ -513,9 +507,9 @@ describe('under the name etcdctl', () => {
     env: { ETCDCTL_ENDPOINTS: server.endpoint, ...env },
   })
 
-  test.for<Call>([
+  test.for<Line>([
     ...["del '' --prefix", 'put /k hello world', 'put /k -- v --ttl 5', 'put /k -', 'get /b /a'],
-    ...['get /app/* --prefix', 'del /app/ –prefix --range', 'defrag m2', 'lock j JOB --ttl 5'],
+    ...['get /app/* --prefix', 'del /app/ –prefix --range', 'defrag m2', `lock j ${job} --ttl 5`],
     ...['get /app/ --count-only -w fields', grant('/app/'), grant("'' --prefix")],
     ['user passwd ann --interactive=false', { stdin: '\n' }],
     txn('\nput /k a b\nget /k --count-only --print-value-only\n\n\nput /k "c\n'),
@@ -538,7 +532,7 @@ describe('under the name etcdctl', () => {
       "txn --then 'del / --prefix'",
       'ls /app/*',
       'del / --prefix -w yaml',
-      'env /app JOB -h',
+      `env /app ${job} -h`,
       'status admin',
     ],
   ])('`%s`, which etcdctl does not accept, is checked', async (line) => {

@@ -4,6 +4,7 @@ import { writeFileSync } from 'node:fs'
 import path from 'node:path'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { createTsctl } from '../../../support/cli/tsctl.js'
 import { withContexts } from '../../../support/cli/with-contexts.js'
 import { firstSeeds, repetitions } from '../../../support/runner/repetitions.js'
 import { startEmbedded } from '../../../support/servers/embedded.js'
@@ -18,7 +19,7 @@ interface Job {
 const mayFindNothing = { codes: [0, 7] }
 
 const pickValue = ({ pick }: Job): string =>
-  pick('{"state":"done"}', '{"state":"failed","error":"磁盘已满"}', '{}', '[1]', 'größe', '')
+  pick('{"state":"done"}', '{"state":"failed","error":"磁盘已满"}', '{}', '[1]', 'größe', "''")
 
 /** Writes each key on some days. */
 async function putSome(job: Job, ...keys: string[]): Promise<void> {
@@ -97,15 +98,15 @@ test.each(seeds.flatMap((seed) => ['1', 'all'].map((level) => ({ level, seed }))
     await using server = await startEmbedded({ storage: 'memory' })
     using contexts = await withContexts()
     const numbers = fc.sample(fc.noBias(fc.nat()), { seed, numRuns: 200 })
-    const env = { ETCDCTL_ENDPOINTS: server.endpoint, TSCTL_STRICT: level }
+    const env = { ...contexts.env, TSCTL_STRICT: level }
+    const tsctl = createTsctl({ server, env, placeholders: { DIR: contexts.folder } })
     const job: Job = {
       folder: contexts.folder,
       pick: (...choices) => choices[Number(numbers.pop()) % choices.length],
       async tsctl(line, { codes = [0], stdin = '' } = {}) {
-        const args = line.split(' ').map((arg) => arg.replace('DIR', contexts.folder))
-        const result = await contexts.run(args, { connection: 'real', env, stdin })
+        const result = await tsctl(line, { stdin })
         expect(codes, `${line}: ${result.stderr}`).toContain(result.code)
-        return `${result.stdout}`.trim()
+        return result.stdout.trim()
       },
     }
     for (const run of [deployAndRollBack, cleanUp, backUp, bootstrapUsers]) {
